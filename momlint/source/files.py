@@ -21,7 +21,7 @@ class File(NamedTuple):
 
 
 class Files(Protocol):
-    """Resolves the paths in a broker's configuration. Both methods raise `OSError` or `ValueError`.
+    """Resolves the paths in a broker's configuration. All methods raise `OSError` or `ValueError`.
 
     `parent` is the `File.name` of the file that contains the path. It is empty for a path on a command line.
     """
@@ -31,6 +31,9 @@ class Files(Protocol):
 
     def folder(self, parent: str, path: str, suffix: str) -> list[File]:
         """Read the files in the folder `path` whose names end with `suffix`, sorted by name."""
+
+    def entries(self, parent: str, path: str) -> list[str]:
+        """Return the sorted names of the files and folders in the folder `path`."""
 
 
 class RecordingFiles:
@@ -52,6 +55,10 @@ class RecordingFiles:
         self.names += [file.name for file in files]
         return files
 
+    def entries(self, parent: str, path: str) -> list[str]:
+        """Return the sorted names of the files and folders in the folder `path`."""
+        return self._files.entries(parent, path)
+
 
 class RepositoryFiles:
     """The files next to a configuration file that no container mounts.
@@ -71,12 +78,17 @@ class RepositoryFiles:
     def folder(self, parent: str, path: str, suffix: str) -> list[File]:
         """Read the files in the folder `path` whose names end with `suffix`, sorted by name."""
         folder = self._locate(parent, path)
-        self._access.check(folder)
-        names = sorted(name for name in os.listdir(folder) if name.endswith(suffix) and not name.startswith("."))
+        names = [name for name in self.entries(parent, path) if name.endswith(suffix) and not name.startswith(".")]
         if len(names) > MAX_INCLUDED:
             raise Refused(f"it has more than {MAX_INCLUDED:,} files")
         files = (_join(folder, name) for name in names)
         return [File(file, self._access.read(file)) for file in files if file != _join("", parent)]
+
+    def entries(self, parent: str, path: str) -> list[str]:
+        """Return the sorted names of the files and folders in the folder `path`."""
+        folder = self._locate(parent, path)
+        self._access.check(folder)
+        return sorted(os.listdir(folder))
 
     def _locate(self, parent: str, path: str) -> str:
         folder = os.path.dirname(parent)

@@ -106,8 +106,19 @@ class ContainerFiles:
     def folder(self, parent: str, path: str, suffix: str) -> list[File]:
         """Read the files in the folder `path` whose names end with `suffix`, sorted by name."""
         path = self._absolute(parent, path)
+        names = self.entries("", path)
+        paths = [posixpath.join(path, name) for name in names if name.endswith(suffix) and name[0] != "."]
+        if len(paths) > MAX_INCLUDED:
+            raise Refused(f"it has more than {MAX_INCLUDED:,} files")
+        unknown = {mount.target for mount in self.mounts if mount.unknown}
+        own = self._read_at.get(parent)
+        return [self.read("", file) for file in paths if file != own and (file in unknown or self.find(file))]
+
+    def entries(self, parent: str, path: str) -> list[str]:
+        """Return the sorted names of the files and folders in the folder `path`."""
+        path = self._absolute(parent, path)
         mounted = {rest for mount in self.mounts if (rest := below(mount.target, path))}
-        names = {name for name in mounted if "/" not in name}
+        names = {name.partition("/")[0] for name in mounted}
         is_known = bool(mounted)
         for mount, name in self._covering(path):
             if mount.unknown and mount.hides:
@@ -118,12 +129,7 @@ class ContainerFiles:
                 is_known = True
         if not is_known:
             raise self._missing(path)
-        paths = [posixpath.join(path, name) for name in sorted(names) if name.endswith(suffix) and name[0] != "."]
-        if len(paths) > MAX_INCLUDED:
-            raise Refused(f"it has more than {MAX_INCLUDED:,} files")
-        unknown = {mount.target for mount in self.mounts if mount.unknown}
-        own = self._read_at.get(parent)
-        return [self.read("", file) for file in paths if file != own and (file in unknown or self.find(file))]
+        return sorted(names)
 
     def find(self, path: str) -> tuple[Mount, str] | None:
         """Return the mount that provides the file at an absolute path, and the file's name."""
