@@ -40,6 +40,8 @@ class Service:
     volumes: Mapping[str, str] = field(default_factory=dict)
     #: The command that runs in the container after it has started.
     post_start: Sequence[Sourced] = ()
+    #: False if an unread environment file may set further variables.
+    environment_known: bool = True
 
 
 @dataclass(slots=True)

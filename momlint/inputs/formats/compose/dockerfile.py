@@ -3,11 +3,12 @@
 from __future__ import annotations
 
 import json
+import os
 import re
 from collections.abc import Iterator
 from typing import NamedTuple
 
-from momlint.source.values import Invalid, Scalar
+from momlint.source.values import Invalid, Scalar, join
 
 _HEREDOC = re.compile(r"""(?<!\S)<<-?(["']?)([A-Za-z_][\w.-]*)\1""")
 
@@ -27,6 +28,12 @@ class Instruction(NamedTuple):
     flags: dict[str, str]
     arguments: Scalar
     heredocs: list[Heredoc]
+
+
+def default_name(folder: str) -> str:
+    """Return the name of the Dockerfile that a build of a folder uses by default."""
+    names = ("Dockerfile", "dockerfile", "Containerfile")
+    return next((name for name in names if os.path.isfile(join(folder, name))), names[0])
 
 
 def instructions(content: Scalar) -> Iterator[Instruction]:

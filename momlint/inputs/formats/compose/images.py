@@ -9,13 +9,16 @@ from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field, replace
 
 from momlint.findings import Problem
-from momlint.inputs.formats.compose.dockerfile import Instruction, exec_form, instructions
+from momlint.inputs.formats.compose.dockerfile import Instruction, default_name, exec_form, instructions
 from momlint.inputs.formats.compose.interpolation import interpolate
+from momlint.inputs.formats.compose.published import OFFICIAL, known_build
 from momlint.inputs.formats.compose.sources import Sources
 from momlint.inputs.formats.filesystem import Ignored, Mount, below, container_path, exists, host_mount
 from momlint.source.values import Invalid, Scalar, Table, join
 
 MAX_COPIES = 2_000
+#: The longest chain of local base images, and the number of stages in a Dockerfile that can have one.
+MAX_PARENTS = 4
 
 _CONFIG_NAME = re.compile(r"(?<![\w.-])[\w.-]+\.(?:conf|cfg|config|hocon|json|properties|xml)\b")
 _WRITES = re.compile(r"\b(?:sed|awk|perl|envsubst|cp|mv|rm|ln|tee|patch|xmlstarlet|jq)\s|>")
@@ -34,39 +37,59 @@ class Image:
     arguments: dict[str, str] = field(default_factory=dict)
     copies: tuple[Mount, ...] = ()
     problems: tuple[Problem, ...] = ()
+    #: The ``ONBUILD`` instructions.
+    triggers: tuple[Instruction, ...] = ()
 
 
 def build_image(service: Table, sources: Sources, variables: Mapping[str, str]) -> Image:
-    """Return the image of a service. If its build cannot be read, the image has only a name and problems."""
+    """Return the image of a Compose service or a Kubernetes container.
+
+    If the repository does not build it, or its build cannot be read, the image has only a name and problems.
+    """
+    name = service.scalar("image")
+    if service.get("build") is None:
+        return named_image(name, sources) if name else Image()
+    return _built(service.table("build"), service.at["build"].with_value(service.string("image")), sources, variables)
+
+
+def named_image(name: Scalar, sources: Sources, children: tuple[str, ...] = ()) -> Image:
+    """Return the image with this name. `children` are the Dockerfiles that extend it."""
+    build = known_build(name, sources)
+    return _built(build, name, sources, {}, children) if build else Image(name.value)
+
+
+def _built(
+    build: Table, name: Scalar, sources: Sources, variables: Mapping[str, str], children: tuple[str, ...] = ()
+) -> Image:
     problems: list[Problem] = []
-    if service.get("build") is not None:
-        build = service.table("build")
-        context = build.scalar("context") or service.at["build"].with_value(".")
-        content = build.scalar("dockerfile_inline")
-        folder = context.path()
-        if folder is None:
-            sources.follow(context, "build context", problems)
-        else:
-            path = build.scalar("dockerfile") or context.with_value(_default_name(folder))
-            if content is None and (source := sources.follow(path, "Dockerfile", problems, folder)):
-                content = Scalar(source.text.text, source)
-            try:
-                if content is not None:
-                    return _Builder(build, folder, content, sources, variables).run()
-            except Invalid as error:
-                problems.append(error.problem)
-    return Image(service.string("image"), problems=tuple(problems))
-
-
-def _default_name(folder: str) -> str:
-    names = ("Dockerfile", "dockerfile", "Containerfile")
-    return next((name for name in names if os.path.isfile(join(folder, name))), names[0])
+    context = build.scalar("context") or name.with_value(".")
+    content = build.scalar("dockerfile_inline")
+    folder = context.path()
+    if folder is None:
+        sources.follow(context, "build context", problems)
+    else:
+        path = build.scalar("dockerfile") or context.with_value(default_name(folder))
+        if content is None and (source := sources.follow(path, "Dockerfile", problems, folder)):
+            content = Scalar(source.text.text, source)
+        try:
+            if content is not None and content.source.file not in children:
+                return _Builder(build, folder, content, sources, variables, children).run()
+        except Invalid as error:
+            problems.append(error.problem)
+    return Image(name.value, problems=tuple(problems))
 
 
 class _Builder:
     def __init__(
-        self, build: Table, folder: str, content: Scalar, sources: Sources, variables: Mapping[str, str]
+        self,
+        build: Table,
+        folder: str,
+        content: Scalar,
+        sources: Sources,
+        variables: Mapping[str, str],
+        children: tuple[str, ...],
     ) -> None:
+        self._chain = (*children, content.source.file)
         self._build = build
         self._folder = folder
         self._content = content
@@ -141,6 +164,11 @@ class _Builder:
                 image.command = image.command if self._sets_command else []
             case "COPY" | "ADD":
                 self._copy(instruction)
+            case "ONBUILD":
+                found = (one for one in instructions(arguments) if one.keyword not in ("FROM", "ONBUILD"))
+                image.triggers += tuple(
+                    one._replace(arguments=arguments.with_value(one.arguments.value)) for one in found
+                )
             case "RUN":
                 self._check_edits(instruction)
 
@@ -149,12 +177,20 @@ class _Builder:
         words = [word.value for word in self._words(arguments)]
         if not words:
             raise Invalid(arguments, "`FROM` names no image")
-        parent = self._stages.get(words[0].lower()) or Image(words[0])
+        parent = self._stages.get(words[0].lower()) or self._parent(arguments.with_value(words[0]))
         self._image = replace(parent, environment=dict(parent.environment), arguments=dict(parent.arguments))
         for name in (str(self._count), *words[2:3]):
             self._stages[name.lower()] = self._image
         self._count += 1
         self._sets_command = False
+        self._image.triggers = ()
+        for trigger in parent.triggers:
+            self._apply(trigger)
+
+    def _parent(self, name: Scalar) -> Image:
+        if OFFICIAL.fullmatch(name.value) or max(len(self._chain), self._count + 1) > MAX_PARENTS:
+            return Image(name.value)
+        return replace(named_image(name, self._sources, self._chain), arguments={})
 
     def _copy(self, instruction: Instruction) -> None:
         image, at = self._image, instruction.arguments

@@ -11,7 +11,9 @@ from momlint.source.values import Invalid, Scalar, Table, Value, table_of
 def normalise(service: Table) -> None:
     """Rewrite a service in place, so that each attribute has one form. Mounts become mappings keyed by target."""
     if isinstance(context := service.get("build"), Scalar):
-        service["build"] = table_of(context=context)
+        service["build"] = build = table_of(context=context)
+        if "dockerfile" in service:  # Version 1 has this key next to `build`.
+            build.put(service.at["dockerfile"], service["dockerfile"])
     if isinstance(parent := service.get("extends"), Scalar):
         service["extends"] = table_of(service=parent)
     for key in ("environment", "networks", "depends_on"):

@@ -6,11 +6,10 @@ import re
 
 from momlint.findings import Problem
 from momlint.inputs.formats.compose.env_files import read_env
-from momlint.inputs.formats.compose.images import build_image
+from momlint.inputs.formats.compose.images import Image, build_image
 from momlint.inputs.formats.compose.loading import Model
 from momlint.inputs.formats.compose.mounts import mounts_of
 from momlint.inputs.formats.compose.networks import connect, replicas
-from momlint.inputs.formats.compose.published import with_known_build
 from momlint.inputs.formats.filesystem import ContainerFiles, Paths
 from momlint.inputs.formats.model import Service
 from momlint.native.commands import starts_broker
@@ -30,7 +29,7 @@ def read_services(model: Model, origins: dict[str, Origin]) -> list[Service]:
         if count and count.value == "0":
             continue
         builder = definition if definition.get("build") else builders.get(_tag(definition), definition)
-        service = _service(model, name, with_known_build(builder, model.sources), origins)
+        service = _service(model, name, builder, origins)
         if count and count.value != "1":
             message = f"`{name}` runs {count.value} replicas, but momlint checks it as one broker"
             service.problems.append(count.problem(message, "list each replica as a broker in a momlint manifest"))
@@ -83,10 +82,11 @@ def _service(model: Model, name: str, builder: Table, origins: dict[str, Origin]
             if mount.unknown and not files.find(mount.target)
         ],
     )
+    is_built = builder.get("build") or image != Image(image.base)
     # One of several files could also override a value that another file sets.
-    if env_problems and (len(definition.table("env_file")) > 1 or builder.get("build") or _uses_environment(container)):
+    if env_problems and (len(definition.table("env_file")) > 1 or is_built or _uses_environment(container)):
         problems += env_problems
-    service = Service(name, container, files, problems=problems)
+    service = Service(name, container, files, problems=problems, environment_known=not env_problems)
     volumes = definition.table("volumes")
     sources = {target: volumes.table(target).string("source") for target in volumes}
     service.volumes = {target: source.replace("/", ":") for target, source in sources.items() if source}

@@ -82,7 +82,7 @@ class Startups:
         if not any(re.fullmatch(r"-\w*c\w*", word.value) for word in command):
             words = [with_unknowns(Scalar.of(word)) for word in command]
         variables = {name: Variable({"0": value}, exported=True) for name, value in values.items()}
-        is_closed = "*" not in values and not any("environment file" in one.message for one in service.problems)
+        is_closed = "*" not in values and service.environment_known
         state = State(variables, files.working_dir, written, (), closed=is_closed, user="0")
         run = run_command(words, state, Disk(files), at, self._variables)
         if run.shell.abort and is_closed and not broker_starts(run):

@@ -1,0 +1,87 @@
+"""Finds ``docker build`` commands in scripts, Makefiles, CI steps and documents, without evaluating the text."""
+
+from __future__ import annotations
+
+import posixpath
+import re
+from collections import defaultdict
+from collections.abc import Iterator, Mapping
+from typing import NamedTuple
+
+_ASSIGNMENT = re.compile(r"(?m)^[ \t]*+(?:export )?(\w++)(?:[ \t]*+[:?]?=|: )[ \t]*+([^\r\n]{0,200})")
+_REFERENCE = re.compile(
+    r"\$\{\{ *(?:env\.)?([^{}\n]{1,80}?) *\}\}|\$\$?\(([^()\n]{1,80})\)|\$\{(\w+)(?::?-([^{}\n]{0,80}))?\}|\$(\w+)"
+)
+_BUILD = re.compile(r"\b(?:docker|podman) (?:buildx |image )?build +(.{1,1000})")
+_CHANGE_FOLDER = re.compile(r"[\s@$>(]*+(?:(?:cd|pushd) +(\S+)|popd)")
+#: The flags that do not change the content of an image.
+_NEUTRAL = re.compile(
+    r"(?<!\S)(?:-q|--(?:no-cache|pull|push|load|rm|force-rm|quiet|squash|compress)(?:=\S+)?"
+    r"|--(?:platform|label|network|progress|cache-from|cache-to|builder|provenance)[ =]\S+|\d?> ?\S*)(?!\S)"
+)
+_OPTION = re.compile(r"(?<!\S)--?(t|tag|f|file|target|build-arg)[ =]+(\S+)")
+
+
+class Build(NamedTuple):
+    """A build of `image`. `dockerfile` starts at the same folder as `context`, and is empty for the default.
+
+    Each of the `arguments` is ``NAME=VALUE``.
+    """
+
+    image: str
+    context: str
+    dockerfile: str = ""
+    target: str = ""
+    arguments: tuple[str, ...] = ()
+
+
+def constants(text: str) -> dict[str, str]:
+    """Return the variables to which a script, Makefile or YAML file assigns exactly one value."""
+    values: defaultdict[str, set[str]] = defaultdict(set)
+    known = dict.fromkeys(("PWD", "pwd", "CURDIR"), ".")
+    for name, written in _ASSIGNMENT.findall(text):
+        value = known[name] = substitute(written.partition(" #")[0], known).strip("\"' \t")
+        values[name].add(value)
+        if len(values[name]) > 1 or len(value) > 200:
+            known[name] = f"${{{name}}}"
+    return known
+
+
+def substitute(text: str, variables: Mapping[str, str]) -> str:
+    """Fill in shell, Make and GitHub Actions variables. Write the unknown ones as ``${NAME}``."""
+
+    def value(match: re.Match[str]) -> str:
+        name = re.sub(r"\W", "_", match[1] or match[2] or match[3] or match[5])
+        return variables.get(name, f"${{{name}}}" if match[4] is None else match[4])
+
+    return _REFERENCE.sub(value, text)
+
+
+def commands(
+    text: str, variables: Mapping[str, str], start: str = ".", *, keeps_folder: bool = True
+) -> Iterator[Build]:
+    """Yield the builds in shell code that runs in `start`. Unless it `keeps_folder`, each line has its own shell."""
+    previous = folder = start
+    for line in re.sub(r"\\\r?\n", " ", text).splitlines():
+        before = start if line.startswith("```") else folder
+        code = substitute(re.sub("[\"']", "", line[:2000].partition("#")[0]), variables)
+        for command in re.split(r"[&;|`)]", code):
+            if change := _CHANGE_FOLDER.match(command):
+                path = re.sub(r"^\$\{dirname_\w+\}", ".", change[1] or "-")
+                previous, folder = folder, previous if path == "-" else posixpath.join(folder, path)[:1000]
+            elif build := _BUILD.search(command):
+                yield from _builds(build[1].rstrip(", "), folder)
+        if not keeps_folder or line.lstrip().startswith(("(", "```")):
+            folder = before
+
+
+def _builds(arguments: str, folder: str) -> Iterator[Build]:
+    options = _OPTION.findall(arguments)
+    context = _NEUTRAL.sub("", _OPTION.sub("", arguments)).strip()
+    if not re.fullmatch(r"[\w./-]+", context):
+        return
+    last = dict(options)
+    file = last.get("f") or last.get("file", "")
+    given = tuple(one if "=" in one else f"{one}=${{{one}}}" for flag, one in options if flag == "build-arg")
+    paths = posixpath.join(folder, context), file and posixpath.join(folder, file)
+    yield from (Build(one, *paths, last.get("target", ""), given) for flag, one in options if flag in ("t", "tag"))

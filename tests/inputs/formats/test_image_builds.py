@@ -1,0 +1,75 @@
+"""Images that the repository builds outside the service that runs them."""
+
+import pytest
+import yaml
+
+from tests.inputs.support import check, codes, mosquitto, verdict, write
+
+CONFIG = "/mosquitto/config/mosquitto.conf"
+DOCKERFILE = f"FROM eclipse-mosquitto\nCOPY baked.conf {CONFIG}\n"
+LOOP, UNKNOWN = ["MOM801 error"], ["MOM816 note"]
+WORKFLOW = ".github/workflows/ci.yml"
+
+
+def checked(files, image="own/mosquitto:1"):
+    hub = {"image": "eclipse-mosquitto", "volumes": [f"./hub.conf:{CONFIG}"]}
+    write({"run/compose.yaml": yaml.safe_dump({"services": {"hub": hub, "edge": {"image": image}}})})
+    write({"run/hub.conf": mosquitto("edge"), "img/Dockerfile": DOCKERFILE, "img/baked.conf": mosquitto("hub")})
+    write(files)
+    return check()
+
+
+def step(text):
+    return f"jobs:\n  one:\n    steps:\n    - {text}\n"
+
+
+@pytest.mark.parametrize(
+    ("file", "text"),
+    [
+        ("Makefile", "NAME ?= $(REGISTRY)/mosquitto\nall:\n\tcd run\n\t@cd img && docker build -t $(NAME):$$(date) ."),
+        ("tools/release.sh", 'NAME="own/mosquitto"\ndocker build -t "$NAME:${TAG:-1}" -f img/Dockerfile img'),
+        ("img/README.md", "```\n$ docker build --rm=true -t own/mosquitto:1 .\n```"),
+        ("package.json", '{"scripts": {\n"image": "docker build -t own/mosquitto:1 img",\n"a": "b"}}'),
+        (WORKFLOW, step("{run: 'docker build -t own/mosquitto:${{ github.sha }} .', working-directory: img}")),
+        (WORKFLOW, step("{uses: docker/build-push-action@v6, with: {context: img, tags: 'own/mosquitto:1'}}")),
+        ("skaffold.yaml", "apiVersion: skaffold/v4\nbuild: {artifacts: [{image: 'own/mosquitto:1', context: img}]}"),
+        ("img/compose.yaml", "services:\n  one: {image: 'own/mosquitto:1', build: .}"),
+    ],
+)
+def test_a_stated_build_supplies_the_config(file, text):
+    assert LOOP[0] in codes(checked({file: text}))
+
+
+@pytest.mark.parametrize(
+    "script",
+    [
+        "",
+        "docker build -t own/mosquitto:2 img",
+        "docker build -t other/mosquitto:1 img",
+        "cd $SOMEWHERE\ndocker build -t own/mosquitto:1 img",
+        "docker build -t own/mosquitto:1 img\ndocker build -t own/mosquitto:1 plain",
+    ],
+)
+def test_an_image_without_clear_evidence_stays_unknown(script):
+    assert codes(checked({"build.sh": script, "plain/Dockerfile": "FROM eclipse-mosquitto"})) == UNKNOWN
+
+
+def test_a_harmless_image_is_proved_whatever_its_name():
+    files = {"build.sh": "docker build -t gateway img", "img/baked.conf": mosquitto()}
+    assert verdict(checked(files, "gateway")).startswith("Proved")
+
+
+@pytest.mark.parametrize(
+    ("base", "expected"), [(DOCKERFILE.replace("COPY", "ONBUILD COPY"), LOOP), ("FROM own/mosquitto:1", UNKNOWN)]
+)
+def test_a_local_base_image_is_followed(base, expected):
+    script = "docker build -t base base\ndocker build -t own/mosquitto:1 img"
+    assert codes(checked({"build.sh": script, "base/Dockerfile": base, "img/Dockerfile": "FROM base"})) == expected
+
+
+@pytest.mark.parametrize(("name", "extra"), [("fig.yml", {}), ("sites.yml", {"links": ["a"]})])
+def test_a_version_1_file_is_one_deployment(name, extra):
+    write({name: yaml.safe_dump({"a": {"build": "x"}, "b": {"build": "y", "dockerfile": "Other", **extra}})})
+    write({"x/Dockerfile": DOCKERFILE, "y/Other": DOCKERFILE})
+    write({"x/baked.conf": mosquitto("b"), "y/baked.conf": mosquitto("a")})
+    assert codes(check()) == LOOP
