@@ -95,20 +95,24 @@ def test_deliveries_between_brokers(case, tmp_path):
     brokers, filters = CASES[case]
     files, ports = servers(brokers)
     seen = deliveries(files, ports, tmp_path, brokers, SUBJECTS, filters)
+    between = {key: count for key, count in seen.items() if key[0] != key[2]}
+    assert predicted(tmp_path, files, brokers, filters) == between != {}
+
+
+def predicted(folder, files, brokers, filters):
     configs = {name: {"config": f"{name}.conf"} for name in files}
     subscriptions = [{"at": name, "filter": one} for name in brokers for one in filters]
-    manifest, path = f"momlint: 1\nbrokers: {configs}\nsubscriptions: {subscriptions}", str(tmp_path / "m.yaml")
+    manifest, path = f"momlint: 1\nbrokers: {configs}\nsubscriptions: {subscriptions}", str(folder / "m.yaml")
     (loaded,) = open_bytes(manifest.encode(), path, Access.of(path)).estates
     assert not loaded.problems
     relay = relay_of(loaded.estate)
-    predicted = {
+    return {
         (origin, subject, *arrival): count
         for origin in brokers
         for subject in SUBJECTS
         for arrival, count in copies(relay, origin, subject)[1].items()
-        if filters == [">"] or arrival[1] in filters
+        if arrival[0] in brokers and (filters == [">"] or arrival[1] in filters)
     }
-    assert predicted == {key: count for key, count in seen.items() if key[0] != key[2]} != {}
 
 
 def test_a_hub_with_users_refuses_a_remote_without_a_login(tmp_path):

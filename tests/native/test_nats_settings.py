@@ -149,6 +149,13 @@ def test_the_limit_on_permitted_subjects(count, expected):
     assert codes(check()) == expected
 
 
+@pytest.mark.parametrize("text", ['READER = {\n  subscribe = "a.>"\n}\n', "# Hashes\nEDGE_PASS: $2a$10$abc/def\n"])
+def test_a_named_file_of_variables_is_a_fragment(text):
+    write({"a.conf": text, "b.conf": text + "WRITER = {\n"})
+    assert codes(check("a.conf")) == []
+    assert ["unclosed brace" in one.message for one in check("b.conf").findings] == [True]
+
+
 def jwt(issuer="O", **claims):
     parts = ({"typ": "JWT"}, {"iss": issuer, "sub": "O", "nats": {"version": 2, **claims}}, "signature")
     return ".".join(base64.urlsafe_b64encode(json.dumps(one).encode()).decode().rstrip("=") for one in parts)
@@ -165,7 +172,7 @@ def jwt(issuer="O", **claims):
 )
 def test_operator_mode(resolver, user, expected):
     stream = {"type": "stream", "subject": ">", "account": "A"}
-    accounts = f"S: {jwt()}\nA: {jwt(exports=[stream])}\nB: {jwt(imports=[stream])}"
+    accounts = f"S: {jwt()}\nA: {jwt(exports=[stream], signing_keys=['KEY'])}\nB: {jwt(imports=[stream])}"
     write(
         {
             "hub.conf": f"{HUB}operator: o.jwt\nresolver: {resolver}\nresolver_preload {{\n{accounts}\n}}",

@@ -42,6 +42,8 @@ def may_be_config(name: str, data: bytes) -> bool:
     """Return whether a file that the user names could configure a server. This is too weak for searching folders."""
     keys = rb"listen|port|host|https?|debug|log_?file|max_\w+|tls|cluster|gateway|authorization|accounts|mappings"
     starts = rb"^(?:%s|trace|users)[ \t]*[:={]|^ *include +\S+\.conf[\"']?\s*$" % keys
+    # A file for `include` may define only variables, such as permissions and password hashes.
+    starts += rb"|^[A-Z][A-Z0-9_]*[ \t]*(?::[ \t]*\S|=?[ \t]*[{\[])"
     is_other = has_line(data, _FOREIGN) or has_line(data, rb"(?:momlint|brokers) *:")
     return name.endswith(NATS.suffixes) and has(data, starts) and not is_other
 

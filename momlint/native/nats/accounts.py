@@ -12,7 +12,7 @@ from momlint.native.config_tree import Entry, Map
 from momlint.native.form import At, Broker, Link, NativeFile, Pass, Token
 from momlint.native.nats.mappings import read_mappings
 from momlint.native.nats.permissions import UNKNOWN, read_permissions
-from momlint.native.nats.server import User, server_of
+from momlint.native.nats.server import User, allows_leaf, require_jwt, server_of
 from momlint.native.nats.subjects import collide, covers, renaming
 from momlint.native.nats.values import list_of, maps_of, text_of, tokens_of
 from momlint.native.settings import NOT_MODELLED, widest_filter
@@ -74,6 +74,7 @@ class Accounts:
 
     def assume(self, name: Token) -> None:
         """Add an account that unread input may declare."""
+        require_jwt(self.server, name.text, self.native, name.at)
         self._declare(name.text, name.at)
         self.open_exports.add(name.text)
 
@@ -133,8 +134,7 @@ class Accounts:
                 continue
             permissions = read_permissions(value.get("permissions", "permission", "authorization") or default)
             types = tokens_of(value.get("allowed_connection_types", "connection_types", "clients"))
-            may_be_leaf = not types or any(one.text.upper().startswith(("LEAFNODE", "$")) for one in types)
-            self.server.users[user.text] = User(account, UNKNOWN if value.partial else permissions, may_be_leaf)
+            self.server.users[user.text] = User(account, UNKNOWN if value.partial else permissions, allows_leaf(types))
 
     def link_imports(self) -> None:
         """Add a link for each valid import, and report the others."""
@@ -177,6 +177,7 @@ class Accounts:
         """Return whether an export covers an import. Report the import if certainly none does."""
         if one.source not in self.server.accounts:
             if self.server.open_accounts:
+                require_jwt(self.server, one.source, self.native, one.at)
                 return False
             self.native.report(
                 "MOM808",

@@ -2,36 +2,21 @@
 
 from __future__ import annotations
 
-from typing import Final
-
-from momlint.native.config_tree import Entry, Map
+from momlint.native.config_tree import Map
 from momlint.native.context import Context
 from momlint.native.form import Token
 from momlint.native.nats.accounts import Accounts
-from momlint.native.nats.claims import account_settings, read_claims, restricts_users
+from momlint.native.nats.operator_mode import OPERATOR, RESOLVER, read_operator
 from momlint.native.nats.server import User
-from momlint.native.nats.values import block_of, is_on, known_text, list_of, text_of, tokens_of
+from momlint.native.nats.values import block_of, is_on, known_text, list_of, text_of
 from momlint.native.placeholders import unknown_names
-from momlint.native.settings import NOT_MODELLED
-
-OPERATOR: Final = (
-    "operator",
-    "operators",
-    "roots",
-    "root",
-    "root_operator",
-    "root_operators",
-    "trusted",
-    "trusted_keys",
-)
-_RESOLVER: Final = ("resolver", "account_resolver", "accounts_resolver")
 
 
 def read_authorization(accounts: Accounts, root: Map, context: Context) -> None:
     """Read the accounts and users of a server."""
     server = accounts.server
-    if operator := root.get(*OPERATOR, *_RESOLVER):
-        _read_operator(accounts, root, operator, context)
+    if operator := root.get(*OPERATOR, *RESOLVER):
+        read_operator(accounts, root, operator, context)
     accounts.read(root.get("accounts"))
     clients, leaves = block_of(root, "authorization"), block_of(root, "leafnodes", "leaf")
     websocket = block_of(root, "websocket", "ws")
@@ -47,30 +32,6 @@ def read_authorization(accounts: Accounts, root: Map, context: Context) -> None:
     for name in (text_of(root.get("system_account", "system")), *accounts.importers):
         _check_account(accounts, name)
     _read_leaf_users(accounts, block_of(leaves, "authorization"))
-
-
-def _read_operator(accounts: Accounts, root: Map, operator: Entry, context: Context) -> None:
-    native, server = accounts.native, accounts.server
-    server.open_accounts = True
-    for source in tokens_of(root.get(*OPERATOR)):
-        claims = read_claims(native, source, context) or Map(source.at)
-        server.operator = (text_of(claims.get("sub")) or source).text
-        accounts.system.update(one.text for one in tokens_of(block_of(claims, "nats").get("system_account")))
-    preload, settings = block_of(root, "resolver_preload"), Map(operator.key_at)
-    for entry in preload.entries:
-        jwt = known_text(entry)
-        if jwt and (account := read_claims(native, jwt._replace(at=entry.key_at), context)):
-            settings.entries.append(Entry(entry.key, entry.key_at, account_settings(account)))
-            if restricts_users(account):
-                server.restricted_accounts.add(entry.key)
-    accounts.read(Entry("accounts", operator.key_at, settings))
-    resolver = text_of(block_of(root, *_RESOLVER).get("type") or root.get(*_RESOLVER))
-    if not 0 < len(settings.entries) == len(preload.entries):
-        message = "the accounts, imports and exports in the operator's JWTs are not read"
-        native.incomplete(operator.key_at, message, NOT_MODELLED)
-    elif resolver is None or resolver.text.lower() not in ("mem", "memory"):
-        message = "the resolver receives accounts at run time; only those in `resolver_preload` are checked"
-        native.incomplete(operator.key_at, message, "preload every account, and then suppress this note")
 
 
 def _read_leaf_users(accounts: Accounts, block: Map) -> None:

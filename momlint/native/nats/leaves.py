@@ -25,6 +25,7 @@ from momlint.native.nats.leaf_faults import (
 from momlint.native.nats.logins import log_in
 from momlint.native.nats.mappings import apply_mappings
 from momlint.native.nats.meshes import Meshes, id_prefix
+from momlint.native.nats.operator_mode import check_resolvers
 from momlint.native.nats.permissions import Rule, reachable
 from momlint.native.nats.route_permissions import restrict_routes
 from momlint.native.nats.server import Leaf, User, server_of
@@ -49,6 +50,7 @@ def connect(files: Sequence[NativeFile], network: Network) -> None:
     leaves.link(remotes)
     apply_mappings(meshes, leaves.links)
     meshes.check_server_names()
+    check_resolvers(files)
 
 
 class _Remote(NamedTuple):

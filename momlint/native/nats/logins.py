@@ -6,7 +6,7 @@ from momlint.findings import Problem, Severity
 from momlint.native.form import Broker, NativeFile
 from momlint.native.nats.meshes import Meshes
 from momlint.native.nats.permissions import UNKNOWN, UNRESTRICTED
-from momlint.native.nats.server import Leaf, Server, User, server_of
+from momlint.native.nats.server import Leaf, Server, User, UserClaims, require_jwt, server_of
 from momlint.native.nats.validation import assumed
 from momlint.native.placeholders import unknown_names
 from momlint.native.settings import NOT_MODELLED
@@ -35,8 +35,8 @@ def log_in(native: NativeFile, leaf: Leaf, hub: NativeFile, meshes: Meshes) -> U
 
 
 def _jwt_user(native: NativeFile, leaf: Leaf, hub: Server) -> User | None:
-    if user := leaf.credentials:
-        return user._replace(permissions=UNKNOWN) if user.account in hub.restricted_accounts else user
+    if claims := leaf.credentials or hub.user_claims.get(leaf.nsc_name):
+        return _signed_user(native, leaf, hub, claims)
     if hub.operator != server_of(native).operator:
         return None
     message = (
@@ -46,6 +46,21 @@ def _jwt_user(native: NativeFile, leaf: Leaf, hub: Server) -> User | None:
         leaf.at, message, "supply the credentials file for the check; it needs only the JWT, not the seed"
     )
     return User(leaf.account)
+
+
+def _signed_user(native: NativeFile, leaf: Leaf, hub: Server, claims: UserClaims) -> User:
+    """Apply the scope of the signing key and the account's default permissions to a user."""
+    user = claims.user
+    require_jwt(hub, user.account, native, leaf.at)
+    if account := hub.account_claims.get(user.account):
+        if hub.has_all_jwts and claims.issuer not in (user.account, *account.signers):
+            _report_refusal(native, leaf, "the key that signed its user is not a signing key of the account")
+        user = (account.signers.get(claims.issuer) or user)._replace(account=user.account)
+        if user.permissions == UNRESTRICTED:
+            user = user._replace(permissions=account.default_permissions)
+    if not user.may_be_leaf:
+        _report_refusal(native, leaf, "its user lacks the connection type `LEAFNODE`")
+    return user
 
 
 def _configured_user(native: NativeFile, leaf: Leaf, hub: Server) -> User | None:

@@ -14,9 +14,10 @@ from momlint.native.context import Context
 from momlint.native.executable_launch import Startup
 from momlint.native.form import TOP, Address, Broker, NativeFile, Token
 from momlint.native.nats.accounts import Accounts
-from momlint.native.nats.authorization import OPERATOR, read_authorization
+from momlint.native.nats.authorization import read_authorization
 from momlint.native.nats.claims import read_claims, user_of
 from momlint.native.nats.mappings import read_mappings
+from momlint.native.nats.operator_mode import OPERATOR
 from momlint.native.nats.permissions import read_permissions
 from momlint.native.nats.server import Gateway, Leaf, Server
 from momlint.native.nats.subjects import is_valid
@@ -54,7 +55,12 @@ def read(file: File, context: Context) -> NativeFile:
     root, used = read_conf(native, context) if is_text else (Map(TOP), set())
     keys = {entry.key.lower() for entry in root.entries} & support_of("nats").sections["server"].keys()
     is_main = file.name.rpartition("/")[2] in ("nats.conf", "nats-server.conf")
-    native.fragment = bool(keys) and keys <= _SHARED_SETTINGS and not root.partial and not is_main
+    has_only_variables = not keys and "".join(entry.key for entry in root.entries).isupper()
+    native.fragment = (
+        (bool(keys) or has_only_variables) and keys <= _SHARED_SETTINGS and not root.partial and not is_main
+    )
+    if has_only_variables and not is_main:
+        used.update(entry.key for entry in root.entries)
     validate(native, root, used, context.version, is_whole=is_main or not keys.isdisjoint(_SERVER_SETTINGS))
     return read_server(Startup(native, is_text), root, used, context)
 
@@ -180,7 +186,7 @@ class _Reader:
         account = self.local_account(text_of(block.get("account", "local")))
         if account is None:
             return
-        path = known_text(block.get("credentials", "creds"))
+        path = text_of(block.get("credentials", "creds"))
         claims = read_claims(self.native, path, self.context) if path else None
         user = reveal(hide(urls[0].text).partition("://")[2].rpartition("@")[0].partition(":")[0])
         self.server.leaves.append(
@@ -193,6 +199,7 @@ class _Reader:
                 urls[0].at,
                 tls=block.get("tls") is not None,
                 credentials=user_of(claims) if claims else None,
+                nsc_name="/".join(path.text.split("/")[-3:]) if path else "",
                 is_hub=is_on(block.get("hub")),
             )
         )

@@ -18,6 +18,21 @@ class User(NamedTuple):
     may_be_leaf: bool = True
 
 
+class UserClaims(NamedTuple):
+    """The login that a user JWT states, and the public key that signed it."""
+
+    user: User
+    issuer: str
+
+
+class AccountClaims(NamedTuple):
+    """What an account JWT imposes on users. `signers` maps each signing key to its scope, if it has one."""
+
+    issued_at: int
+    default_permissions: Permissions
+    signers: dict[str, User | None]
+
+
 class Mappings(NamedTuple):
     """The subject mappings of an account. `renames` is None unless each one replaces a prefix of all its messages."""
 
@@ -37,7 +52,9 @@ class Leaf:
     at: At
     tls: bool = False
     #: The user in the remote's credentials file, if that was read.
-    credentials: User | None = None
+    credentials: UserClaims | None = None
+    #: The end of that file's path. nsc uses ``OPERATOR/ACCOUNT/USER.creds``.
+    nsc_name: str = ""
     #: Whether ``hub: true`` swaps the roles of the two servers.
     is_hub: bool = False
 
@@ -78,8 +95,13 @@ class Server:
     maps_certificates: bool = False
     #: Identifies the trusted operator. It is empty outside operator mode.
     operator: str = ""
-    #: The accounts whose JWT sets permissions for their users.
-    restricted_accounts: set[str] = field(default_factory=set)
+    #: The account JWTs by public key, and the users of the operator's store by `Leaf.nsc_name`.
+    account_claims: dict[str, AccountClaims] = field(default_factory=dict)
+    user_claims: dict[str, UserClaims] = field(default_factory=dict)
+    #: Whether `account_claims` counts as complete, so that a missing account is reported where it is used.
+    has_all_jwts: bool = False
+    #: The location of a resolver that exchanges JWTs with other servers, if its accounts were read.
+    resolver_at: At | None = None
     route_permissions: Permissions = UNRESTRICTED
     route_permissions_at: At | None = None
     mappings: dict[str, Mappings] = field(default_factory=dict)
@@ -98,3 +120,15 @@ def server_of(native: NativeFile) -> Server:
     """Return the `Server` of a nats-server configuration."""
     assert isinstance(native.server, Server)
     return native.server
+
+
+def allows_leaf(connection_types: list[Token]) -> bool:
+    """Return whether a user with these connection types may be a leaf node."""
+    return not connection_types or any(one.text.upper().startswith(("LEAFNODE", "$")) for one in connection_types)
+
+
+def require_jwt(server: Server, account: str, native: NativeFile, at: At) -> None:
+    """Report that a link in `native` uses an account whose JWT `server` lacks."""
+    if server.has_all_jwts and account not in server.account_claims:
+        message = f"the JWT of the account `{account[:56]}` is missing, so its imports and permissions are not checked"
+        native.incomplete(at, message, "correct the account, or add its JWT to the server's resolver")
