@@ -13,11 +13,16 @@ from momlint.inputs.kinds import may_be_input
 if TYPE_CHECKING:
     from momlint.inputs.gitignore import Ignores
 
-_SKIPPED_FOLDERS = {"node_modules", "__pycache__", "venv", "site-packages"}
+_SKIPPED_FOLDERS = {"node_modules", "__pycache__", "venv", "site-packages", "ISSUE_TEMPLATE"}
+#: Hidden folders in which people keep deployment files. Other hidden folders hold the state and caches of tools.
+_DEPLOYMENT_FOLDERS = {
+    ".ci", ".circleci", ".github", ".gitlab", ".devcontainer", ".docker", ".compose", ".k8s", ".kubernetes", ".helm",
+    ".deploy", ".deployment", ".infra",
+}  # fmt: skip
 
 
 class Walk:
-    """Searches folders breadth first, except for hidden and linked folders, ``node_modules`` and virtual environments.
+    """Searches folders breadth first. It skips links, most hidden folders, ``node_modules`` and virtual environments.
 
     `ignored` collects the files and folders that ``.gitignore`` files skip, and `failures` the unreadable folders.
     """
@@ -63,7 +68,7 @@ class Walk:
 
 
 def _is_searched(folder: str) -> bool:
-    return not folder.startswith(".") and folder not in _SKIPPED_FOLDERS
+    return folder in _DEPLOYMENT_FOLDERS if folder.startswith(".") else folder not in _SKIPPED_FOLDERS
 
 
 def slashed(path: str) -> str:
