@@ -42,6 +42,8 @@ class Request(NamedTuple):
     path: tuple[Scalar, ...]
     body: Value
     at: Scalar
+    #: Pairs each placeholder that stands for a missing value with the reason why it is missing.
+    causes: tuple[tuple[str, str], ...] = ()
 
 
 class Container(NamedTuple):

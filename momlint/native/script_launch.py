@@ -165,8 +165,11 @@ class ScriptLaunch:
         native.brokers.append(Broker("", native.at(self.container.service)))
         return native
 
-    def finish(self, native: NativeFile, *, has_config: bool) -> NativeFile:
-        """Report the scripts and mounts that could change the broker's configuration, and return the broker."""
+    def finish(self, native: NativeFile, *, has_config: bool, has_gap: bool = False) -> NativeFile:
+        """Report the scripts and mounts that could change the broker's configuration, and return the broker.
+
+        `has_gap` says that the caller has already reported the missing configuration.
+        """
         for path, writer in self.container.edited.items():
             folder, name = posixpath.split(path)
             is_many = re.fullmatch(self.signature.folder, folder if "*" in name or folder.endswith(".d") else path)
@@ -178,7 +181,7 @@ class ScriptLaunch:
             is_file = re.fullmatch(self.signature.config, posixpath.basename(mount.value))
             if is_file or (not has_config and re.fullmatch(self.signature.folder, mount.value.rstrip("/"))):
                 self.gap(mount, f"the content of the mount at `{mount.value}` is unknown")
-        if not (has_config or self._gaps or _STOCK_IMAGE.fullmatch(self.container.repository)):
+        if not (has_config or has_gap or self._gaps or _STOCK_IMAGE.fullmatch(self.container.repository)):
             self.gap(self.container.service, "the broker's configuration is inside a custom image")
         for at, message, help_ in self._gaps:
             native.incomplete(native.at(at), message, help_)

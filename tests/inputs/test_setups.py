@@ -93,3 +93,20 @@ def test_a_failover_script_that_reverses_a_link_is_not_a_loop():
     write({"compose.yaml": COMPOSE, "setup.sh": HEAD + ctl("south", "mq-north"), "failover.sh": HEAD + failover})
     assert verdict(check()).startswith("Proved")
     assert sorted(link["from"] for one in inspect(".") for link in one["links"]) == ["north", "south"]
+
+
+@pytest.mark.parametrize(("folder", "expected"), [(".github/e2e", ["MOM801 error"]), (".cache", [])])
+def test_hidden_deployment_folders_are_searched(folder, expected):
+    write({"app/compose.yaml": "services: {mq: {image: rabbitmq}}"})
+    write(LOOPS["container names"], folder)
+    assert codes(check()) == expected
+
+
+@pytest.mark.parametrize(
+    ("name", "more", "code"), [("all", "", "MOM805"), ("sites", "", "MOM816"), ("all", ctl("hub.example"), "MOM816")]
+)
+def test_a_start_script_with_a_policy_and_no_upstream(name, more, code):
+    policy = f"""rabbitmqctl set_policy f ^x '{{"federation-upstream-set": "{name}"}}' \\\n\n"""
+    compose = "services: {mq: {image: rabbitmq, volumes: ['./start.sh:/start.sh'], command: /start.sh}}"
+    write({"compose.yaml": compose, "start.sh": f"{HEAD}rabbitmq-server &\n{policy}{more}wait\n"})
+    assert codes(check()) == [f"{code} note"]

@@ -12,7 +12,7 @@ from momlint.native.context import Container, Context
 from momlint.native.form import NativeFile
 from momlint.native.placeholders import expand, unknown_names
 from momlint.native.rabbitmq import RABBITMQ
-from momlint.native.rabbitmq.model import PLUGIN_UNUSED, Inputs, NodeSettings, rabbit
+from momlint.native.rabbitmq.model import Inputs, NodeSettings, rabbit
 from momlint.native.rabbitmq.reader import load_inputs
 from momlint.native.script_launch import ScriptLaunch, Signature
 from momlint.native.support import support_of
@@ -70,10 +70,15 @@ def launch(container: Container, context: Context) -> NativeFile | None:
     for value in erlang:
         native.at(value)  # Lists the configuration files among the broker's inputs.
     _add_ports(native, startup, settings, erlang)
-    rabbit(native).node = _node(native, startup, settings, erlang, tuple(file.name for file in files))
+    rabbit(native).node = node = _node(native, startup, settings, erlang, tuple(file.name for file in files))
     is_configured = bool(files or definitions.static_shovels) or definitions.has_routing
-    _find_other_links(startup, has_definitions=is_configured)
-    return startup.finish(native, has_config=is_configured)
+    if command := startup.search(r"(?:set_parameter|declare parameter|api/parameters)[^\n;]*(?:shovel|federation)"):
+        startup.gap(command, "the start-up command declares shovels or federation upstreams", _EXPORT)
+    elif not is_configured and (plugin := _link_plugin(startup)):
+        message = "the shovel or federation plugin is enabled, but no definitions are loaded"
+        native.incomplete(native.at(plugin), message, _EXPORT)
+        node.plugin_note = native.problems[-1]
+    return startup.finish(native, has_config=is_configured, has_gap=node.plugin_note is not None)
 
 
 def _config_files(startup: ScriptLaunch) -> list[tuple[str, File]]:
@@ -159,7 +164,7 @@ def _node(
     files: tuple[str, ...],
 ) -> NodeSettings:
     """Return the settings that decide which cluster the node joins and where its MQTT clients publish."""
-    node = NodeSettings(files)
+    node = NodeSettings(files, has_start_command=bool(startup.commands))
     formation = {key: value for key, value in settings.items() if key.startswith("cluster_formation.")}
     names = [value for key, value in formation.items() if ".classic_config.nodes." in key]
     joins = startup.variable(*_JOIN_VARIABLES) or startup.search(r"""join_cluster\s+(?:--\w+\s+)*["']?([^\s"';&]+)""")
@@ -189,14 +194,8 @@ def _node(
     return node
 
 
-def _find_other_links(startup: ScriptLaunch, *, has_definitions: bool) -> None:
-    """Record the signs of shovels or federation that the definitions do not contain."""
-    command = startup.search(r"(?:set_parameter|declare parameter|api/parameters)[^\n;]*(?:shovel|federation)")
-    if command is not None:
-        startup.gap(command, "the start-up command declares shovels or federation upstreams", _EXPORT)
-    elif not has_definitions:
-        file, variable = startup.optional("/etc/rabbitmq/enabled_plugins"), startup.variable("RABBITMQ_PLUGINS")
-        sources = (file and _erlang_text(file), variable, *startup.commands)
-        plugin = next((one for one in sources if one and re.search("rabbitmq_(?:shovel|federation)", one.value)), None)
-        if plugin is not None:
-            startup.gap(plugin, PLUGIN_UNUSED, _EXPORT)
+def _link_plugin(startup: ScriptLaunch) -> Sourced | None:
+    """Return the place that enables the shovel or federation plugin."""
+    file, variable = startup.optional("/etc/rabbitmq/enabled_plugins"), startup.variable("RABBITMQ_PLUGINS")
+    sources = (file and _erlang_text(file), variable, *startup.commands)
+    return next((one for one in sources if one and re.search("rabbitmq_(?:shovel|federation)", one.value)), None)

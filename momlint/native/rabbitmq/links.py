@@ -14,7 +14,7 @@ from momlint.native.rabbitmq.bindings import check_bindings
 from momlint.native.rabbitmq.cluster_names import ClusterNames
 from momlint.native.rabbitmq.forwarding import Forwarding
 from momlint.native.rabbitmq.losses import find_losses
-from momlint.native.rabbitmq.model import PLUGIN_UNUSED, rabbit
+from momlint.native.rabbitmq.model import rabbit
 from momlint.native.rabbitmq.peers import Peers, VhostId
 from momlint.native.rabbitmq.permissions import check_permissions
 from momlint.native.rabbitmq.policies import check_policies
@@ -28,9 +28,8 @@ def connect(files: Sequence[NativeFile], network: Network) -> None:
     for native in files:
         server = rabbit(native)
         # A command that was not evaluated may declare anything.
-        has_gap = any(
-            one.code == "MOM816" and one.message != PLUGIN_UNUSED for one in native.problems[server.own_problems :]
-        )
+        plugin_note = server.node and server.node.plugin_note
+        has_gap = any(one.code == "MOM816" and one is not plugin_note for one in native.problems[server.own_problems :])
         server.definitions.partial |= server.definitions.open and has_gap
     peers = Peers(files, network)
     peers.resolve()
@@ -49,7 +48,7 @@ def connect(files: Sequence[NativeFile], network: Network) -> None:
     forwarding.run()
     check_queue_delivery(forwarding)
     for native in peers.files:
-        _check_vhosts(native, forwarding)
+        _check_vhosts(native, forwarding, has_links=bool(peers.pulls or peers.shovels or bridges))
     for native in files:
         check_permissions(native, network)
     names = ClusterNames(forwarding)
@@ -57,11 +56,11 @@ def connect(files: Sequence[NativeFile], network: Network) -> None:
     names.check_paths()
 
 
-def _check_vhosts(native: NativeFile, forwarding: Forwarding) -> None:
+def _check_vhosts(native: NativeFile, forwarding: Forwarding, *, has_links: bool) -> None:
     definitions = rabbit(native).definitions
     for name, vhost in definitions.vhosts.items():
         check_bindings(native, vhost)
-        check_policies(native, vhost)
+        check_policies(native, vhost, has_links=has_links)
         if not definitions.partial:
             find_losses(native, vhost, forwarding.traffic.tapped.get(VhostId(native.id, name), ()))
 
@@ -70,6 +69,6 @@ def _explain_plugins(files: Sequence[NativeFile], peers: Peers) -> None:
     """Withdraw the note about an unused plugin at each end of a link. Both ends usually enable the same plugins."""
     linked = {spot.file for _, _, *ends in (*peers.pulls, *peers.shovels) for spot in ends}
     for native in files:
-        leader = peers.by_file[native.id]
-        if leader.id in linked or rabbit(leader).definitions.has_routing:
-            native.problems[:] = [one for one in native.problems if one.message != PLUGIN_UNUSED]
+        leader, node = peers.by_file[native.id], rabbit(native).node
+        if node and (leader.id in linked or rabbit(leader).definitions.has_routing):
+            native.problems[:] = [one for one in native.problems if one is not node.plugin_note]

@@ -6,7 +6,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass, field, replace
 from typing import Final, Literal, NamedTuple, TypeAlias
 
-from momlint.findings import Severity
+from momlint.findings import Problem, Severity
 from momlint.native.context import Context, Request
 from momlint.native.form import Address, At, Link, NativeFile, Token
 from momlint.native.rabbitmq.declarations import Definitions, Upstream, Vhost
@@ -15,7 +15,6 @@ from momlint.source.origin import Sourced
 
 What: TypeAlias = Literal["exchange", "queue"]
 
-PLUGIN_UNUSED: Final = "the shovel or federation plugin is enabled, but no definitions are loaded"
 DECLARE_LINKS: Final = "to check the messages that it forwards, declare equivalent `links` in a manifest"
 
 
@@ -96,6 +95,10 @@ class NodeSettings:
     has_cookie: bool = False
     #: The location of a setting that changes the exchange or virtual host of MQTT clients.
     mqtt_override: At | None = None
+    #: The note that a link plugin is enabled without definitions. A link to or from the node withdraws it.
+    plugin_note: Problem | None = None
+    #: Whether the repository holds the command that starts the node.
+    has_start_command: bool = False
 
 
 @dataclass(slots=True)
@@ -111,6 +114,8 @@ class Rabbit:
     alternatives: list[list[Address]] = field(default_factory=list)
     #: The user name in the URI at each location.
     users: dict[At, str] = field(default_factory=dict)
+    #: The `Request.causes` of all API calls.
+    causes: dict[str, str] = field(default_factory=dict)
     node: NodeSettings | None = None
     link_ids: set[str] = field(default_factory=set)
     #: The number of problems after reading. Later ones come from the packaging.

@@ -4,18 +4,26 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
+from momlint.findings import Severity
 from momlint.native.form import NativeFile
 from momlint.native.rabbitmq.bindings import report_undeclared
 from momlint.native.rabbitmq.declarations import Policy, Vhost
 from momlint.native.rabbitmq.federation import federable_objects
-from momlint.native.rabbitmq.model import rabbit
+from momlint.native.rabbitmq.model import rabbit, set_severity
 from momlint.native.rabbitmq.patterns import example_names
 
 
-def check_policies(native: NativeFile, vhost: Vhost) -> None:
-    """Check the references of each policy, the objects that it applies to, and that each upstream is used."""
-    has_bad_reference = _check_references(native, vhost)
-    is_partial = rabbit(native).definitions.partial or any(one.definition.document.partial for one in vhost.policies)
+def check_policies(native: NativeFile, vhost: Vhost, *, has_links: bool) -> None:
+    """Check the references of each policy, the objects that it applies to, and that each upstream is used.
+
+    `has_links` says whether the deployment has any link.
+    """
+    definitions, has_bad_reference = rabbit(native).definitions, False
+    if not definitions.open or any(one.upstreams for one in definitions.vhosts.values()):
+        has_bad_reference = _check_references(native, vhost)
+    elif not definitions.partial:
+        _report_no_upstreams(native, vhost, has_links=has_links)
+    is_partial = definitions.partial or any(one.definition.document.partial for one in vhost.policies)
     objects = federable_objects(vhost)
     tied: set[Policy] = set()
     for policy in vhost.policies:
@@ -36,6 +44,25 @@ def check_policies(native: NativeFile, vhost: Vhost) -> None:
         _check_unused(native, vhost, is_partial=is_partial)
 
 
+def _report_no_upstreams(native: NativeFile, vhost: Vhost, *, has_links: bool) -> None:
+    """Report the federation policies of a broker whose set-up commands declare no upstream.
+
+    The set `all` may be empty. That is assumed only if the broker's start-up is known and no proof depends on it.
+    """
+    node = rabbit(native).node
+    help_ = "declare the upstreams in the same place as the policy"
+    for policy in vhost.policies:
+        uses_all = policy.definition.string("federation-upstream-set") == "all"
+        if uses_all and node and node.has_start_command and not has_links:
+            message = f"the federation policy `{policy.name}` starts no link, because no upstream is declared"
+            native.report("MOM805", policy.at, message, help_, label="no upstream", about={"filter": ""})
+            set_severity(native, Severity.NOTE)
+        elif policy.federates:
+            native.incomplete(
+                policy.at, f"the upstreams of the federation policy `{policy.name}` were not found", help_
+            )
+
+
 def _check_references(native: NativeFile, vhost: Vhost) -> bool:
     """Report and return whether a policy or set names an upstream or set that is not declared."""
     before = len(native.problems)
@@ -52,13 +79,6 @@ def _check_references(native: NativeFile, vhost: Vhost) -> bool:
         if name and name.text != "all" and name.text not in vhost.sets:
             message = f"the upstream set `{name.text}` is not declared, so the policy `{policy.name}` starts no link"
             missing.append((name, message, "set"))
-    definitions = rabbit(native).definitions
-    if definitions.open and not any(one.upstreams for one in definitions.vhosts.values()):
-        for policy in vhost.policies:
-            if policy.federates and not definitions.partial:
-                message = f"the upstreams of the federation policy `{policy.name}` were not found"
-                native.incomplete(policy.at, message, "declare the upstreams in the same place as the policy")
-        return False
     for reference in missing:
         report_undeclared(native, *reference)
     return len(native.problems) > before

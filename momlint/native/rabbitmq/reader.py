@@ -42,6 +42,7 @@ def load_inputs(native: NativeFile, inputs: Inputs) -> None:
         definitions.vhosts[default.name] = default
     keys = {name: "" if name == "/" or len(definitions.vhosts) == 1 else name for name in definitions.vhosts}
     native.server = server = Rabbit(definitions, keys, inputs)
+    server.causes = dict(cause for request in inputs.requests for cause in request.causes)
     hosts: set[str] = set()
     if definitions.cluster is not None:
         native.called = definitions.cluster.text

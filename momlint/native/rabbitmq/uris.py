@@ -9,6 +9,7 @@ from urllib.parse import unquote
 
 from momlint.native.addresses import read_address
 from momlint.native.form import Address, NativeFile, Token
+from momlint.native.placeholders import unknown_names
 from momlint.native.rabbitmq.model import rabbit
 
 _PORTS: Final = {"amqp": 5672, "amqps": 5671}
@@ -40,7 +41,7 @@ def _address(native: NativeFile, uri: Token) -> Address | None:
     scheme, separator, _ = uri.text.partition("://")
     # The path is checked in its decoded form, because percent escapes can look like a placeholder.
     origin = "/".join(found.text.split("/")[:3]) if separator else uri.text
-    if native.is_unknown(f"{origin} {found.path}", uri.at, "URI"):
+    if _report_cause(native, uri) or native.is_unknown(f"{origin} {found.path}", uri.at, "URI"):
         return found if found.unknown and found.host else None
     port = _PORTS.get(scheme.lower())
     if not separator or port is None:
@@ -49,3 +50,11 @@ def _address(native: NativeFile, uri: Token) -> Address | None:
             native.report("MOM813", uri.at, message, 'write `"uri": "amqp://<host>:5672"`')
         return None
     return found._replace(port=(found.port or port) if found.host else None)
+
+
+def _report_cause(native: NativeFile, uri: Token) -> bool:
+    """Report why a URI is unknown, if the packaging gives a reason. Return whether it does."""
+    if cause := rabbit(native).causes.get(uri.text):
+        help_ = f"pass the URI with `--var {unknown_names(uri.text)[0]}=VALUE`"
+        native.incomplete(uri.at, f"the URI is unknown, because {cause}", help_)
+    return bool(cause)

@@ -95,3 +95,32 @@ def test_definitions_from_a_config_map():
     data = {"d.json": document("v", **SCENARIOS["replay"].sections)}
     report = checked(cluster, {"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "d"}, "data": data})
     assert (codes(report), report.summary.deployments) == (["MOM801 error"], 1)
+
+
+@pytest.mark.parametrize(
+    ("change", "expected"),
+    [
+        ({"spec": None}, []),
+        ({"spec": {}}, []),
+        ({"apiVersion": "rabbitmq.com.example.org/v1"}, []),
+        ({}, ["MOM816 note"]),
+    ],
+)
+def test_scaffolds_are_ignored(change, expected):
+    assert codes(checked(custom("RabbitmqCluster", "a"), custom("Shovel", "s", name="s") | change)) == expected
+
+
+@pytest.mark.parametrize(
+    ("secrets", "state"),
+    [
+        ([], "is not in the repository"),
+        ([secret("hub", uri="")], "is empty"),
+        ([secret("hub", uri="hunter2")], "is encrypted or is not a URI"),
+    ],
+)
+def test_an_unknown_uri_names_its_secret_key(secrets, state):
+    policy = topology("Policy", "a", pattern="", definition={"federation-upstream": "x"})
+    (finding,) = checked(*secrets, topology("Federation", "a", uriSecret={"name": "hub"}), policy).findings
+    assert finding.message == f"the URI is unknown, because the key `uri` of the Secret `hub` {state}"
+    assert "--var hub_uri=" in finding.help
+    assert "Proved" in run("check", ".", "--engine", "graph", "--var", "hub_uri=amqp://hub.example")[1]

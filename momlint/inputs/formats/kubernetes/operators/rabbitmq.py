@@ -24,13 +24,15 @@ _MAX_REPLICAS = 100
 def read(cluster: Cluster) -> None:
     """Add a pod for each ``RabbitmqCluster``, and API calls for the objects that refer to a cluster."""
     brokers: dict[tuple[str, int | None], Pod | Setup] = {}
-    for resource in cluster.of_kind("RabbitmqCluster", group=_GROUP):
+    for resource in _objects(cluster, "RabbitmqCluster"):
         with cluster.reading(resource):
             cluster.pods.append(_pod(resource))
             brokers.update(
                 {(name, None): cluster.pods[-1] for name in dns_names(resource.name.value, resource.namespace)}
             )
-    for resource in cluster.of_kind(*KINDS, group=_GROUP):
+    for resource in _objects(cluster, *KINDS):
+        if resource.body.get("spec") in (None, {}):
+            continue  # A scaffold names no cluster, so the operator cannot apply it.
         with cluster.reading(resource):
             setup = _reference(resource, cluster)
             broker = brokers.get((setup.host, None)) or brokers.setdefault((setup.host, setup.port), setup)
@@ -41,6 +43,11 @@ def read(cluster: Cluster) -> None:
             except Invalid as error:
                 # As a problem of the broker, this prevents findings about the missing object.
                 broker.problems.append(replace(error.problem, message=f"this {resource.kind} was not read: {error}"))
+
+
+def _objects(cluster: Cluster, *kinds: str) -> list[Resource]:
+    """Return the objects that the operators watch. They ignore other API groups."""
+    return [one for one in cluster.of_kind(*kinds) if one.api_version.partition("/")[0] == _GROUP]
 
 
 def _pod(resource: Resource) -> Pod:

@@ -56,12 +56,13 @@ def requests_of(resource: Resource, cluster: Cluster) -> list[Request]:
         is_zero = isinstance(value, Scalar) and value.value == {"maxHops": "0", "pattern": None}.get(field, "")
         if value and not is_zero:
             body.put(spec.at[field].with_value(_api_key(field)), value)
+    causes: dict[str, str] = {}
     if resource.kind in _URIS:
         for key in _URIS[resource.kind]:
-            body.put(resource.name.with_value(_api_key(key)), _uris(resource, cluster, key))
+            body.put(resource.name.with_value(_api_key(key)), _uris(resource, cluster, key, causes))
         parameter, body = body, Table()
         body.put(resource.name.with_value("value"), parameter)
-    request = Request("POST" if resource.kind == "Binding" else "PUT", path, body, resource.name)
+    request = Request("POST" if resource.kind == "Binding" else "PUT", path, body, resource.name, tuple(causes.items()))
     return [request, *(_partitions(resource, *path[1:]) if resource.kind == "SuperStream" else ())]
 
 
@@ -84,16 +85,24 @@ def _segment(part: str, resource: Resource, cluster: Cluster) -> Scalar:
     raise Invalid(resource.name, f"it has no `spec.{field}`")
 
 
-def _uris(resource: Resource, cluster: Cluster, key: str) -> list[Value]:
-    """Return the comma-separated URIs in a Secret. They are located at the reference, where the link is defined."""
+def _uris(resource: Resource, cluster: Cluster, key: str, causes: dict[str, str]) -> list[Value]:
+    """Return the comma-separated URIs in a Secret. They are located at the reference, where the link is defined.
+
+    A missing value becomes a variable, and `causes` gets the reason.
+    """
     name = resource.spec.table("uriSecret").scalar("name")
     if name is None:
         raise Invalid(resource.name, "it has no `spec.uriSecret`")
     value = cluster.value("Secret", name.value, resource.namespace, key)
-    if value is None or "://" not in value.value:
-        # The value is absent, encrypted, or filled in at deployment.
-        return [name.with_value(value.value) if value and value.unset else unknown(name, f"{name.value}_{key}")]
-    return [name.with_value(uri.strip()) for uri in re.split(r",(?=\s*amqp)", value.value)]
+    if value and ("://" in value.value or value.unset):
+        return [name.with_value(uri.strip()) for uri in re.split(r",(?=\s*amqp)", value.value)]
+    if cluster.find("Secret", name.value, resource.namespace) is None:
+        state = "is not in the repository"
+    else:
+        state = "is encrypted or is not a URI" if value and value.value.strip() else "is empty"
+    variable = unknown(name, f"{name.value}_{key}")
+    causes[variable.value] = f"the key `{key}` of the Secret `{name.value}` {state}"
+    return [variable]
 
 
 def _partitions(resource: Resource, vhost: Scalar, name: Scalar) -> Iterator[Request]:
