@@ -111,10 +111,11 @@ def _merge_repeats(files: Sequence[NativeFile], names: dict[tuple[str, str], str
     """Remove exact repeats of a connector, and return whether parallel flows count as one.
 
     Connectors with one name replace each other, and MirrorMaker processes share the work of a flow. Connectors with
-    different names each send a copy.
+    different names each send a copy. MirrorMaker 1 and 2 are often the two stages of a migration.
     """
     versions: dict[tuple[object, ...], set[tuple[tuple[str, bool], ...]]] = {}
     has_process = False
+    generations: set[bool] = set()
     for native in files:
         flows: list[Flow] = native.server if isinstance(native.server, list) else []
         for flow in flows:
@@ -122,19 +123,21 @@ def _merge_repeats(files: Sequence[NativeFile], names: dict[tuple[str, str], str
             key = flow.connector, names[native.id, flow.link.broker], names[flow.link.other], flow.add, flow.target
             filters = tuple((one.filter, one.denied) for one in flow.passes)
             has_process |= flow.connector is None
+            generations.add(flow.is_legacy)
             if filters in versions.setdefault(key, set()) and flow.connector is not None:
                 native.links.remove(flow.link)
             versions[key].add(filters)
-    return has_process or any(len(one) > 1 for one in versions.values())
+    return has_process or len(generations) > 1 or any(len(one) > 1 for one in versions.values())
 
 
 def _report_merged_connectors(files: Sequence[NativeFile], names: dict[tuple[str, str], str]) -> None:
     """Report independent parallel flows. Their duplicates are not found where parallel flows count as one."""
-    first: dict[tuple[str, str, str], str | None] = {}
+    first: dict[tuple[str, str, str], object] = {}
     for native in files:
         for flow in native.server if isinstance(native.server, list) else ():
             key = names[native.id, flow.link.broker], names[flow.link.other], flow.add
-            if first.setdefault(key, flow.connector) != flow.connector:
+            sender = id(flow) if flow.is_legacy and flow.connector is None else flow.connector
+            if first.setdefault(key, sender) != sender:
                 message = "another connector or process joins the same clusters, and duplicates are not checked"
                 native.incomplete(flow.link.at, message, "exclude the files that are not deployed together")
 

@@ -29,7 +29,7 @@ def connectors_in(native: NativeFile, file: str, text: Text) -> list[Connector]:
     """Return the connectors in a JSON or properties file. Report a syntax error in `native`."""
     source = Source(file, text, folder_of(file))
     if not text.text.lstrip().startswith(("{", "[")):
-        return list(_search(_properties(source)))
+        return list(_search(properties_table(source)))
     try:
         return list(_search(parse_json(Scalar(text.text, source, 0, len(text.text), text.text))))
     except Invalid as error:
@@ -38,7 +38,9 @@ def connectors_in(native: NativeFile, file: str, text: Text) -> list[Connector]:
         return []
 
 
-def _properties(source: Source) -> Table:
+def properties_table(source: Source) -> Table:
+    """Return the settings of a properties file."""
+
     def scalar(token: Token) -> Scalar:
         start, end = (source.text.starts[line - 1] + column - 1 for line, column in token.at.span)
         return Scalar(token.text, source, start, end, token.text)

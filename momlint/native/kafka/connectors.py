@@ -3,13 +3,13 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator, Sequence
-from typing import Final, NamedTuple
+from collections.abc import Sequence
+from typing import Final
 
 from momlint.native.context import Context
 from momlint.native.form import At, Broker, NativeFile, Token
 from momlint.native.kafka.connect_api import Connector
-from momlint.native.kafka.flows import FlowReader
+from momlint.native.kafka.flows import FlowReader, ListValue
 from momlint.native.kafka.hosts import identifiers
 from momlint.native.placeholders import PLACEHOLDER, unknown_names
 from momlint.source.origin import Sourced
@@ -24,15 +24,6 @@ _SERVERS: Final = {
     "source": ("source.consumer.bootstrap.servers", "source.cluster.bootstrap.servers", "consumer.bootstrap.servers"),
     "target": (_OVERRIDE, "target.cluster.bootstrap.servers", "target.admin.bootstrap.servers"),
 }
-
-
-class _Value(NamedTuple):
-    text: str
-    at: At
-    parts: Sequence[Token] = ()
-
-    def items(self) -> Iterator[Token]:
-        return iter(self.parts)
 
 
 def add_connectors(
@@ -63,7 +54,7 @@ class _Reader(FlowReader):
             self.providers.add(provider[1])
         return super().resolve(placeholder)
 
-    def located(self, scalar: Scalar) -> _Value:
+    def located(self, scalar: Scalar) -> ListValue:
         """Fill the placeholders of a value and locate its items."""
         text = PLACEHOLDER.sub(lambda match: self.resolve(match[0]), scalar.value)
         cut, at = Slicer(scalar).cut, self.native.at(scalar.sourced())
@@ -71,9 +62,9 @@ class _Reader(FlowReader):
             Token(one[0], self.native.at(cut(*one.span()).sourced()) if text == scalar.value else at)
             for one in re.finditer(r"[^,\s](?:[^,]*[^,\s])?", text)
         ]
-        return _Value(text, at, parts)
+        return ListValue(text, at, parts)
 
-    def value(self, flow: str, key: str) -> _Value | None:
+    def value(self, flow: str, key: str) -> ListValue | None:
         config = self.configs[flow]
         scalar = config.scalar(key)
         if scalar is None and key in ("source.cluster.alias", "target.cluster.alias"):
@@ -83,7 +74,7 @@ class _Reader(FlowReader):
     def has_own_topics(self, flow: str) -> bool:
         return "topics" in self.configs[flow]
 
-    def replicates(self, config: Table, class_: _Value) -> bool:
+    def replicates(self, config: Table, class_: ListValue) -> bool:
         """Return whether a connector is MirrorMaker's. Report others that replicate between clusters."""
         name = class_.text.strip().rpartition(".")[2].removesuffix("Connector")
         if name == "MirrorHeartbeat":

@@ -10,7 +10,7 @@ import re
 from abc import ABC, abstractmethod
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass
-from typing import Final, Protocol
+from typing import Final, NamedTuple, Protocol
 
 from momlint.native.addresses import read_address
 from momlint.native.context import Context
@@ -27,7 +27,7 @@ _IDENTITY: Final = ("IdentityReplicationPolicy", "LegacyReplicationPolicy")
 _DEFAULT: Final = "DefaultReplicationPolicy"
 #: A config provider reference: ``${provider:path:key}`` or ``${provider:key}``.
 _PROVIDER: Final = re.compile(r"\$\{([\w-]+):(?:([^{}:]*):)?([^{}:]+)\}")
-_DECLARE_LINKS: Final = "to check these flows, declare equivalent `links` in a manifest"
+DECLARE_LINKS: Final = "to check these flows, declare equivalent `links` in a manifest"
 #: Connect's internal topics before Kafka 4.0, which narrowed the rule to MirrorMaker's own topics.
 _FORMERLY_INTERNAL: Final = ("*-internal", "*.internal")
 #: The default of `topics.exclude`, without the topics that are always internal.
@@ -49,6 +49,18 @@ class Value(Protocol):
         """Yield its comma-separated items."""
 
 
+class ListValue(NamedTuple):
+    """A `Value` that is already split into its items."""
+
+    text: str
+    at: At
+    parts: Sequence[Token] = ()
+
+    def items(self) -> Iterator[Token]:
+        """Yield the items."""
+        return iter(self.parts)
+
+
 @dataclass(slots=True)
 class Flow:
     """An enabled flow, before loop prevention is added.
@@ -56,7 +68,8 @@ class Flow:
     `target` is the target's alias. `add` is the topic prefix. `separator` is None if the flow keeps topic names.
     `heartbeats` holds the prefix and separator of heartbeat topics, if they bypass the topic list.
     `emits` says whether heartbeats are published, and is None if that is unknown.
-    `connector` is the name of a Kafka Connect connector, or None for a flow in ``mm2.properties``.
+    `connector` is the name of a Kafka Connect connector, or None for a flow in ``mm2.properties``. For a MirrorMaker 1
+    flow (`is_legacy`), it identifies the consumer group, and is None if that is unknown.
     """
 
     link: Link
@@ -68,6 +81,7 @@ class Flow:
     heartbeats: tuple[str, str] | None
     emits: bool | None = None
     connector: str | None = None
+    is_legacy: bool = False
 
 
 class FlowReader(ABC):
@@ -154,7 +168,7 @@ class FlowReader(ABC):
         transforms = self.value(flow, "transforms")
         if transforms is not None and transforms.text.strip():
             message = "transforms can rename or drop records, so flows that use them are not checked"
-            self.native.incomplete(transforms.at, message, _DECLARE_LINKS)
+            self.native.incomplete(transforms.at, message, DECLARE_LINKS)
             return None
         policy = self.value(flow, "replication.policy.class")
         if self.is_unknown(policy, "replication policy"):
@@ -164,14 +178,14 @@ class FlowReader(ABC):
             return "", None
         if policy is not None and name not in ("", _DEFAULT):
             message = f"momlint does not know how `{name[:80]}` names topics, so its flows are not checked"
-            self.native.incomplete(policy.at, message, _DECLARE_LINKS)
+            self.native.incomplete(policy.at, message, DECLARE_LINKS)
             return None
         given = self.value(flow, "replication.policy.separator")
         if self.is_unknown(given, "separator"):
             return None
         if given is not None and not given.text and alias:
             message = "momlint does not check flows that add an alias without a separator"
-            self.native.incomplete(given.at, message, _DECLARE_LINKS)
+            self.native.incomplete(given.at, message, DECLARE_LINKS)
             return None
         separator = "." if given is None else given.text
         return alias + separator, separator or None
@@ -216,7 +230,7 @@ class FlowReader(ABC):
         custom = self.value(flow, "topic.filter.class")
         if custom is not None and not custom.text.strip().endswith(".DefaultTopicFilter"):
             message = "momlint does not know which topics this filter class replicates"
-            self.native.incomplete(custom.at, message, _DECLARE_LINKS, is_filter=True)
+            self.native.incomplete(custom.at, message, DECLARE_LINKS, is_filter=True)
             return [*passes, Pass("*", "", add, place)] if self.context.widen else []
         denied, included = [Token(one, place) for one in _EXCLUDED if one not in internal], [Token("*", place)]
         guessed: list[Token] = []
@@ -225,7 +239,7 @@ class FlowReader(ABC):
             denied, guessed = read_topic_list(self.native, excluded.items(), "topics.exclude")
         if (topics := self.value(flow, "topics")) is not None:
             included, possible = read_topic_list(self.native, topics.items(), "topics")
-        for one in [*included] if not self.context.version.at_least(4) else ():
+        for one in [*included] if _FORMERLY_INTERNAL[0] in internal else ():
             if any(covers(glob, one.text) for glob in _FORMERLY_INTERNAL):
                 included.remove(one)
                 reason = f"MirrorMaker does not replicate `{one.text}`, because it counts as an internal topic"

@@ -1,4 +1,4 @@
-"""Finds the configuration of a MirrorMaker 2 or Kafka Connect container. A plain Kafka broker is not read."""
+"""Finds the configuration of a MirrorMaker or Kafka Connect container. A plain Kafka broker is not read."""
 
 from __future__ import annotations
 
@@ -6,19 +6,18 @@ from typing import Final
 
 from momlint.native.context import Container, Context
 from momlint.native.form import NativeFile
-from momlint.native.kafka import MIRRORMAKER, is_connector
+from momlint.native.kafka import MIRRORMAKER, is_connector, legacy
 from momlint.native.kafka.connect_api import apply_requests
 from momlint.native.kafka.connectors import add_connectors
 from momlint.native.kafka.reader import read
 from momlint.native.script_launch import ScriptLaunch, Signature
 
 _PROGRAM: Final = r"(?:\bconnect-mirror-maker(?:\.sh)?|\bconnect\.mirror\.MirrorMaker)(?![\w.])"
-_LEGACY: Final = r"\bkafka-mirror-maker(?:\.sh)?\s|\bkafka\.tools\.MirrorMaker\b"
 _WORKER: Final = r"\bconnect-(?:distributed|standalone)\b"
 _WORKER_SERVERS: Final = ("CONNECT_BOOTSTRAP_SERVERS", "KAFKA_CONNECT_BOOTSTRAP_SERVERS")
 _SIGNATURE: Final = Signature(
     image=r"mirror-?maker|(?:^|-)mm2(?:$|-)",
-    server=f"{_PROGRAM}|{_LEGACY}",
+    server=f"{_PROGRAM}|{legacy.PROGRAM}",
     client=r"\bkafka-(?:server-start|topics|console)",
     config=r"(?:mm2|connect-mirror-maker)\.properties",
     folder=r"/(?:etc|opt)/(?:mm2|mirror-?maker2?)",
@@ -28,6 +27,10 @@ _SIGNATURE: Final = Signature(
 def launch(container: Container, context: Context) -> NativeFile | None:
     """Read the flows that a container runs, or return None if it does not run MirrorMaker."""
     startup = ScriptLaunch(MIRRORMAKER, _SIGNATURE, container, context)
+    if startup.search(legacy.PROGRAM) or startup.variable(f"{legacy.STRIMZI}include"):
+        if other := startup.search(_PROGRAM):
+            startup.gap(other, "momlint does not read MirrorMaker 2 in a container that also runs MirrorMaker 1")
+        return legacy.read_legacy(startup)
     if not startup.search(_SIGNATURE.server):
         if container.requests or (container.product and not startup.standard_paths()):
             return _worker(startup)
@@ -36,10 +39,6 @@ def launch(container: Container, context: Context) -> NativeFile | None:
             return None
         if not startup.standard_paths() and any(is_connector(file.data) for file in startup.candidates()):
             return None
-    legacy = startup.search(_LEGACY)
-    if legacy is not None:
-        startup.gap(legacy, "momlint does not read MirrorMaker 1", "declare equivalent `links` in a manifest")
-        return startup.finish(startup.stock(), has_config=False)
     named = startup.search(_PROGRAM + r"""["']?\s+(?:-daemon\s+)?["']?([^\s"';&|-][^\s"';&|]*)""")
     file = startup.config(named, startup.standard_paths())
     if file is None:

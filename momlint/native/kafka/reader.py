@@ -3,9 +3,11 @@
 from __future__ import annotations
 
 import re
+from dataclasses import replace
 from itertools import permutations
 from typing import Final
 
+from momlint.findings import Severity
 from momlint.native.context import Context
 from momlint.native.form import TOP, At, Broker, NativeFile, Token
 from momlint.native.java_placeholders import fill
@@ -198,7 +200,15 @@ class _Reader(FlowReader):
             near = get_close_matches(name, _ROUTING_KEYS if arrow else _ROUTING_KEYS[:-1], 1, 0.85)
             if near and reported < _MAX_NOTES:
                 reported += 1
-                message = f"unknown property `{key[:80]}`; did you mean `{near[0]}`?"
-                self.native.report(
-                    "MOM814", setting.key.at, message, "check the spelling; momlint ignores this setting"
-                )
+                self.report_misspelling(setting.key, near[0])
+
+    def report_misspelling(self, key: Token, meant: str) -> None:
+        """Report an unknown key. A quoted key is no setting in any version, so it leaves nothing unchecked."""
+        if key.text.strip("\"'") == meant:
+            message = f"MirrorMaker ignores `{key.text}`, because quotes are part of a property's name"
+            help_ = "remove the line, or remove its quotes and check the file again"
+            self.native.report("MOM805", key.at, message, help_, label="never used")
+            self.native.problems[-1] = replace(self.native.problems[-1], severity=Severity.NOTE)
+        else:
+            message = f"unknown property `{key.text[:80]}`; did you mean `{meant}`?"
+            self.native.report("MOM814", key.at, message, "check the spelling; momlint ignores this setting")

@@ -1,4 +1,4 @@
-"""Translates Strimzi's ``KafkaMirrorMaker2`` and ``KafkaConnector`` resources to Kafka Connect API calls."""
+"""Translates Strimzi's replication resources to Kafka Connect API calls and MirrorMaker 1 settings."""
 
 from __future__ import annotations
 
@@ -7,10 +7,12 @@ from dataclasses import replace
 
 from momlint.inputs.formats.kubernetes.cluster import Cluster, Pod
 from momlint.inputs.formats.kubernetes.objects import Resource, tables
+from momlint.inputs.formats.kubernetes.operators.mirror_drafts import draft_problems
 from momlint.inputs.formats.kubernetes.operators.mirror_procedures import replacement_problem
 from momlint.native.context import Request
 from momlint.native.kafka.connect_api import merged
 from momlint.native.kafka.hosts import NAMESPACE
+from momlint.native.kafka.legacy import STRIMZI
 from momlint.native.placeholders import unknown_names
 from momlint.source.values import Invalid, Scalar, Table, table_of
 
@@ -32,15 +34,30 @@ def read(cluster: Cluster) -> None:
             if problem := replacement_problem(resource, cluster):
                 pod.requests, pod.problems = [], [problem]
             _add(cluster, pod)
+    for pod, problem in draft_problems([one for one in cluster.pods if one.owner.kind == "KafkaMirrorMaker2"], cluster):
+        pod.requests, pod.problems = [], [problem]
     for resource in cluster.of_kind("KafkaConnector"):
         with cluster.reading(resource):
             _add(cluster, _connector(resource, cluster))
     for resource in cluster.of_kind("KafkaMirrorMaker"):
-        pod = _worker(resource, Table())
-        pod.problems.append(
-            resource.name.problem("momlint does not read MirrorMaker 1", "declare equivalent `links` in a manifest")
-        )
-        _add(cluster, pod)
+        with cluster.reading(resource):
+            if resource.spec.string("replicas") != "0":
+                cluster.pods.append(_legacy(resource))
+
+
+def _legacy(resource: Resource) -> Pod:
+    """Return a MirrorMaker 1 process. Its variables hold the topic pattern and the client settings."""
+    spec = resource.spec
+    topics = spec.scalar("include") or spec.scalar("whitelist")
+    if topics is None or not topics.value:
+        raise Invalid(resource.name, "it needs `include` or `whitelist`")
+    pod = _worker(resource, spec)
+    pod.environment[f"{STRIMZI}include"] = topics
+    for name in ("consumer", "producer"):
+        client = spec.table(name)
+        settings = {**_connection(client), "group.id": client.scalar("groupId")}
+        pod.environment |= {f"{STRIMZI}{name}.{key}": one for key, one in settings.items() if one}
+    return pod
 
 
 def _add(cluster: Cluster, pod: Pod) -> None:
@@ -108,10 +125,13 @@ def _listed(alias: Scalar | None, mirror: Scalar, pod: Pod) -> Table | None:
 
 def _end(end: str, cluster: Table) -> Table:
     """Return the connector settings for the ``source`` or ``target`` cluster."""
-    settings = {"alias": cluster.scalar("alias"), "bootstrap.servers": cluster.scalar("bootstrapServers")}
-    if cluster.get("tls") is not None:
-        settings["security.protocol"] = cluster.at["tls"].with_value("SSL")
+    settings = {"alias": cluster.scalar("alias"), **_connection(cluster)}
     return table_of(**{f"{end}.cluster.{key}": value for key, value in settings.items() if value})
+
+
+def _connection(client: Table) -> dict[str, Scalar | None]:
+    protocol = None if client.get("tls") is None else client.at["tls"].with_value("SSL")
+    return {"bootstrap.servers": client.scalar("bootstrapServers"), "security.protocol": protocol}
 
 
 def _requests(name: Scalar, config: Table, connector: Table, worker: Table) -> Iterator[Request]:
