@@ -13,6 +13,7 @@ from momlint.source.origin import Sourced
 _SERVER: Final = re.compile(
     r"(?:\S*/)?(?:mosquitto|nats-(?:streaming-)?server|gnatsd|rabbitmq-server|start_vernemq|artemis run"
     r"|(?:emqx|nanomq|vernemq|activemq) (?:start|foreground|console)|bitnami/scripts/\w+/run\.sh|confluent/docker/run"
+    r"|kafka-mirror-maker(?:\.sh)?|(?:kafka-run-class(?:\.sh)?|java) (?:.* )?kafka\.tools\.MirrorMaker"
     r"|(?:qd|sk)routerd|connect-(?:mirror-maker|distributed|standalone)(?:\.sh)?|java .*activemq.* start)(?!\S)"
 )
 _QUERY_FLAGS: Final = frozenset(("-t", "--test-config", "-sl", "--signal", "-h", "--help", "--version"))

@@ -36,7 +36,9 @@ _STOCK_IMAGE: Final = re.compile(
     r"|(?:apache|rmohr|webcenter|symptoma|vromero|artemiscloud|arkmq-org)/(?:activemq|artemis|arkmq)[\w-]*)"
 )
 #: Start-up scripts that ship with the images.
-_STOCK_SCRIPT: Final = re.compile(r"docker-(?:entrypoint|run)\.sh$|^/opt/bitnami/scripts/|connect-mirror-maker\.sh$")
+_STOCK_SCRIPT: Final = re.compile(
+    r"docker-(?:entrypoint|run)\.sh$|^/opt/bitnami/scripts/|(?:(?:connect|kafka)-mirror-maker|kafka-run-class)\.sh$"
+)
 
 
 class Signature(NamedTuple):

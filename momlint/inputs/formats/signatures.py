@@ -53,7 +53,10 @@ _KIND = r"""\bkind"? *: *["']?"""
 _CONFIG_FILE = r"(?:(?:mosquitto|emqx|nanomq|vernemq|nats(?:-server)?)\.conf|(?:activemq|broker)\.xml|mm2\.properties)"
 _BROKERS = (b"mosquitto", b"emqx", b"nanomq", b"vernemq", b"nats", b"activemq", b"broker.xml", b"mm2")
 #: A broker protocol inside the `input` or `output` block of a pipeline.
-_BROKER_END = r": *\n(?:(?: .*)?\n){0,20}? [ -]*+(?:mqtt|nats\w*|amqp_\w+|kafka\w*|redpanda\w*): *$"
+_BROKER_END = (
+    r"(?:_resources)?:(?:.*\n(?:(?:\1[ -].*| *)\n){0,200}?\1[ -]++|.{0,200}?[{,] *)"
+    r"(?:mqtt|nats\w*|amqp_\w+|kafka\w*|redpanda\w*): *(?:$|[{&*])"
+)
 _HTTP_WRITE = r"(?i)\b(?:-?X)?(?:put|post)\b"
 
 SIGNATURES = (
@@ -306,10 +309,17 @@ SIGNATURES = (
     Signature(
         "the Kafka replication set-up",
         _MIRROR,
+        _LAUNCHERS,
+        (b"mirror&maker",),
+        r"\b(?:kafka-mirror-maker|kafka\.tools\.MirrorMaker)(?s:.{0,400}?)--(?:whitelist|include)",
+        is_command=True,
+    ),
+    Signature(
+        "the Kafka replication set-up",
+        _MIRROR,
         _PACKAGING,
-        (b"mirror&maker", b"replicator", b"cluster-link", b"cluster_link", b"clusterlink"),
-        r"\b(?:kafka-mirror-maker|kafka\.tools\.MirrorMaker)(?s:.{0,400}?)--(?:whitelist|include)"
-        r"|\bkafka-cluster-links\b.{0,400}--create"
+        (b"replicator", b"cluster-link", b"cluster_link", b"clusterlink"),
+        r"\bkafka-cluster-links\b.{0,400}--create"
         r"""|\bresource +"(?:aws_msk_replicator|confluent_cluster_link|aiven_mirrormaker_replication_flow)\""""
         r"|AWS::MSK::Replicator"
         r"|platform\.confluent\.io/\w+\s+kind: ClusterLink",
@@ -338,8 +348,8 @@ SIGNATURES = (
         _DESCRIBE,
         ("yaml", "template"),
         (b"input:&output:",),
-        f"^input{_BROKER_END}",
-        f"^output{_BROKER_END}",
+        f"^( *+)input{_BROKER_END}",
+        f"^( *+)output{_BROKER_END}",
     ),
     # Commands that rewrite a config file, so that the broker runs something other than the checked text
     Signature(

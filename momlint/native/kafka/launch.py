@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from typing import Final
 
 from momlint.native.context import Container, Context
@@ -40,6 +41,9 @@ def launch(container: Container, context: Context) -> NativeFile | None:
         if not startup.standard_paths() and any(is_connector(file.data) for file in startup.candidates()):
             return None
     named = startup.search(_PROGRAM + r"""["']?\s+(?:-daemon\s+)?["']?([^\s"';&|-][^\s"';&|]*)""")
+    starts = {match[0]: one for one in startup.commands if (match := re.search(f"{_PROGRAM}.+", one.value))}
+    for other in [*starts.values()][1:]:
+        startup.gap(other, "momlint reads only the first MirrorMaker 2 process of a container", "run one in each")
     file = startup.config(named, startup.standard_paths())
     if file is None:
         if named is None:

@@ -13,6 +13,7 @@ from momlint.inputs.formats.kubernetes.coverage import Coverage
 from momlint.inputs.formats.kubernetes.manifests import Manifest
 from momlint.inputs.formats.kubernetes.networks import Selection, connect
 from momlint.inputs.formats.kubernetes.objects import Resource
+from momlint.inputs.formats.kubernetes.operators.mirror_sites import mirror_sites
 from momlint.inputs.formats.kubernetes.registry import OPERATORS
 from momlint.inputs.formats.kubernetes.relevance import is_relevant, references
 from momlint.inputs.formats.kubernetes.unmounted import unmounted_brokers
@@ -48,9 +49,11 @@ def assemble(
 
 def _unique(resources: Sequence[Resource], project: Project) -> list[Resource]:
     """Keep the last definition of each object, as ``kubectl apply`` does."""
-    last = {one.key: one for one in resources}
+    sites = mirror_sites(resources)
+    keys = {one: (one.key, one.file if one in sites else "") for one in resources}
+    last = {key: one for one, key in keys.items()}
     for one in resources:
-        if last[one.key] is not one and is_relevant(one) and one.digest != last[one.key].digest:
+        if last[keys[one]] is not one and is_relevant(one) and one.digest != last[keys[one]].digest:
             message = f"this {one.kind} is not checked, because a later one has the same name"
             project.problems.append(one.name.problem(message, "move alternatives to separate files"))
     return [*last.values()]

@@ -13,13 +13,14 @@ from typing import TypeAlias
 from momlint.inputs.formats.kubernetes import BUILT_IN, ROUTES, STORES, WORKLOADS
 from momlint.inputs.formats.kubernetes.manifests import Manifest
 from momlint.inputs.formats.kubernetes.objects import Resource
+from momlint.inputs.formats.kubernetes.operators.mirror_sites import mirror_sites
 from momlint.inputs.formats.kubernetes.relevance import references
 from momlint.inputs.formats.kubernetes.workloads import POD_INDEX, POD_NAME, pod_labels, selector
 from momlint.source.values import walk
 
 Path: TypeAlias = tuple[str, ...]
 #: Maps the key of each object to a value that differs between definitions that cannot be applied together.
-Definitions: TypeAlias = dict[tuple[str, str, str], object]
+Definitions: TypeAlias = dict[tuple[str, ...], object]
 
 
 def clash(one: Definitions, other: Definitions) -> bool:
@@ -38,6 +39,7 @@ class Joins:
         self.members = {resource for one in manifests for resource in one.relevant}
         self.edges: list[tuple[Path, Path]] = []
         resources = [resource for one in manifests for resource in one.resources]
+        self._sites = mirror_sites(resources)
         self._index: dict[tuple[Path, object], list[Resource]] = defaultdict(list)
         self._workloads: dict[Path, set[object]] = defaultdict(set)
         for resource in resources:
@@ -57,7 +59,10 @@ class Joins:
     def definitions(self, manifest: Manifest) -> Definitions:
         """Return the members in a file. Identical ConfigMaps, Secrets and Services may be repeated in other files."""
         members = filter(self.members.__contains__, manifest.resources)
-        return {one.key: one.digest if one.kind in (*STORES, "Service") else one.file for one in members}
+        return {
+            (*one.key, self._sites.get(one, "")): one.digest if one.kind in (*STORES, "Service") else one.file
+            for one in members
+        }
 
     def _keys(self, resource: Resource) -> Iterator[object]:
         yield resource.kind if resource.kind in BUILT_IN else "", resource.name.value

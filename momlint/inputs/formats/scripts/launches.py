@@ -30,10 +30,12 @@ from momlint.source.origin import Sourced
 _IMAGES = {
     **dict.fromkeys(("nats-server", "gnatsd", "nats-streaming-server"), "nats"),
     **dict.fromkeys(("connect-mirror-maker", "connect-mirror-maker.sh"), "apache/kafka"),
+    **{f"kafka-{name}{suffix}": "apache/kafka" for name in ("mirror-maker", "run-class") for suffix in ("", ".sh")},
     "mosquitto": "eclipse-mosquitto",
 }
 _SWITCHES = "d detach i interactive t tty rm P publish-all privileged init read-only q quiet replace no-healthcheck"
-_LINK_FLAG = re.compile(r" --?(?:routes|clusters?)\b")
+_LINK_FLAG = re.compile(r" --?(?:routes|clusters?|consumer\.config)\b")
+_MIRROR_MAKER = re.compile(r"(?:connect|kafka)-mirror-maker(?:\.sh)? ")
 
 
 class Launch(NamedTuple):
@@ -74,7 +76,7 @@ def _process(project: Project, call: Call, disk: Disk, names: set[str]) -> Launc
         words.pop()  # A final "$@" is empty by default.
     flags = {flag.value.lstrip("-"): value for flag, value in pairwise(words) if flag.value.startswith("-")}
     config = flags.get("c") or flags.get("config") or flags.get("config-file")
-    if "mirror" in call.program:
+    if "connect-mirror" in call.program:
         config = next((word for word in words[1:] if not word.value.startswith("-")), None)
     content = call.state.read(config.value, disk) if config else None
     if (config and (content is None or not content.value)) or call.state.target.container:
@@ -91,7 +93,7 @@ def _process(project: Project, call: Call, disk: Disk, names: set[str]) -> Launc
     service = Service(name, container, disk.files, shares_network=None if host else "host")
     service.networks = {"": frozenset([host.lower()])} if host else {}
     # Other files in the script's folder belong to other brokers, unless this config includes them.
-    includes = content is not None and "include" in content.value
+    includes = call.program.startswith("kafka-") or (content is not None and "include" in content.value)
     written = {key: one for key, one in call.state.files.items() if key == path or includes}
     overlay(project, service, disk.files, written, call.state.folder)
     uses_variables = content is not None and not environment.keys().isdisjoint(re.findall(r"\$(\w+)", content.value))
@@ -101,10 +103,17 @@ def _process(project: Project, call: Call, disk: Disk, names: set[str]) -> Launc
 
 def _container(project: Project, call: Call, disk: Disk, names: set[str]) -> Launch | None:
     options = Options(docker_command(call.words)[1], switches=_SWITCHES, mixed=False)
-    if not options.operands or not re.search("|".join(PRODUCTS) + "|mirror-maker", options.operands[0].text):
+    mirrors = _MIRROR_MAKER.search(call.line)
+    if not options.operands or not (
+        mirrors or re.search("|".join(PRODUCTS) + "|mirror-maker", options.operands[0].text)
+    ):
         return None
     image, *command = options.operands
-    if command and not command[0].value.startswith("-") and not re.search("sh$|server$|mosquitto$", command[0].value):
+    if (
+        command
+        and not command[0].value.startswith("-")
+        and not re.search("sh$|server$|maker$|mosquitto$", command[0].value)
+    ):
         return None
     label = options.get("name") or options.get("h hostname") or image.with_value(stem_of(project.file))
     name = reserve(call.state.target.host or (label.text if label.known else stem_of(project.file)), names)
@@ -131,7 +140,7 @@ def _container(project: Project, call: Call, disk: Disk, names: set[str]) -> Lau
     overlay(project, service, files, written, files.working_dir)
     has_config = any(map(may_be_native, service.container.paths))
     is_linked = options.get("network net link") or _LINK_FLAG.search(call.line) or "BRIDGE" in call.line
-    return Launch(call, service, [*filter(None, written.values())], bool(has_config or is_linked))
+    return Launch(call, service, [*filter(None, written.values())], bool(has_config or is_linked or mirrors))
 
 
 def _volumes(options: Options) -> Iterator[tuple[Str, str]]:

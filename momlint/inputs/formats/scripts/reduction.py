@@ -30,6 +30,7 @@ def reduce_command(service: Service, run: Run, done: set[int]) -> State:
     if len({_effect(one) for one in starts}) > 1 and (guards := open_guards(main)):
         service.problems = [*service.problems, undecided(main, guards[0])]
         main = min(starts, key=lambda one: len(repr(_effect(one))))  # The shortest start has the fewest links.
+        calls = [call for call in calls if call is main or not any(call is one for one in starts)]
     *steps, command = (
         words_of(call)[: 1 if id(call) in done else None] for call in sorted(calls, key=lambda one: one is main)
     )

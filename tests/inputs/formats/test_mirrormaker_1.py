@@ -1,6 +1,7 @@
 """Tests MirrorMaker 1. The expected results follow `MirrorMaker.scala` and `TopicFilter.scala` in Kafka."""
 
 import json
+import shlex
 
 import pytest
 
@@ -27,11 +28,19 @@ def one_container(*commands):
     return compose(["sh", "-c", " & ".join(commands)])
 
 
+def pod(*commands):
+    base = {"image": "apache/kafka", "workingDir": "/c", "volumeMounts": [{"name": "c", "mountPath": "/c"}]}
+    containers = [{**base, "name": f"m{number}", "command": shlex.split(one)} for number, one in enumerate(commands)]
+    spec = {"containers": containers, "volumes": [{"name": "c", "configMap": {"name": "c"}}]}
+    store = resource("ConfigMap", "c", CLIENTS, "v1").replace("spec:", "data:")
+    return {"pod.yaml": resource("Pod", "mirror", spec, "v1"), "clients.yaml": store}
+
+
 def script(*commands):
     return {"run.sh": " &\n".join(commands)}
 
 
-@pytest.mark.parametrize("package", [compose, one_container, script])
+@pytest.mark.parametrize("package", [compose, one_container, script, pod])
 @pytest.mark.parametrize("program", ["bin/kafka-mirror-maker.sh", "kafka-run-class.sh kafka.tools.MirrorMaker"])
 @pytest.mark.parametrize(("topics", "expected"), [("bills", []), ("'bills, ord.*'", LOOP)])
 def test_opposite_processes(package, program, topics, expected):
@@ -59,6 +68,11 @@ def test_second_process(line, expected):
     write({"zookeeper.cfg": "zookeeper.connect=b:2181", "other-group.cfg": "bootstrap.servers=a:9092\ngroup.id=h"})
     write(CLIENTS | compose(command("a", "b"), line))
     assert codes(check()) == expected
+
+
+def test_alternative_directions_are_not_a_loop():
+    write(CLIENTS | one_container(f"if nc -z a 9092; then {command('a', 'b')}; else {command('b', 'a')}; fi"))
+    assert codes(check()) == UNKNOWN
 
 
 def test_passwords_are_masked():
