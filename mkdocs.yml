@@ -39,6 +39,7 @@ nav:
       - Overview: formats/index.md
       - Docker Compose: compose.md
       - Shell scripts: formats/scripts.md
+      - Documents: formats/documents.md
       - Terraform: formats/terraform.md
       - CloudFormation: formats/cloudformation.md
       - Kubernetes: formats/kubernetes.md

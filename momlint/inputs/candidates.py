@@ -11,6 +11,7 @@ from functools import partial
 
 from momlint.inputs.brokers import BROKERS, read_loose, read_service
 from momlint.inputs.formats.model import Project, Service
+from momlint.inputs.kinds import DOCUMENT, TOPOLOGY
 from momlint.inputs.model import LooseFile, Package, Workspace, attempt, enclosing_folders
 from momlint.inputs.packages import read_packages
 from momlint.native.addresses import is_loopback
@@ -44,13 +45,23 @@ def collect(
 ) -> tuple[list[Candidate], set[str]]:
     """Read the packaging and configuration files in `kinds`. Skip the real paths that a manifest has `claimed`.
 
-    Also return the real paths of the files that projects fully account for.
+    Also return the real paths of the files that projects fully account for, and of documents that do not matter.
     """
-    projects = read_packages(kinds, workspace)
-    covered = {real_path(file) for one in projects.values() if one for file in one.covers}
-    packaged = [Candidate(one, one.file, "", [one.file], []) for one, project in projects.items() if project is None]
+    projects = read_packages({file: kind for file, kind in kinds.items() if kind != DOCUMENT}, workspace)
+    failed = [Candidate(one, one.file, "", [one.file], []) for one, project in projects.items() if project is None]
     readable = {package: one for package, one in projects.items() if one is not None}
-    packaged += _packaged(_configured(readable, workspace), claimed, workspace)
+    packaged = [*failed, *_packaged(_configured(readable, workspace), claimed, workspace)]
+    documents = [file for file, kind in kinds.items() if kind == DOCUMENT]
+    covered: set[str] = set()
+    if documents and (packaged or not {TOPOLOGY, *PRODUCTS}.isdisjoint(kinds.values())):
+        from momlint.inputs.setup_documents import instructions
+
+        found = instructions(documents, readable, [one for each in packaged for one in each.endpoints], workspace)
+        covered = {real_path(file) for file in documents if file not in found.unread}
+        if found.projects:
+            readable |= found.projects
+            packaged = [*failed, *_packaged(_configured(readable, workspace), claimed, workspace)]
+    covered.update(real_path(file) for one in readable.values() for file in one.covers)
     natives = [one.native for candidate in packaged for one in candidate.endpoints]
     taken = {*claimed, *covered, *(real_path(file) for native in natives for file, _ in native.texts)}
     loose = {file: kind for file, kind in kinds.items() if kind in PRODUCTS and real_path(file) not in taken}

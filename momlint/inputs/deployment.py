@@ -128,7 +128,7 @@ def _packaging(
         data = as_utf8(workspace.access(file).read(file))
         texts[file] = decode(data)[0]
         if file not in deployment.harmless:
-            problems += unread.find(file, data, built=any(file in project.texts for project in projects))
+            problems += unread.find_in_input(file, data, built=any(file in project.texts for project in projects))
     sources = [_source(file, text) for file, text in texts.items()]
     if sources:
         yield LoadedEstate(sources[0], index, workspace.access(sources[0].file), problems=problems, sources=sources)

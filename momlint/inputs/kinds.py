@@ -6,12 +6,15 @@ import os
 import re
 from typing import Final, NamedTuple
 
+from momlint.inputs.formats import documents
 from momlint.native.product import load
 from momlint.native.registry import as_utf8, kind_of, may_be_native
 
 TOPOLOGY: Final = "topology"
 #: The kind of a file that could define links and has no reader.
 UNREAD: Final = "unread"
+#: The format of instructions for people. They count only if no other file links their brokers.
+DOCUMENT: Final = "document"
 
 
 class Format(NamedTuple):
@@ -68,6 +71,9 @@ FORMATS: Final = {
         "momlint.inputs.formats.kubernetes.operators.nats_chart:detect",
         "momlint.inputs.formats.kubernetes.operators.nats_chart.projects:read",
     ),
+    DOCUMENT: Format(
+        documents.SUFFIXES, "momlint.inputs.formats.documents:detect", "momlint.inputs.formats.documents.projects:read"
+    ),
     # A script may have no suffix.
     "script": Format(("",), "momlint.inputs.formats.scripts:detect", "momlint.inputs.formats.scripts.projects:read"),
 }
@@ -85,7 +91,7 @@ _STARTS_LIKE_NATS = rb"(?!#!)(?:\s|#.*)*+(?:server_name|listen|port|host|cluster
 
 def may_be_input(path: str) -> bool:
     """Return whether a file with this name is worth opening."""
-    return path.lower().endswith(_YAML) or may_be_native(path) or load(_MAY_BE_UNREAD)(path)
+    return path.lower().endswith(_YAML + documents.SUFFIXES) or may_be_native(path) or load(_MAY_BE_UNREAD)(path)
 
 
 def has_topology_name(path: str) -> bool:

@@ -12,7 +12,7 @@ from typing import NamedTuple
 from momlint.inputs.brokers import read_service
 from momlint.inputs.formats.model import Project, Service, Setup
 from momlint.inputs.model import Attachment, Package, Workspace, attempt, enclosing_folders
-from momlint.inputs.setups import plain_value
+from momlint.inputs.setups import plain_value, remote_hosts
 from momlint.native.addresses import is_loopback
 from momlint.native.labels import reserve
 from momlint.native.naming import COMMON_WORDS, stem_of
@@ -163,7 +163,7 @@ class _Services:
             return []
         words = _words(stem_of(file)) | _words(os.path.basename(enclosing_folders(file)[0]))
         named = [one for one in brokers if _words(one.service.name) and _words(one.service.name) <= words]
-        return named or brokers
+        return named or _downstreams(brokers, setup) or brokers
 
     def _runs(self, target: _Target, setup: Setup) -> bool:
         key = target.package, target.service.name
@@ -176,6 +176,17 @@ class _Services:
 
 def _names(service: Service) -> set[str]:
     return {service.name.lower(), *(name for names in service.networks.values() for name in names)}
+
+
+def _downstreams(brokers: Sequence[_Target], setup: Setup) -> list[_Target]:
+    """Return the brokers that are not a set-up's upstreams, unless a URI may select another local virtual host."""
+    upstreams = [one for one in setup.requests if "federation-upstream" in (part.value for part in one.path[1:2])]
+    if any(re.search(r"://[^/']*/", repr(plain_value(one.body))) for one in upstreams):
+        return []
+    if len({one.package.file for one in brokers}) > 1:
+        return []
+    hosts = remote_hosts(upstreams)
+    return [one for one in brokers if hosts.isdisjoint(_names(one.service))]
 
 
 def _is_in_namespace(service: Service, setup: Setup) -> bool:
@@ -220,10 +231,8 @@ def _by_machine(group: Sequence[tuple[Attachment, Setup]]) -> list[list[tuple[At
 
 def _has_remote_link(setup: Setup) -> bool:
     kinds = {part.value for one in setup.requests for part in one.path[:2]}
-    bodies = repr([plain_value(one.body) for one in setup.requests])
-    hosts = re.findall(r"amqps?://(?:[^@/'\s]*@)?+([^:/?'\s]+)", bodies)
     is_whole = "shovel" in kinds or {"federation-upstream", "policies"} <= kinds
-    return is_whole and not all(map(is_loopback, hosts))
+    return is_whole and bool(remote_hosts(setup.requests))
 
 
 def _broker_name(setup: Setup, file: str) -> str:

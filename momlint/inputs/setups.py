@@ -76,6 +76,17 @@ def defines_links(request: Request) -> bool:
     return request.method != "DELETE" and (is_federated or kind in ("parameters", "definitions", "connectors"))
 
 
+def uri_hosts(text: str) -> set[str]:
+    """Return the hosts of the AMQP URIs in a text, except for loopback addresses."""
+    hosts = re.findall(r"""amqps?://(?:[^@/'\s]*@)?+([^:/?'"\\\s]+)""", text)
+    return {host.lower() for host in hosts if not is_loopback(host)}
+
+
+def remote_hosts(requests: Sequence[Request]) -> set[str]:
+    """Return the other hosts that the links in RabbitMQ requests connect to."""
+    return uri_hosts(repr([plain_value(one.body) for one in requests]))
+
+
 def _ambiguity(attachment: Attachment, setup: Setup) -> Iterator[Problem]:
     if attachment.candidates and any(map(defines_links, setup.requests)):
         yield setup.at.problem(

@@ -8,9 +8,10 @@ import re
 from functools import cache
 
 from momlint.findings import Problem
-from momlint.inputs.formats import compose
+from momlint.inputs.formats import compose, documents
 from momlint.inputs.formats.keywords import Keywords
 from momlint.inputs.formats.signatures import SIGNATURES, Signature
+from momlint.native.registry import as_utf8
 from momlint.source.decoding import Text, decode
 
 MAX_PROBLEMS = 3
@@ -116,6 +117,17 @@ def find(name: str, data: bytes, *, built: bool = False, only_commands: bool = F
                 found[signature.help] = (offset, signature)
     places = sorted(found.values()) or (_encoded(name, code) if has_secret else [])
     return [_problem(name, title, text, *place) for place in places[:MAX_PROBLEMS]]
+
+
+def find_in_input(name: str, data: bytes, *, built: bool = False) -> list[Problem]:
+    """Search a file that no project accounts for. Unlike `find`, this also searches a document."""
+    if not (name.lower().endswith(documents.SUFFIXES) and documents.detect(name, as_utf8(data))):
+        return find(name, data, built=built)
+    text = decode(data)[0]
+    help_ = "move the commands to a shell script that names each broker, or exclude this file"
+    signature = Signature("the RabbitMQ federation or shovel command", help_, (), (), documents.LINK_COMMAND)
+    match = re.search(signature.pattern, text.text)
+    return [_problem(name, "document", text, match.start(), signature)] if match else []
 
 
 @cache

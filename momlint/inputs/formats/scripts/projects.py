@@ -59,8 +59,10 @@ def _callers(files: Sequence[str], access: Access) -> Iterator[str]:
                     yield file
 
 
-def run_script(at: Scalar, access: Access, variables: Mapping[str, str], *, ignores_defaults: bool = False) -> Run:
-    """Evaluate the script that `at` is in, as if a user started it in its folder."""
+def run_script(
+    at: Scalar, access: Access, variables: Mapping[str, str], *, ignores_defaults: bool = False, code: Str | None = None
+) -> Run:
+    """Evaluate the script that `at` is in, or the `code` from that file, as if a user started it in its folder."""
     file, start = at.source.file, Str.of(at)
     relative = os.path.relpath(file, access.root_for(file)).replace(os.sep, "/")
     root = join(folder_of(file), "../" * relative.count("/"))
@@ -74,6 +76,8 @@ def run_script(at: Scalar, access: Access, variables: Mapping[str, str], *, igno
         start.with_value(variables[name]) if name in variables else start.unknown(name) for name in names[:count]
     ]
     words, state = [start.with_value(path), *arguments], State(environment, folders[0])
+    if code is not None:
+        words = [start.with_value("bash"), start.with_value("-c"), code]
     return run_command(words, state, disk, start, variables, ignores_defaults=ignores_defaults)
 
 

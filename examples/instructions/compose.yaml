@@ -1,0 +1,5 @@
+services:
+  depot:
+    image: rabbitmq:4.2
+  store:
+    image: rabbitmq:4.2
