@@ -47,6 +47,7 @@ nav:
       - Kustomize: formats/kustomize.md
       - RabbitMQ operators: formats/rabbitmq-operators.md
       - Kafka Connect and Strimzi: formats/kafka-connect.md
+      - Redpanda Connect: formats/redpanda-connect.md
       - Artemis properties and operator: formats/artemis-operator.md
       - NATS chart: formats/nats-chart.md
       - Ansible: formats/ansible.md

@@ -60,7 +60,7 @@ def reported():
 def test_output(output, is_harmless):
     resources = [{"label": "store", **mqtt("out")}, {"label": "itself", "resource": "itself"}]
     write({"p.yaml": pipeline(mqtt(["$share/g/in/#"]), output, output_resources=resources)})
-    write({"mosquitto.conf": mosquitto("hub.example")})
+    write({"mosquitto.conf": mosquitto("hub.example", more="# No topic mappings.\n")})
     assert verdict(check()).startswith("Proved" if is_harmless else "Incomplete")
 
 

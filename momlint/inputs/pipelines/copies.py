@@ -24,7 +24,7 @@ class Brokers:
             protocol = "amqp" if native.family.syntax == "jms" else native.family.syntax
             if _may_rename(native):
                 self._renaming.add(protocol)
-            if protocol == "amqp" or (protocol == "nats" and _mentions(native, r"\bmqtt[\"\s:=]*[{$]")):
+            if protocol == "amqp" or (protocol == "nats" and _mentions(native, r"\bmqtt[\"\s:=]*(?:[{$#]|$)")):
                 self._with_mqtt.add(protocol)
         if self._renaming & self._with_mqtt:
             self._renaming |= self._with_mqtt
@@ -40,7 +40,8 @@ class Brokers:
 
 
 def _mentions(native: NativeFile, pattern: str) -> bool:
-    return any(re.search(pattern, text.text, re.IGNORECASE) for _, text in native.texts)
+    lines = (line for _, text in native.texts for line in text.lines if not line.lstrip().startswith("#"))
+    return any(re.search(pattern, line, re.IGNORECASE) for line in lines)
 
 
 def _may_rename(native: NativeFile) -> bool:

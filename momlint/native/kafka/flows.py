@@ -14,7 +14,7 @@ from typing import Final, NamedTuple, Protocol
 
 from momlint.native.addresses import read_address
 from momlint.native.context import Context
-from momlint.native.form import At, Link, NativeFile, Pass, Token
+from momlint.native.form import Address, At, Link, NativeFile, Pass, Token
 from momlint.native.java_placeholders import fill
 from momlint.native.kafka.globs import covers, without_covered
 from momlint.native.kafka.hosts import NAMESPACE, canonical
@@ -27,6 +27,7 @@ _IDENTITY: Final = ("IdentityReplicationPolicy", "LegacyReplicationPolicy")
 _DEFAULT: Final = "DefaultReplicationPolicy"
 #: A config provider reference: ``${provider:path:key}`` or ``${provider:key}``.
 _PROVIDER: Final = re.compile(r"\$\{([\w-]+):(?:([^{}:]*):)?([^{}:]+)\}")
+_SERVER_PLACEHOLDER: Final = re.compile(r"<|[A-Z][A-Z0-9_]+$")
 DECLARE_LINKS: Final = "to check these flows, declare equivalent `links` in a manifest"
 #: Connect's internal topics before Kafka 4.0, which narrowed the rule to MirrorMaker's own topics.
 _FORMERLY_INTERNAL: Final = ("*-internal", "*.internal")
@@ -106,8 +107,16 @@ class FlowReader(ABC):
         """Return the known bootstrap servers in a list, as ``host:port``."""
         namespace = self.context.variables.get(NAMESPACE, "")
         addresses = (read_address(*server) for server in servers.items())
-        known = (one.text for one in addresses if not self.native.is_unknown(one.text, one.at, "bootstrap server"))
+        known = (one.text for one in addresses if self.is_server(one))
         return {canonical(one.lower().rpartition("://")[2], namespace) for one in known}
+
+    def is_server(self, address: Address) -> bool:
+        """Return whether a bootstrap server is known. Report one that a variable, build step or user must fill in."""
+        if self.native.is_unknown(address.text, address.at, "bootstrap server"):
+            return False
+        if is_placeholder := _SERVER_PLACEHOLDER.match(address.text) is not None:
+            self.native.incomplete(address.at, "this bootstrap server is a placeholder", "replace it with `host:port`")
+        return not is_placeholder
 
     def resolve(self, placeholder: str) -> str:
         """Return the value of a placeholder or config provider reference. An unknown one stays a placeholder."""

@@ -6,7 +6,7 @@ import shlex
 import pytest
 
 from tests.inputs.formats.test_strimzi import resource
-from tests.inputs.support import check, codes, run, verdict, write
+from tests.inputs.support import check, codes, run, write
 
 pytestmark = pytest.mark.usefixtures("repository")
 
@@ -94,6 +94,7 @@ def test_strimzi(fields, expected):
     assert codes(check()) == expected
 
 
-def test_docker_run_with_an_unknown_image_and_config():
-    write({"run.sh": 'docker run -v data:/c "$1" /bin/connect-mirror-maker.sh /c/mm2.properties\n'})
-    assert verdict(check()).startswith("Incomplete")
+@pytest.mark.parametrize("server", ["<source host:port>", "SOURCE_SERVERS"])
+def test_server_to_fill_in_is_unknown(server):
+    write(CLIENTS | {"a.cfg": f"bootstrap.servers={server}"} | compose(command("a", "b")))
+    assert codes(check()) == UNKNOWN
