@@ -128,6 +128,7 @@ def _settings(loaded: LoadedEstate, others: tuple[str, ...], prefixes: Mapping[s
         declares_interest=any(model.subscriptions is not None or model.topics for model in models),
         prefixes=prefixes,
         topics=tuple(name for model in models for name in model.topics or ()),
+        declares_links=any(model.links for model in models),
         declares_failures=any(model.failures is not None for model in models),
         queues=tuple(
             Queue(name, tuple(one.producers or ()), tuple(one.consumers or ()))

@@ -10,6 +10,7 @@ from momlint.discipline import FleetServices
 from momlint.findings import (
     OWN_FAULT,
     Finding,
+    Problem,
     Severity,
     Span,
 )
@@ -27,6 +28,7 @@ if TYPE_CHECKING:
 _MISSING_PATH = frozenset({"MOM501", "MOM502", "MOM803"})
 #: Findings that a wider filter could make untrue.
 _NARROW_FILTER = _MISSING_PATH | {"MOM805", "MOM811", "MOM812"}
+_FILTER_FORM = frozenset({"MOM805", "MOM806", "MOM812"})
 _LOOPS = frozenset({"MOM801", "MOM807"})
 #: Findings that a blocked link could make untrue.
 _EXTRA_COPIES = _LOOPS | {"MOM804"}
@@ -41,6 +43,7 @@ def account_for_gaps(result: FileResult, opened: Opened, options: Options, servi
     result.proof.may_loop = 1
     parts = opened.joined.values()
     filters = {one for part in parts for native in part.wiring.files.values() for one in native.unknown_filters}
+    topics = {one for part in parts for native in part.wiring.files.values() for one in native.unknown_topics}
     similar = {
         (native.texts[address.at.text][0], address.at.span)
         for part in parts
@@ -57,8 +60,14 @@ def account_for_gaps(result: FileResult, opened: Opened, options: Options, servi
         _warn_of_hidden_finding(result, joined)
         _withdraw_missing_paths(result, joined)
     if any(part.wiring.blockable for part in parts) and result.proof.codes & _EXTRA_COPIES:
-        places = {(one.file, one.span) for one in filters}
-        _keep_certain_copies(result, _check_assuming("blocked-links", opened, options, services), places)
+        possible = _keep_certain_copies(result, _check_assuming("blocked-links", opened, options, services))
+        _raise_to_warnings(result, _notes_of(result, filters - topics), possible, "that would cause")
+        _raise_to_warnings(result, _notes_of(result, topics - filters), possible, "a typical value would cause")
+    if topics:
+        _withdraw_sample_findings(result, topics)
+        decided = {one for part in parts if part.is_loop_free for one in part.problems}
+        if all(one in decided and one in topics for loaded in opened.estates for one in loaded.problems):
+            result.proof.may_loop = int(bool(result.summary.undecided or result.proof.codes & _LOOPS))
     if filters:
         widest = _check_assuming("open-filters", opened, options, services)
         _withdraw(result, _NARROW_FILTER, widest)
@@ -99,24 +108,34 @@ def _is_unmatched_filter(finding: Finding) -> bool:
     return finding.code == "MOM805" and "matches no published topic" in finding.message
 
 
-def _keep_certain_copies(result: FileResult, blocked: FileResult, places: set[tuple[str | None, Span]]) -> None:
-    """Keep only the loops and duplicates that occur even if access control blocks the uncertain links.
+def _notes_of(result: FileResult, problems: set[Problem]) -> list[int]:
+    """Return the indices of the MOM816 findings for `problems`."""
+    places = {(one.file, one.span) for one in problems}
+    return [n for n, one in enumerate(result.findings) if one.code == "MOM816" and (one.file, one.span) in places]
 
-    `blocked` is the result of the check with those links blocked.
 
-    If access control could prevent all faults of one kind, the MOM816 at one of `places` becomes a warning instead.
+def _withdraw_sample_findings(result: FileResult, topics: set[Problem]) -> None:
+    """Remove the findings about the form of a filter that has a sample in place of an unknown value."""
+    places = {(one.file, one.span) for one in topics}
+    result.findings = [
+        one for one in result.findings if one.code not in _FILTER_FORM or (one.file, one.span) not in places
+    ]
+
+
+def _keep_certain_copies(result: FileResult, blocked: FileResult) -> list[Finding]:
+    """Keep only the loops and duplicates that occur even if the uncertain links are blocked.
+
+    `blocked` is the result of the check with those links blocked. Return the faults of the kinds that disappear.
     """
     if blocked.summary.undecided or any(one.code == OWN_FAULT for one in blocked.findings):
-        return
+        return []
     assumed = {(*_key(one), one.message): one for one in result.findings if one.code in _EXTRA_COPIES}
     result.findings = [one for one in result.findings if one.code not in _EXTRA_COPIES]
     result.findings += [
         assumed.get((*_key(one), one.message), one) for one in blocked.findings if one.code in _EXTRA_COPIES
     ]
     result.proof.codes = (result.proof.codes - _EXTRA_COPIES) | (blocked.proof.codes & _EXTRA_COPIES)
-    notes = [n for n, one in enumerate(result.findings) if one.code == "MOM816" and (one.file, one.span) in places]
-    possible = [one for one in assumed.values() if one.code not in blocked.proof.codes]
-    _raise_to_warnings(result, notes, possible, "that would cause")
+    return [one for one in assumed.values() if one.code not in blocked.proof.codes]
 
 
 def _warn_of_hidden_finding(result: FileResult, joined: FileResult) -> None:

@@ -180,6 +180,8 @@ class NativeFile:
     shares_brokers: bool = False
     #: The MOM816 problems that `Context.widen` covers.
     unknown_filters: list[Problem] = field(default_factory=list)
+    #: The MOM816 problems of the MQTT topics that are checked with sample values.
+    unknown_topics: list[Problem] = field(default_factory=list)
     #: The MOM816 problems that leave only the number of copies open. They do not prevent repairs.
     unknown_counts: list[Problem] = field(default_factory=list)
     #: Whether `file` is a configuration file, and not the packaging file of a broker without one.

@@ -26,6 +26,8 @@ class Joined(NamedTuple):
     sources: list[Source]
     problems: list[Problem]
     wiring: Wiring
+    #: Whether there are unknown topics, and none of their values causes a loop.
+    is_loop_free: bool = False
 
     @property
     def kinds(self) -> dict[str, str]:
@@ -77,7 +79,21 @@ def join(
     sources = (RoutedDocuments if wiring.routed else Documents)(wiring, in_manifest=manifest is not None).sources()
     # Brokers that run the same file have the same problems.
     unique = {(one.code, one.file, one.span, one.message): one for one in problems}
-    return Joined(list(sources), [*unique.values()], wiring)
+    return _decide_unknown_topics(Joined(list(sources), [*unique.values()], wiring))
+
+
+def _decide_unknown_topics(joined: Joined) -> Joined:
+    """Check unknown MQTT topics for all values, and remove their problems if no value changes the verdict."""
+    topics = {one for native in joined.wiring.files.values() for one in native.unknown_topics}
+    others = [one for one in joined.problems if one not in topics]
+    if not topics or any(one.code in ("MOM101", "MOM815", "MOM816") for one in others):
+        return joined
+    from momlint.native.mqtt.any_value import decide
+
+    decision = decide(joined.wiring)
+    return joined._replace(
+        problems=others if decision.is_irrelevant else joined.problems, is_loop_free=decision.is_loop_free
+    )
 
 
 def endpoint_of(native: NativeFile) -> Endpoint:

@@ -123,6 +123,11 @@ def has_hidden(text: str) -> bool:
     return _HIDDEN.search(text) is not None
 
 
+def has_block(text: str) -> bool:
+    """Return whether `text` contains a template block, which may expand to any number of words."""
+    return _BLOCK in text
+
+
 def report_gap(native: NativeFile, text: str, at: At) -> None:
     """Report a placeholder or template block that takes the place of whole settings."""
     if condition := _UNKNOWN_CONDITION.search(text + native.texts[at.text][1].line(at.line)):

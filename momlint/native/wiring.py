@@ -35,6 +35,7 @@ class Manifest:
     queues: tuple[Queue, ...] = ()
     topics: tuple[str, ...] = ()
     declares_failures: bool = False
+    declares_links: bool = False
 
 
 class Wire(NamedTuple):

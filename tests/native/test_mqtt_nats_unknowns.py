@@ -117,9 +117,9 @@ def test_unread_routing_settings_are_reported(kind, text):
     assert [one.code for one in read(kind, text).problems] == ["MOM816"]
 
 
-def test_an_unknown_filter_passes_nothing_or_everything_below_its_known_levels():
+def test_an_unknown_filter_passes_a_sample_or_everything_below_its_known_levels():
     text = BRIDGE.replace("a/#", "a/${SITE}/b")
-    assert read("mosquitto", text).links == []
+    assert [one.filter for one in read("mosquitto", text).links[0].passes] == ["a/<SITE>/b"]
     wide = read("mosquitto", text, widen=True)
     assert [one.filter for one in wide.links[0].passes] == ["a/#"]
     assert wide.unknown_filters == wide.problems

@@ -10,8 +10,10 @@ from typing import Final
 from momlint.native.form import Address, At, Client, Link, NativeFile, Pass, Token
 from momlint.native.mqtt.filters import is_filter, overlap
 from momlint.native.mqtt.guarantees import SWITCHES, bridge_guarantees, settings_digest
+from momlint.native.mqtt.samples import record_topic, with_samples
 from momlint.native.placeholders import unknown_names
 from momlint.native.settings import widest_filter
+from momlint.native.template_filling import has_block
 
 #: For each direction of a topic line: whether it sends, and whether it receives.
 DIRECTIONS: Final = {"out": (True, False), "in": (False, True), "both": (True, True)}
@@ -117,23 +119,36 @@ def _unmodelled(one: Connection, lines: list[Topic], *, outward: bool) -> str:
 
 
 def has_unknown_options(native: NativeFile, words: list[str], at: At) -> bool:
-    """Report a topic line whose direction or prefixes are unknown. A lone placeholder may hold the whole line."""
-    options = words if len(words) == 1 and not words[0].endswith(("#", "+")) else words[1:2] + words[3:5]
-    return native.is_unknown(" ".join(options), at, "topic line")
+    """Report a topic line whose direction or number of words is unknown. A lone placeholder may hold the whole line."""
+    options = words if len(words) == 1 and not words[0].endswith(("#", "+")) else words[1:2]
+    return native.is_unknown(" ".join([*options, *filter(has_block, words[3:5])]), at, "topic line")
 
 
 def _evaluated(native: NativeFile, one: Connection, topic: Topic, *, widen: bool) -> Topic | None:
-    """Return a topic line with a known pattern, or None if the line passes nothing."""
+    """Return a topic line without placeholders, or None if the line passes nothing."""
+    prefixes = topic.local_prefix, topic.remote_prefix
+    if native.is_unknown(" ".join(prefixes), topic.at, "topic line"):
+        return _sampled(native, topic)
     if not unknown_names(topic.pattern):
         return topic
     # A widened line with a prefix would take messages from the other lines, and could hide their loops.
     rivals = (other for other in one.topics if (other.outward and topic.outward) or (other.inward and topic.inward))
-    prefixes = topic.local_prefix, topic.remote_prefix
     shadows = _renames(topic) and any((other.local_prefix, other.remote_prefix) != prefixes for other in rivals)
     pattern = widest_filter(topic.pattern, "/", "#")
     covered = not shadows and all(is_filter(prefix + pattern) for prefix in prefixes)
     native.is_unknown(topic.pattern, topic.at, "topic filter", is_filter=covered)
-    return replace(topic, pattern=pattern) if widen and covered else None
+    return replace(topic, pattern=pattern) if widen and covered else _sampled(native, topic)
+
+
+def _sampled(native: NativeFile, topic: Topic) -> Topic | None:
+    """Return a topic line with samples for its placeholders, or None if that line is invalid."""
+    prefixes, before_level = (topic.local_prefix, topic.remote_prefix), topic.pattern[:1] not in ("", "/")
+    pattern = with_samples(native, topic.pattern, topic.at)
+    local, remote = (with_samples(native, one, topic.at, before_level=before_level) for one in prefixes)
+    if has_block(topic.pattern) or any("+" in one or not is_filter(one + pattern) for one in (local, remote)):
+        return None
+    record_topic(native, topic.at, topic.pattern, prefixes)
+    return replace(topic, pattern=pattern, local_prefix=local, remote_prefix=remote)
 
 
 def _unshared(native: NativeFile, topic: Topic) -> Topic:

@@ -8,6 +8,7 @@ from typing import Final
 
 from momlint.native.form import Link, NativeFile, Pass
 from momlint.native.mqtt.filters import covers, intersection, narrowed, overlap
+from momlint.native.mqtt.samples import has_sample
 from momlint.native.mqtt.server import server_of
 
 #: The largest number of filters of one link that are tested for overlap.
@@ -35,6 +36,7 @@ def split_copies(native: NativeFile, link: Link, remote: NativeFile | None) -> l
             _report_version(native, link.passes)
         return [link]
     if is_mosquitto:
+        server_of(native).has_split_samples |= any(map(has_sample, link.passes))
         layers = [[part for one in layer for part in _remapped(one, link.passes)] for layer in layers]
     link = replace(link, unmodelled="sends a copy for each of its overlapping filters")
     name, _, direction = link.id.rpartition(".")

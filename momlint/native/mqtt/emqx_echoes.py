@@ -12,6 +12,7 @@ from momlint.native.config_tree import Entry, Map
 from momlint.native.form import At, Link, NativeFile
 from momlint.native.mqtt.filters import overlap, published
 from momlint.native.mqtt.hocon_values import entry_at, is_set, text_of, value_of
+from momlint.native.mqtt.samples import has_sample, may_overlap
 from momlint.native.mqtt.server import server_of
 from momlint.native.placeholders import unknown_names
 from momlint.native.settings import NOT_MODELLED
@@ -71,7 +72,8 @@ def feeds(first: Link, second: Link) -> bool:
     """Return whether `second` may match a topic that `first` publishes."""
     # A prefix that ends inside a level cannot be joined to a wildcard.
     sent = ("#" if one.add[-1:] not in ("", "/") and not one.strip else published(one) for one in first.passes)
-    return any(overlap(filter_, one.filter) for filter_ in sent for one in second.passes)
+    meet = may_overlap if any(map(has_sample, first.passes + second.passes)) else overlap
+    return any(meet(filter_, one.filter) for filter_ in sent for one in second.passes)
 
 
 def _report(native: NativeFile, link: Link, entry: Entry, help_: str = NOT_MODELLED, *, widen: bool) -> None:

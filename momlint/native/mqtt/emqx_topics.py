@@ -12,14 +12,18 @@ from momlint.native.form import At, NativeFile, Pass, Token
 from momlint.native.mqtt.bridges import FILTER_HELP, report_shared
 from momlint.native.mqtt.filters import is_filter
 from momlint.native.mqtt.hocon_values import is_off, last_entries, map_of, text_of
+from momlint.native.mqtt.samples import record_topic, with_samples
 from momlint.native.placeholders import unknown_names
 from momlint.native.settings import (
     NOT_MODELLED,
     refuse,
     widest_filter,
 )
+from momlint.native.template_filling import has_block
 
 _SHARED: Final = re.compile(r"\$(?:share/([^/]+)|queue)/")
+#: EMQX fills these from each message. An upper-case name is a placeholder that a start script fills.
+_MESSAGE_FIELD: Final = re.compile(r"\$\{(?![A-Z][A-Z0-9_]*\})")
 _TOPIC: Final = "${topic}"
 
 
@@ -127,25 +131,25 @@ class TopicReader:
     def renamed(self, given: Token, template: str, at: At, prefix: str) -> Iterator[Pass]:
         """Yield a filter whose topics are renamed by a template, and then get a prefix."""
         head, found, tail = template.partition(_TOPIC)
-        if not template or (found and not tail and "${" not in head):
+        if not template or (found and not tail and not _MESSAGE_FIELD.search(head)):
             yield from self.passing(given.text, at, "", prefix + head)
         elif unknown_names(given.text):
             self.native.is_unknown(given.text, at, "topic filter")
-        elif "${" not in template and "+" not in given.text and "#" not in given.text:
+        elif not _MESSAGE_FIELD.search(template) and "+" not in given.text and "#" not in given.text:
             yield from self.passing(given.text, at, given.text, prefix + template)
         else:
             self.skip(at, f"the topic template `{template[:80]}` is not modelled, so this direction is not checked")
 
     def passing(self, written: str, at: At, strip: str, add: str) -> Iterator[Pass]:
         """Yield a filter if it is known and valid."""
-        if self.native.is_unknown(add, at, "topic prefix"):
-            return
         topic = written
         if shared := _SHARED.match(written):
             topic = written[shared.end() :]
             report_shared(self.native, at, shared[1] or "$queue")
-        if self.native.is_unknown(topic, at, "topic filter", is_filter=not add):
+        is_unknown = self.native.is_unknown
+        if is_unknown(add, at, "topic prefix") or is_unknown(topic, at, "topic filter", is_filter=not add):
             if add or not self.context.widen:
+                yield from self.sampled(topic, at, strip, add)
                 return
             topic = widest_filter(topic, "/", "#")
         if not is_filter(topic):
@@ -154,3 +158,11 @@ class TopicReader:
         if topic == add and strip == topic:
             strip = add = ""
         yield Pass(topic, strip, add, at)
+
+    def sampled(self, topic: str, at: At, strip: str, add: str) -> Iterator[Pass]:
+        """Yield a filter with samples for its placeholders, if that filter is valid."""
+        filter_ = with_samples(self.native, topic, at)
+        if is_filter(filter_) and not has_block(topic + add):
+            record_topic(self.native, at, topic, [""])
+            before_level = not strip and not topic.startswith("/")
+            yield Pass(filter_, strip, with_samples(self.native, add, at, before_level=before_level), at)

@@ -9,7 +9,8 @@ from momlint.native.form import Address, At, Link, NativeFile, Pass
 from momlint.native.mqtt.acl import permissions, restrict
 from momlint.native.mqtt.bridge_flag import apply_flags
 from momlint.native.mqtt.copies import split_copies
-from momlint.native.mqtt.filters import overlap, published
+from momlint.native.mqtt.filters import covers, overlap, published
+from momlint.native.mqtt.samples import has_sample, mark_uncertain, may_overlap, separate_samples
 from momlint.native.mqtt.server import Access, server_of
 from momlint.native.network import Network
 from momlint.native.settings import NOT_MODELLED, report_wrong_listener
@@ -18,6 +19,7 @@ from momlint.native.support import support_of
 
 def connect(files: Sequence[NativeFile], network: Network) -> None:
     """Adjust the bridges of `files` to the brokers that they connect to."""
+    separate_samples(files)
     for native in files:
         native.links[:] = [
             copy
@@ -35,6 +37,7 @@ def connect(files: Sequence[NativeFile], network: Network) -> None:
                 network.may_block(link, unconditional)
         native.links[:] = [link for link in native.links if link.passes]
         apply_flags(native, network)
+    mark_uncertain(files, network)
 
 
 def _connect(native: NativeFile, link: Link, address: Address, remote: NativeFile, network: Network) -> None:
@@ -72,7 +75,8 @@ def _apply_echo(native: NativeFile, link: Link, remote: NativeFile) -> None:
         link.echoes = True
         return
     inward = [one for one in native.links if one.connection == link.connection and not one.outward]
-    if any(overlap(published(sent), back.filter) for one in inward for back in one.passes for sent in link.passes):
+    meet = may_overlap if native.unknown_topics else overlap
+    if any(meet(published(sent), back.filter) for one in inward for back in one.passes for sent in link.passes):
         message = "EMQX may send this bridge's messages back to it, which is not modelled"
         _report_once(native, link.at, message, "set `bridge_protocol_version mqttv50` on the bridge")
 
@@ -108,9 +112,10 @@ def _apply_acl(native: NativeFile, link: Link, access: Access, network: Network)
     if access.rules is not None and user is not None:
         client = user if access.user_is_client_id else server_of(native).client_ids.get(link.connection)
         action = "write" if link.outward else "read"
-        least, most = (
-            restrict(link, permissions(access.rules, user, client, action, widen=one)) for one in (False, True)
-        )
+        bounds = [permissions(access.rules, user, client, action, widen=one) for one in (False, True)]
+        if any(map(has_sample, link.passes)):
+            return _allows_any_value(link, bounds[0], network)
+        least, most = (restrict(link, one) for one in bounds)
         if least == link.passes:
             return True
         if most is not None and len(link.addresses) == 1:
@@ -118,6 +123,16 @@ def _apply_acl(native: NativeFile, link: Link, access: Access, network: Network)
             if least == most:
                 return True
     network.may_block(link, () if least is None or any(one.denied for one in least) else least)
+    return False
+
+
+def _allows_any_value(link: Link, rules: list[tuple[str, bool]], network: Network) -> bool:
+    """Return whether an ACL allows all of a link with unknown topics. If not, record that it may block the link."""
+    remote = [published(one) if link.outward else one.filter for one in link.passes]
+    wide = [filter_ for filter_, _ in rules if "+" not in filter_]
+    if all(allowed for _, allowed in rules) and all(any(covers(rule, one) for rule in wide) for one in remote):
+        return True
+    network.may_block(link)
     return False
 
 

@@ -55,6 +55,15 @@ class Server:
     flags: list[BridgeFlag] = field(default_factory=list)
     #: The locations of the EMQX rules whose ``WHERE`` clause is not evaluated, and of the filters that feed them.
     conditional: set[At] = field(default_factory=set)
+    #: The samples by placeholder, or by number if the placeholder does not identify its value.
+    samples: dict[str | int, str] = field(default_factory=dict)
+    #: The locations of the patterns that have an unknown value, and of those that start with one.
+    unknown_patterns: set[At] = field(default_factory=set)
+    open_patterns: set[At] = field(default_factory=set)
+    #: Whether an ordinary value would make a filter invalid.
+    may_be_refused: bool = False
+    #: Whether a bridge was split into copies in a way that holds only for the samples.
+    has_split_samples: bool = False
 
 
 def server_of(native: NativeFile) -> Server:
