@@ -144,6 +144,10 @@ class ContainerFiles:
                     return mount, name
         return None
 
+    def hides(self, path: str) -> bool:
+        """Return whether the mounts replace or hide the file that a lower layer has at an absolute path."""
+        return self.find(path) is not None or any(mount.hides for mount, _ in self._covering(path))
+
     def _covering(self, path: str) -> Iterator[tuple[Mount, str]]:
         for mount in self.mounts:
             if (rest := below(path, mount.target)) is not None:

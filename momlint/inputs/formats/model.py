@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
+from typing import NamedTuple
 
 from momlint.findings import Problem
 from momlint.native.context import Container, Request
@@ -11,6 +12,16 @@ from momlint.source.decoding import Text
 from momlint.source.files import Files
 from momlint.source.origin import Origin, Sourced
 from momlint.source.values import Scalar
+
+
+class BuildStep(NamedTuple):
+    """A ``RUN`` instruction that sees the image's first `copies` mounts. `problems` apply if it is not evaluated."""
+
+    command: Sequence[Sourced]
+    environment: Mapping[str, Sourced]
+    working_dir: str
+    copies: int
+    problems: Sequence[Problem]
 
 
 @dataclass(slots=True)
@@ -42,6 +53,8 @@ class Service:
     post_start: Sequence[Sourced] = ()
     #: False if an unread environment file may set further variables.
     environment_known: bool = True
+    #: The commands that write config files while the image is built.
+    build: Sequence[BuildStep] = ()
 
 
 @dataclass(slots=True)

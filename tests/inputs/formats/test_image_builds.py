@@ -3,7 +3,7 @@
 import pytest
 import yaml
 
-from tests.inputs.support import check, codes, mosquitto, verdict, write
+from tests.inputs.support import check, codes, mosquitto, run, verdict, write
 
 CONFIG = "/mosquitto/config/mosquitto.conf"
 DOCKERFILE = f"FROM eclipse-mosquitto\nCOPY baked.conf {CONFIG}\n"
@@ -73,3 +73,59 @@ def test_a_version_1_file_is_one_deployment(name, extra):
     write({"x/Dockerfile": DOCKERFILE, "y/Other": DOCKERFILE})
     write({"x/baked.conf": mosquitto("b"), "y/baked.conf": mosquitto("a")})
     assert codes(check()) == LOOP
+
+
+@pytest.mark.parametrize(("peer", "expected"), [("a", LOOP), ("cloud.example", [])])
+@pytest.mark.parametrize("runner", ["kubernetes", "docker"])
+def test_other_formats_run_a_built_image(runner, peer, expected):
+    script = ""
+    for name, address in (("a", "b"), ("b", peer)):
+        write({f"{name}-image/Dockerfile": DOCKERFILE, f"{name}-image/baked.conf": mosquitto(address)})
+        script += f"docker build -t {name}-mosquitto {name}-image\n"
+        head = {"apiVersion": "v1", "metadata": {"name": name, "labels": {"app": name}}}
+        pod = {**head, "kind": "Pod", "spec": {"containers": [{"name": "m", "image": f"{name}-mosquitto"}]}}
+        service = {**head, "kind": "Service", "spec": {"selector": {"app": name}, "ports": [{"port": 1883}]}}
+        if runner == "kubernetes":
+            write({f"k8s/{name}.yaml": yaml.safe_dump_all([pod, service])})
+        else:
+            script += f"docker run -d --network n --name {name} {name}-mosquitto\n"
+    write({"up.sh": script})
+    report = check()
+    assert (codes(report), report.summary.deployments) == (expected, 1)
+
+
+BRIDGE = "connection up\\naddress hub\\nremote_password Sup3rSecret\\ntopic t/# out\\n"
+ENABLE = (
+    "RUN sed -i -e 's/^#listener/listener 1883/; s/#connection <name>/connection up/' "
+    f"-e 's/^#address .*/address hub/; s,^#topic .*,topic t/# out,' {CONFIG}"
+)
+COPY = f"COPY baked.conf {CONFIG}"
+
+
+@pytest.mark.parametrize(
+    ("tag", "steps", "expected"),
+    [
+        ("2", f"RUN printf '{BRIDGE}' >> {CONFIG}", LOOP),
+        ("2", f"RUN sed -i '$a {BRIDGE}' {CONFIG}", LOOP),
+        ("2", f"RUN cat <<END > {CONFIG}\n{mosquitto('hub')}END", LOOP),
+        ("2", f"{COPY}\nARG TOPIC=other\nRUN sed -i s,t/,$TOPIC/, {CONFIG}", []),
+        ("2", f'{COPY}\nRUN <<END\nsed -i s,t/,other/, {CONFIG}\nEND\nCMD ["-c", "{CONFIG}"]', []),
+        ("2", f"RUN echo 'listener 1883' > {CONFIG}\n{COPY}", LOOP),
+        ("2", f"{COPY}\nRUN perl -pi -e s/a/b/ {CONFIG}", UNKNOWN),
+        ("2.0", ENABLE, LOOP),
+        ("1.6.15", ENABLE.replace("t/#", "other/#"), []),
+        ("latest", ENABLE, UNKNOWN),
+        ("latest", f"RUN echo 'log_type all' >> {CONFIG}\n{ENABLE}", UNKNOWN),
+        ("2.0", f"RUN sed -i '/^# Bridges/a {BRIDGE}' {CONFIG}", UNKNOWN),
+        ("2", f"RUN echo >> {CONFIG}\n" * 51, UNKNOWN * 2),
+    ],
+    ids=range(13),
+)
+def test_a_run_instruction_edits_the_config(tag, steps, expected):
+    files = {
+        "build.sh": "docker build -t own/mosquitto:1 img",
+        "img/Dockerfile": f"FROM eclipse-mosquitto:{tag}\n{steps}",
+    }
+    assert codes(checked(files)) == expected
+    if "Secret" in steps:
+        assert "Sup3rSecret" not in run("check", ".", "--engine", "graph")[1]

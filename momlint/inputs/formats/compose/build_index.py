@@ -12,7 +12,7 @@ from typing import NamedTuple
 from momlint.access import Access
 from momlint.inputs.formats.compose.build_commands import Build
 from momlint.inputs.formats.compose.build_files import KEYWORD, NAME, builds_in
-from momlint.inputs.formats.compose.dockerfile import default_name
+from momlint.inputs.formats.compose.dockerfile import default_name, is_dockerfile
 from momlint.inputs.formats.filesystem import exists, open_source
 from momlint.native.registry import PRODUCTS
 from momlint.read_cache import Parsed
@@ -22,7 +22,7 @@ from momlint.source.values import Invalid, Source, folder_of, join
 MAX_NAMES = 20_000
 
 BROKER_WORD = re.compile("|".join((*PRODUCTS, "mq", "rabbit", "broker", "mirror")))
-_PRODUCT = re.compile("|".join((*PRODUCTS, "kafka")).encode())
+PRODUCT_WORD = re.compile("|".join((*PRODUCTS, "kafka")))
 _SKIPPED = re.compile(r"\.(?!github$|circleci$|ci$|docker$).*|node_modules|__pycache__|venv|site-packages|vendor")
 
 
@@ -42,7 +42,7 @@ def builds_below(folder: str, access: Access) -> dict[str, list[Stated]]:
     if index is None:
         index = defaultdict(list)
         files = [*_files(folder)]
-        if any(mentions_product(file, access) for file in files if _is_dockerfile(os.path.basename(file))):
+        if any(mentions_product(file, access) for file in files if is_dockerfile(file)):
             for file in files:
                 for build in _read(file, access):
                     index[short_name(build.image)].append(Stated(build, file))
@@ -58,13 +58,9 @@ def short_name(image: str) -> str:
 def mentions_product(dockerfile: str, access: Access) -> bool:
     """Return whether a Dockerfile is readable and names a broker product."""
     try:
-        return _PRODUCT.search(access.read(dockerfile).lower()) is not None
+        return PRODUCT_WORD.search(access.read(dockerfile).decode("latin-1").lower()) is not None
     except OSError:
         return False
-
-
-def _is_dockerfile(name: str) -> bool:
-    return "dockerfile" in name.lower() or "containerfile" in name.lower()
 
 
 def _files(top: str) -> Iterator[str]:
@@ -75,7 +71,7 @@ def _files(top: str) -> Iterator[str]:
         remaining -= len(folders) + len(names)
         paths = (join(folder, name) for name in sorted(folders) if not _SKIPPED.fullmatch(name))
         pending.extend(path for path in paths if not os.path.islink(path))
-        yield from (join(folder, name) for name in sorted(names) if NAME.fullmatch(name) or _is_dockerfile(name))
+        yield from (join(folder, name) for name in sorted(names) if NAME.fullmatch(name) or is_dockerfile(name))
 
 
 def _read(file: str, access: Access) -> Iterator[Build]:

@@ -30,6 +30,11 @@ class Instruction(NamedTuple):
     heredocs: list[Heredoc]
 
 
+def is_dockerfile(file: str) -> bool:
+    """Return whether a file is named like a Dockerfile."""
+    return re.search("dockerfile|containerfile", os.path.basename(file).lower()) is not None
+
+
 def default_name(folder: str) -> str:
     """Return the name of the Dockerfile that a build of a folder uses by default."""
     names = ("Dockerfile", "dockerfile", "Containerfile")

@@ -9,19 +9,21 @@ from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field, replace
 
 from momlint.findings import Problem
+from momlint.inputs.formats.compose.build_index import PRODUCT_WORD
+from momlint.inputs.formats.compose.build_steps import CONFIG_NAME, command_of, edit_command, unread_edit
 from momlint.inputs.formats.compose.dockerfile import Instruction, default_name, exec_form, instructions
 from momlint.inputs.formats.compose.interpolation import interpolate
 from momlint.inputs.formats.compose.published import OFFICIAL, known_build
 from momlint.inputs.formats.compose.sources import Sources
 from momlint.inputs.formats.filesystem import Ignored, Mount, below, container_path, exists, host_mount
+from momlint.inputs.formats.model import BuildStep
 from momlint.source.values import Invalid, Scalar, Table, join
 
 MAX_COPIES = 2_000
+MAX_STEPS = 50
 #: The longest chain of local base images, and the number of stages in a Dockerfile that can have one.
 MAX_PARENTS = 4
 
-_CONFIG_NAME = re.compile(r"(?<![\w.-])[\w.-]+\.(?:conf|cfg|config|hocon|json|properties|xml)\b")
-_WRITES = re.compile(r"\b(?:sed|awk|perl|envsubst|cp|mv|rm|ln|tee|patch|xmlstarlet|jq)\s|>")
 _ARCHIVES = (".tar", ".tar.gz", ".tgz", ".tar.bz2", ".tar.xz")
 
 
@@ -39,6 +41,7 @@ class Image:
     problems: tuple[Problem, ...] = ()
     #: The ``ONBUILD`` instructions.
     triggers: tuple[Instruction, ...] = ()
+    steps: tuple[BuildStep, ...] = ()
 
 
 def build_image(service: Table, sources: Sources, variables: Mapping[str, str]) -> Image:
@@ -157,10 +160,10 @@ class _Builder:
             case "WORKDIR":
                 image.working_dir = container_path(image.working_dir, self._expand(arguments).value.strip("\"'"))
             case "CMD":
-                image.command = _command(arguments)
+                image.command = command_of(arguments)
                 self._sets_command = True
             case "ENTRYPOINT":
-                image.entrypoint = _command(arguments)
+                image.entrypoint = command_of(arguments)
                 image.command = image.command if self._sets_command else []
             case "COPY" | "ADD":
                 self._copy(instruction)
@@ -170,7 +173,7 @@ class _Builder:
                     one._replace(arguments=arguments.with_value(one.arguments.value)) for one in found
                 )
             case "RUN":
-                self._check_edits(instruction)
+                self._add_step(instruction)
 
     def _start_stage(self, arguments: Scalar) -> None:
         self._image = self._preamble
@@ -199,7 +202,7 @@ class _Builder:
             raise Invalid(at, f"`{instruction.keyword}` needs a source and a destination")
         *sources, destination = words
         target = container_path(image.working_dir, destination.value)
-        if (path := at.with_value(target)).unset and _CONFIG_NAME.search(at.value):
+        if (path := at.with_value(target)).unset and CONFIG_NAME.search(at.value):
             message = f"the destination of this config file depends on `${{{path.unset}}}`, which has no value"
             image.problems += (at.problem(message, "set the variable with `ENV` or `ARG` in the Dockerfile"),)
         if "exclude" in instruction.flags or "parents" in instruction.flags:
@@ -269,23 +272,23 @@ class _Builder:
                 if not rest or self._sources.access.has(part.name):
                     found.append((_file_name(part, path), part))
         if found:
-            self._image.problems += tuple(problem for problem in stage.problems if problem not in self._image.problems)
+            problems = (*stage.problems, *(problem for step in stage.steps for problem in step.problems))
+            self._image.problems += tuple(problem for problem in problems if problem not in self._image.problems)
         unknown = Mount("", source, unknown=f"it comes from the image or build stage `{origin}`")
         yield from found or [(_file_name(unknown, path), unknown)]
 
-    def _check_edits(self, instruction: Instruction) -> None:
-        """Report a ``RUN`` that may change or move a copied config file."""
-        script = "\n".join([instruction.arguments.value, *(heredoc.body.value for heredoc in instruction.heredocs)])
-        for command in re.findall(r"""(?:"[^"]*"|'[^']*'|[^;&\n])+""", script):
-            for name in _CONFIG_NAME.findall(command) if _WRITES.search(command) else ():
-                if any(
-                    copy.target.endswith(f"/{name}") or (copy.name and os.path.isfile(join(copy.name, name)))
-                    for copy in self._image.copies
-                ):
-                    message = f"this `RUN` instruction may change or move `{name}`, and momlint does not run it"
-                    help_ = "copy or mount the finished file at its final path"
-                    self._image.problems += (instruction.arguments.problem(message, help_),)
-                    return
+    def _add_step(self, instruction: Instruction) -> None:
+        image, at = self._image, instruction.arguments
+        problems = unread_edit(instruction, image.copies)
+        command = [word.sourced() for word in edit_command(instruction)]
+        if not command or not PRODUCT_WORD.search(f"{image.base} {self._content.value}".lower()):
+            image.problems += problems
+            return
+        if len(image.steps) == MAX_STEPS:
+            raise Invalid(at, f"more than {MAX_STEPS} `RUN` instructions write config files")
+        values = {name: at.with_value(value) for name, value in image.arguments.items()} | image.environment
+        environment = {name: value.sourced() for name, value in values.items()}
+        image.steps += (BuildStep(command, environment, image.working_dir, len(image.copies), problems),)
 
 
 def _file_name(mount: Mount, path: str) -> str:
@@ -293,8 +296,3 @@ def _file_name(mount: Mount, path: str) -> str:
     name = posixpath.basename(path)
     is_folder = os.path.isdir(mount.name) if mount.name else not re.fullmatch(r"[^*?]+\.\w{2,}", name)
     return "" if is_folder else name
-
-
-def _command(arguments: Scalar) -> list[Scalar]:
-    words = exec_form(arguments)
-    return [arguments.with_value("/bin/sh"), arguments.with_value("-c"), arguments] if words is None else words

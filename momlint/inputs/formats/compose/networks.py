@@ -70,6 +70,9 @@ def _host_names(model: Model, name: str, problems: list[Problem]) -> set[str]:
     definition = model.services.table(name)
     at = definition.scalar("container_name") or model.services.at[name]
     names = [at.with_value(value) for value in (name, *_container_names(model, name))]
+    if "deploy" in definition:  # Swarm adds these names. The stack is assumed to be named like the project.
+        stacked = f"{model.name}_{name}"
+        names += map(at.with_value, (stacked, f"tasks.{name}", f"tasks.{stacked}"))
     if host := definition.scalar("hostname"):
         names += [host, *(at.with_value(f"{host.value}.{at.value}") for at in definition.scalars("domainname"))]
     return set(_known(names, "a host name of this service", problems))

@@ -7,7 +7,7 @@ from collections import defaultdict
 from collections.abc import Mapping, Sequence
 
 from momlint.access import Access
-from momlint.inputs.formats.compose import profiles, selection
+from momlint.inputs.formats.compose import profiles, replicas, selection
 from momlint.inputs.formats.compose.services import read_services
 from momlint.inputs.formats.model import Project
 from momlint.source.origin import Origin
@@ -31,7 +31,9 @@ def read(files: Sequence[str], access: Access, variables: Mapping[str, str]) -> 
             problems.append(error.problem)
         for profile, services in groups.items():
             name = "+".join(part for part in (variant, profile) if part)
-            project = Project(file, name, services, model.sources.texts, origins, model.variables, problems)
+            project = Project(
+                file, name, [*replicas.expand(model, services)], model.sources.texts, origins, model.variables, problems
+            )
             project.compose_name, project.compose_files = model.name, model.files
             projects.append(project)
     _attach_external_networks(projects)

@@ -29,11 +29,7 @@ def read_services(model: Model, origins: dict[str, Origin]) -> list[Service]:
         if count and count.value == "0":
             continue
         builder = definition if definition.get("build") else builders.get(_tag(definition), definition)
-        service = _service(model, name, builder, origins)
-        if count and count.value != "1":
-            message = f"`{name}` runs {count.value} replicas, but momlint checks it as one broker"
-            service.problems.append(count.problem(message, "list each replica as a broker in a momlint manifest"))
-        services.append(service)
+        services.append(_service(model, name, builder, origins))
     for service in services:
         service.init = [one for one in services if _prepares(one, service, definitions[service.name])]
     return services
@@ -86,7 +82,7 @@ def _service(model: Model, name: str, builder: Table, origins: dict[str, Origin]
     # One of several files could also override a value that another file sets.
     if env_problems and (len(definition.table("env_file")) > 1 or is_built or _uses_environment(container)):
         problems += env_problems
-    service = Service(name, container, files, problems=problems, environment_known=not env_problems)
+    service = Service(name, container, files, problems=problems, environment_known=not env_problems, build=image.steps)
     volumes = definition.table("volumes")
     sources = {target: volumes.table(target).string("source") for target in volumes}
     service.volumes = {target: source.replace("/", ":") for target, source in sources.items() if source}

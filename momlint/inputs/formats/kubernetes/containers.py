@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import NamedTuple
 
+from momlint.inputs.formats.compose.layering import add_image
 from momlint.inputs.formats.filesystem import ContainerFiles, Paths
 from momlint.inputs.formats.kubernetes.cluster import Cluster, Pod
 from momlint.inputs.formats.kubernetes.environment import Environment
@@ -28,7 +29,6 @@ def start(cluster: Cluster, pod: Pod) -> Started:
     started = _container(cluster, pod, pod.container)
     service = started.service
     service.container = service.container._replace(
-        image=pod.image or service.container.image,
         command=[word.sourced() for word in pod.command] or service.container.command,
         product=pod.product,
         requests=pod.requests,
@@ -50,9 +50,10 @@ def _container(cluster: Cluster, pod: Pod, definition: Table) -> Started:
     volumes = Volumes(cluster, pod, definition, environment.expand)
     files = ContainerFiles(volumes.mounts, definition.string("workingDir") or "/", cluster.access)
     hostname = {"HOSTNAME": pod.owner.name.with_value(pod.hostname)} if pod.hostname else {}
+    image = (pod.image if definition is pod.container else "") or definition.string("image")
     container = Container(
         service=pod.owner.name.with_value(pod.name).sourced(),
-        image=definition.string("image"),
+        image=image,
         entrypoint=[environment.expand(word).sourced() for word in definition.scalars("command")],
         command=[environment.expand(word).sourced() for word in definition.scalars("args")],
         environment={name: value.sourced() for name, value in (hostname | environment.values).items()},
@@ -63,4 +64,7 @@ def _container(cluster: Cluster, pod: Pod, definition: Table) -> Started:
             if one.unknown and not files.find(one.target)
         ],
     )
-    return Started(Service(pod.name, container, files, volumes=volumes.writable), volumes.sources, environment.sources)
+    service = Service(pod.name, container, files, volumes=volumes.writable)
+    if definition is pod.container and not pod.product:
+        add_image(cluster.project, service, files, pod.owner.name.with_value(image))
+    return Started(service, volumes.sources, environment.sources)

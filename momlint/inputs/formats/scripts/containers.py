@@ -40,8 +40,7 @@ def evaluate_containers(project: Project, variables: Mapping[str, str], *, is_co
     for service, command in zip(project.services, commands, strict=True):
         if _needs_evaluation(service, command):
             startups.evaluate(service, command)
-    if is_compose:
-        startups.cover_packaging()
+    startups.cover_packaging()
 
 
 def _command(service: Service) -> list[Sourced]:
@@ -57,7 +56,11 @@ def _command(service: Service) -> list[Sourced]:
 
 
 def _needs_evaluation(service: Service, command: list[Sourced]) -> bool:
+    has_steps = service.init or service.post_start or service.build
+    return isinstance(service.files, ContainerFiles) and bool(has_steps or not _is_plain(command))
+
+
+def _is_plain(command: list[Sourced]) -> bool:
     words = [word.value for word in command]
     is_plain = not words or starts_broker(words) or words[0].startswith("-")
-    is_plain = is_plain or _APPLICATION.fullmatch(posixpath.basename(words[0])) is not None
-    return isinstance(service.files, ContainerFiles) and bool(service.init or service.post_start or not is_plain)
+    return is_plain or _APPLICATION.fullmatch(posixpath.basename(words[0])) is not None

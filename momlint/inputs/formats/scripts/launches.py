@@ -10,6 +10,7 @@ from itertools import pairwise
 from typing import NamedTuple
 
 from momlint.findings import Problem
+from momlint.inputs.formats.compose.layering import add_image
 from momlint.inputs.formats.filesystem import ContainerFiles, Mount, Paths, below, host_mount
 from momlint.inputs.formats.model import Project, Service
 from momlint.inputs.formats.scripts.overlay import moved, overlay
@@ -137,6 +138,7 @@ def _container(project: Project, call: Call, disk: Disk, names: set[str]) -> Lau
     )
     service = Service(name, container, files, problems=problems)
     _connect(service, options, os.path.dirname(project.file), call.state.target.host)
+    files = add_image(project, service, files, image.scalar())
     overlay(project, service, files, written, files.working_dir)
     has_config = any(map(may_be_native, service.container.paths))
     is_linked = options.get("network net link") or _LINK_FLAG.search(call.line) or "BRIDGE" in call.line

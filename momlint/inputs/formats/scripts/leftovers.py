@@ -11,7 +11,9 @@ from momlint.findings import Problem
 from momlint.inputs.formats import unread
 from momlint.inputs.formats.scripts.shell.state import Call, Shell
 from momlint.inputs.formats.scripts.shell.strings import Str
-from momlint.native.registry import kind_of
+from momlint.native.registry import kind_of, may_be_native
+
+TEMPLATE_SUFFIXES = (".tpl", ".tmpl", ".template", ".in", ".j2")
 
 #: Programs whose arguments and input are only searched or shown.
 _INERT = re.compile(r"[ef]?grep|jq|awk|logger|head|tail|cat|sleep|cut|tr")
@@ -46,6 +48,12 @@ def copied_file(content: Str) -> str | None:
     """Return the name of the file of which `content` is an unchanged copy."""
     source = content.pieces[0].source
     return source.file if content.doubt is None and content.value == source.text.text else None
+
+
+def is_copied_config(content: Str) -> bool:
+    """Return whether `content` is an unchanged copy of a file that is not just a template without variables."""
+    file = copied_file(content)
+    return file is not None and (may_be_native(file) or not file.endswith(TEMPLATE_SUFFIXES))
 
 
 def _located(text: str, at: Str) -> Iterator[Problem]:

@@ -16,8 +16,9 @@ from momlint.inputs.formats.filesystem import ContainerFiles, Mount, container_p
 from momlint.inputs.formats.model import Project
 from momlint.inputs.formats.scripts import SUFFIXES, api_calls, detect
 from momlint.inputs.formats.scripts.certainty import for_one_machine, open_guards, shared_subcommand, undecided
+from momlint.inputs.formats.scripts.folders import affects_routing, assumed_folders
 from momlint.inputs.formats.scripts.launches import Launch, launches
-from momlint.inputs.formats.scripts.leftovers import copied_file, unread_calls, unread_files
+from momlint.inputs.formats.scripts.leftovers import is_copied_config, unread_calls, unread_files
 from momlint.inputs.formats.scripts.runs import Run, record_inputs, run_command, unfinished
 from momlint.inputs.formats.scripts.shell.disk import Disk
 from momlint.inputs.formats.scripts.shell.parameters import ARGUMENT
@@ -86,6 +87,10 @@ def _project(file: str, access: Access, variables: Mapping[str, str]) -> Project
     text = decode(access.read(file))[0]
     project, at = Project(file, texts={file: text}), Scalar("", Source(file, text, folder_of(file)))
     run = run_script(at, access, variables)
+    if folders := assumed_folders(run):
+        bound = run_script(at, access, {**folders, **variables})
+        if not affects_routing(folders, bound):
+            run, variables = bound, {**folders, **variables}
     problem = run.problem
     if len(text.text) > MAX_CHARACTERS:
         problem = Invalid(at, f"it has more than {MAX_CHARACTERS:,} characters").problem
@@ -134,7 +139,7 @@ def _with_results(project: Project, run: Run) -> Project | None:
     is_list = not text.text.startswith("#!") and not project.file.endswith(SUFFIXES)
     project.setups = [*for_one_machine(found.setups)] if is_list else found.setups
     handled = found.done | {id(one.call) for one in started}
-    used = [*found.inputs, *(one for launch in started for one in launch.written if not copied_file(one))]
+    used = [*found.inputs, *(one for launch in started for one in launch.written if not is_copied_config(one))]
     project.problems += unread_calls(call for call in shell.calls if id(call) not in handled)
     project.problems += unfinished(run)
     project.problems += unread_files(shell, {one.value for one in used})

@@ -1,4 +1,4 @@
-"""Evaluates what a container does when it starts: its init containers, its command and its hook."""
+"""Evaluates what a container does until it runs: its build steps, its init containers, its command and its hook."""
 
 from __future__ import annotations
 
@@ -6,18 +6,21 @@ import posixpath
 import re
 from collections import defaultdict
 from collections.abc import Mapping, Sequence
+from itertools import zip_longest
 
 from momlint.inputs.formats import unread
+from momlint.inputs.formats.compose.dockerfile import is_dockerfile
 from momlint.inputs.formats.filesystem import ContainerFiles
 from momlint.inputs.formats.model import Project, Service
 from momlint.inputs.formats.scripts import api_calls, concerns_brokers
-from momlint.inputs.formats.scripts.leftovers import copied_file, unread_calls, unread_files
+from momlint.inputs.formats.scripts.leftovers import is_copied_config, unread_calls, unread_files
 from momlint.inputs.formats.scripts.overlay import moved, overlay
 from momlint.inputs.formats.scripts.reduction import broker_starts, reduce_command, words_of
 from momlint.inputs.formats.scripts.runs import Run, record_inputs, run_command, unfinished
 from momlint.inputs.formats.scripts.shell.disk import Disk
 from momlint.inputs.formats.scripts.shell.state import Call, State, Variable
 from momlint.inputs.formats.scripts.shell.strings import Str, with_unknowns
+from momlint.inputs.formats.scripts.stock_files import stock_files
 from momlint.native.commands import is_harmless
 from momlint.native.registry import PRODUCTS
 from momlint.source.origin import Sourced
@@ -52,10 +55,13 @@ class Startups:
             if {*init.volumes.values()} & {*service.volumes.values()}:
                 steps = [words_of(call) for call in run.shell.calls if _may_write(call, init)]
                 service.container = service.container._replace(steps=[*service.container.steps, *steps])
-        run = self._run(service, command, _mounted(service, volumes))
+        built, builds = self._build(service)
+        run = self._run(service, command, built | _mounted(service, volumes), builds)
         hook = self._run(service, service.post_start, run.shell.state.files)
         is_broker = bool(broker_starts(run) or _BROKER_IMAGE.search(service.container.image_name))
         done = self._account(service, run, keeps_files=is_broker or self._feeds(service))
+        for build in builds:
+            self._account(service, build, keeps_files=is_broker)
         self._account(service, hook, keeps_files=True)
         state = reduce_command(service, run, done) if command else run.shell.state
         overlay(self._project, service, _files(service), _written(service, run, state), state.folder)
@@ -63,16 +69,40 @@ class Startups:
     def cover_packaging(self) -> None:
         """Mark the Compose files and Dockerfiles whose only link definitions were evaluated."""
         for file, evaluated in self._lines.items():
-            if (text := self._project.texts.get(file)) and file not in self._project.covers:
+            is_packaging = self._is_compose or is_dockerfile(file)
+            if is_packaging and (text := self._project.texts.get(file)) and file not in self._project.covers:
                 rest = "\n".join("" if number in evaluated else line for number, line in enumerate(text.lines, 1))
                 if not unread.find(file, rest.encode("utf-8", "replace"), built=True):
                     self._project.covers.add(file)
+
+    def _build(self, service: Service) -> tuple[_Files, list[Run]]:
+        """Evaluate the image's ``RUN`` instructions. Return the written files that the container sees, and the runs."""
+        files = _files(service)
+        written: _Files = {}
+        runs: list[Run] = []
+        for step, later in zip_longest(service.build, service.build[1:]):
+            start, end = (len(files.mounts) - one.copies if one else 0 for one in (step, later))
+            layers = ContainerFiles(files.mounts[start:], step.working_dir, files.access)
+            container = service.container._replace(environment=step.environment)
+            stage = Service(service.name, container, layers)
+            runs.append(run := self._run(stage, step.command, written, runs))
+            above = ContainerFiles(files.mounts[end:start], "/", files.access)
+            written = {
+                path: one for path, one in _written(stage, run, run.shell.state).items() if not above.hides(path)
+            }
+        return written, runs
 
     def _feeds(self, service: Service) -> bool:
         """Return whether a service prepares the files of another one."""
         return any(init.name == service.name for one in self._project.services for init in one.init)
 
-    def _run(self, service: Service, command: Sequence[Sourced], written: Mapping[str, Str | None]) -> Run:
+    def _run(
+        self,
+        service: Service,
+        command: Sequence[Sourced],
+        written: Mapping[str, Str | None],
+        earlier: Sequence[Run] = (),
+    ) -> Run:
         container, files = service.container, _files(service)
         at = Str.of(Scalar.of(container.service))
         words = [Str.of(Scalar.of(word)) for word in command]
@@ -84,10 +114,13 @@ class Startups:
         variables = {name: Variable({"0": value}, exported=True) for name, value in values.items()}
         is_closed = "*" not in values and service.environment_known
         state = State(variables, files.working_dir, written, (), closed=is_closed, user="0")
-        run = run_command(words, state, Disk(files), at, self._variables)
+        disk = Disk(files)
+        disk.stock = {path: one for path, one in stock_files(container.image, at).items() if not files.hides(path)}
+        disk.extended = {path for one in earlier for path in one.shell.extended if path in written}
+        run = run_command(words, state, disk, at, self._variables)
         if run.shell.abort and is_closed and not broker_starts(run):
             # The script demands a variable that the repository does not set, so it must come from elsewhere.
-            run = run_command(words, state._replace(closed=False), Disk(files), at, self._variables)
+            run = run_command(words, state._replace(closed=False), disk, at, self._variables)
         if run.problem is None:
             for word in (*command, *(script.scalar().sourced() for script in run.shell.scripts)):
                 self._lines[word.file].update(
@@ -116,7 +149,7 @@ class Startups:
         elif stops:
             service.problems = [*service.problems, *stops]
         project.problems += [one for one in problems if one not in project.problems]
-        written = [one for one in shell.state.files.values() if one and keeps_files and not copied_file(one)]
+        written = [one for one in shell.state.files.values() if one and keeps_files and not is_copied_config(one)]
         arguments = [word for call in shell.calls if id(call) in handled for word in call.words]
         record_inputs(project, run, [*found.inputs, *written, *arguments])
         for piece in (piece for one in (*written, *arguments) for piece in one.pieces):

@@ -13,6 +13,8 @@ from momlint.source.values import Source, folder_of, join
 
 #: The files of another container or machine have paths that start with this prefix and its name.
 REMOTE = "/@"
+#: The first line of an image's file of which only some lines are known.
+ABRIDGED = "# (abridged)\n"
 
 
 class Disk:
@@ -26,6 +28,9 @@ class Disk:
         self.files = files
         self.texts: dict[str, Text] = {}
         self.search = search
+        #: The image's own files, and the paths of its unseen files to which an earlier command has appended.
+        self.stock: dict[str, Str] = {}
+        self.extended: set[str] = set()
         self._contents: dict[str, Str | None] = {}
 
     def locate(self, path: str) -> str:
@@ -39,8 +44,12 @@ class Disk:
     def read(self, path: str) -> Str | None:
         """Return a file's content, or None if it is missing, unreadable or too large."""
         if path not in self._contents:
-            self._contents[path] = self._load(self.locate(path))
+            self._contents[path] = self.stock.get(path) or self._load(self.locate(path))
         return self._contents[path]
+
+    def missing(self) -> set[str]:
+        """Return the paths that could not be read."""
+        return {path for path, content in self._contents.items() if content is None}
 
     def names(self, folder: str) -> set[str]:
         """Return the names of the files and folders that the repository provides in a folder."""

@@ -25,11 +25,12 @@ def merge_states(shell: Shell, states: Sequence[State], guard: Guard) -> State:
     names = dict.fromkeys(name for one in states for name in one.variables)
     variables = {name: _variable(name, [one.variables.get(name) for one in states], guard) for name in names}
     files = {}
+    switched = _switched_fragment(shell, states, guard)
     for path in dict.fromkeys(path for one in states for path in one.files):
         versions = [one.files[path] if path in one.files else shell.disk.read(path) for one in states]
         # After `[ -f FILE ] || create FILE`, the file has the created content.
         tested = re.findall(r"(?m)^test (?:! )?-[efds] (\S+)$", guard.evidence)
-        is_created = any(f"{path}/".startswith(first.path(name) + "/") for name in tested)
+        is_created = path == switched or any(f"{path}/".startswith(first.path(name) + "/") for name in tested)
         texts = [one or at.with_value("") for one in versions if one or not is_created]
         files[path] = merge_texts(shell, texts, at) if any(versions) else None
     return first._replace(
@@ -39,6 +40,22 @@ def merge_states(shell: Shell, states: Sequence[State], guard: Guard) -> State:
         folder=first.folder if len({one.folder for one in states}) == 1 else "/" + at.unknown("PWD").value,
         arguments=first.arguments if all(one.arguments == first.arguments for one in states) else None,
     )
+
+
+def _switched_fragment(shell: Shell, states: Sequence[State], guard: Guard) -> str | None:
+    """Return the one file that a condition either writes to a ``.d`` folder or removes.
+
+    Such fragments are checked together, like Compose profiles. Switches that share an input may exclude each other.
+    """
+    first, last = states[0].files, states[-1].files
+    changed = [path for path in {*first, *last} if first.get(path) is not last.get(path)]
+    if len(states) != 2 or len(changed) != 1 or not re.search(r"\.d/[^/]+\.conf$", path := changed[0]):
+        return None
+    inputs = {line for line in guard.evidence.splitlines() if not line.startswith("test ")}
+    inputs.update(re.findall(r"\$\{(?!COMMAND_OUTPUT)(\w+)\}", guard.evidence))
+    is_independent = bool(inputs) and inputs.isdisjoint(shell.switches)
+    shell.switches |= inputs
+    return path if is_independent and path in first and path in last else None
 
 
 def merge_texts(shell: Shell, texts: Sequence[Str], at: Str) -> Str:

@@ -7,6 +7,7 @@ from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from typing import TypeAlias
 
+from momlint.inputs.formats.scripts.shell.disk import ABRIDGED
 from momlint.inputs.formats.scripts.shell.options import Options
 from momlint.inputs.formats.scripts.shell.patterns import regex
 from momlint.inputs.formats.scripts.shell.state import Shell
@@ -66,6 +67,12 @@ def sed(shell: Shell, words: Sequence[Str]) -> Status:
             commands = [*_commands(shell, script, options)]
             if in_place and is_unseen and shell.state.closed and not _may_add_links(script, commands):
                 continue
+            if in_place and is_unseen and all(map(_appends, commands)):
+                shell.write(name, script.join(one.text for one in commands), append=True)
+                continue
+            is_partial = ABRIDGED in content.value or shell.state.path(name) in shell.extended
+            if is_partial and not all(_is_decided(one, content) for one in commands):
+                raise _Unsupported
             result = Str(content.join(_edit(shell, commands, content, bool(options.get("n")))).pieces, content.doubt)
         except _Unsupported:
             result = shell.unknown_output()
@@ -79,6 +86,22 @@ def sed(shell: Shell, words: Sequence[Str]) -> Status:
 def _may_add_links(script: Str, commands: Sequence[_Command]) -> bool:
     texts = [script, *(one.text for one in commands)]
     return any(not one.known or _ROUTING.search(one.value) for one in texts)
+
+
+def _appends(command: _Command) -> bool:
+    return command.name in "ar" and command.addresses == ["$"] and not command.negated
+
+
+def _is_decided(command: _Command, content: Str) -> bool:
+    """Return whether a command has the same effect on links in the known part of a file as in the whole file."""
+    patterns = [one for one in (*command.addresses, command.pattern) if isinstance(one, re.Pattern)]
+    if _appends(command):
+        return True
+    if len(patterns) < len(command.addresses) + bool(command.pattern) or command.negated:
+        return False  # The line numbers are unknown.
+    if command.text.known and not _ROUTING.search(" ".join([command.text.value, *(one.pattern for one in patterns)])):
+        return True
+    return bool(patterns) and all(any(map(one.search, content.value.splitlines())) for one in patterns)
 
 
 def _commands(shell: Shell, script: Str, options: Options) -> Iterator[_Command]:

@@ -150,7 +150,9 @@ class Shell(ABC):
         #: For each running function, the variables that its local variables hide.
         self.frames: list[dict[str, Variable | None]] = []
         #: The paths of files that were appended to, but whose earlier content is not in the repository.
-        self.extended: set[str] = set()
+        self.extended = set(disk.extended)
+        #: The variables and commands that have switched a config fragment on or off.
+        self.switches: set[str] = set()
         #: The last command that wrote each file.
         self.writers: dict[str, Str] = {}
         #: Whether an option or a switch variable kept its default, and whether to treat those as unknown instead.

@@ -1,0 +1,58 @@
+"""Replicas, and host scripts that assemble a broker's configuration."""
+
+import pytest
+import yaml
+
+from tests.inputs.support import check, codes, mosquitto, verdict, write
+
+CONFIG = "/mosquitto/config/mosquitto.conf"
+
+
+def checked(**services):
+    write({"compose.yaml": yaml.safe_dump({"name": "app", "services": services})})
+    return check()
+
+
+@pytest.mark.parametrize("seed", ["node", "tasks.node", "app-node-2", "n3"])
+def test_nats_replicas_form_a_cluster(seed):
+    command = f"--cluster nats://0.0.0.0:6222 --routes nats://{seed}:6222"
+    report = checked(
+        node={"image": "nats", "command": command, "hostname": "n{{.Task.Slot}}", "deploy": {"replicas": 3}}
+    )
+    assert (codes(report), report.summary.brokers, report.summary.links) == ([], 3, 6)
+
+
+@pytest.mark.parametrize(
+    ("count", "more", "expected"), [(2, "", []), (2, "remote_clientid same\n", ["MOM809"]), (33, "", ["MOM816"])]
+)
+def test_mosquitto_replicas_are_separate_clients(count, more, expected):
+    write({"edge.conf": mosquitto("cloud.example", more=more)})
+    report = checked(edge={"image": "eclipse-mosquitto", "scale": count, "volumes": [f"./edge.conf:{CONFIG}"]})
+    assert [one.code for one in report.findings] == expected
+
+
+def switched(name, setting):
+    file = f"$PARTS/{name}.conf"
+    return f'if [ "$(get {setting})" = {name} ]; then envsubst < $APP/{name}.tpl > {file}; else rm -f {file}; fi\n'
+
+
+@pytest.mark.parametrize(
+    ("topic", "setting", "folders", "expected"),
+    [
+        ("other/# in", "second", ["share"], "Proved"),
+        ("t/# in", "second", ["share"], "Failed"),
+        ("t/# in", "first", ["share"], "Incomplete"),
+        ("$STATE/# in", "second", ["share"], "Incomplete"),
+        ("other/# in", "second", ["share", "old"], "Incomplete"),
+    ],
+)
+def test_a_script_renders_templates_from_an_unset_folder(topic, setting, folders, expected):
+    for folder in folders:
+        write({f"{folder}/mosquitto.conf.tpl": "listener 1883\ninclude_dir $PARTS\n"})
+        for name, line in (("up", "t/# out"), ("down", topic)):
+            write({f"{folder}/{name}.tpl": f"connection {name}\naddress cloud.example\ntopic {line}\n"})
+    script = "export PARTS=$STATE/conf.d\nenvsubst < $APP/mosquitto.conf.tpl > $STATE/main.conf\n"
+    write(
+        {"bin/start.sh": f"{script}{switched('up', 'first')}{switched('down', setting)}mosquitto -c $STATE/main.conf"}
+    )
+    assert verdict(check()).startswith(expected)
