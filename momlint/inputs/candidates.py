@@ -155,6 +155,7 @@ def _endpoints(project: Project, claimed: Collection[str], workspace: Workspace)
         stack = "host" if owner.shares_network == "host" else f"{project.file}#{owner.name}"
         placement = Placement(_host_names(owner), stack, owner.published, owner.extra_hosts, others, owner.ports)
         file_names = host_names_of(native.file) if native.has_config else frozenset()
+        file_names |= owner.first_labels
         endpoints.append(Endpoint(native, project.file, project.variant, folders, file_names, name, [], placement))
     return endpoints
 

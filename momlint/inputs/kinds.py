@@ -48,6 +48,7 @@ FORMATS: Final = {
         reads_together=True,
     ),
     "compose": Format(_YAML, "momlint.inputs.formats.compose:detect", "momlint.inputs.formats.compose.projects:read"),
+    "ecs": Format((".json",), "momlint.inputs.formats.ecs:detect", "momlint.inputs.formats.ecs.projects:read"),
     "helm": Format(
         _YAML, "momlint.inputs.formats.helm:detect", "momlint.inputs.formats.helm.releases:read", renders=True
     ),

@@ -55,6 +55,8 @@ class Service:
     environment_known: bool = True
     #: The commands that write config files while the image is built.
     build: Sequence[BuildStep] = ()
+    #: The first labels of the host names whose domain is unknown.
+    first_labels: frozenset[str] = frozenset()
 
 
 @dataclass(slots=True)

@@ -52,7 +52,7 @@ class Stack:
         self._depth += 1
         result = self._function(at, argument if isinstance(argument, list) else [argument])
         self._depth -= 1
-        self._spend(len(result.pieces) + len(result) // 100 if isinstance(result, Located) else 0, at)
+        self.spend(len(result.pieces) + len(result) // 100 if isinstance(result, Located) else 0, at)
         return result
 
     def string(self, value: Value, at: Scalar) -> Located:
@@ -63,7 +63,8 @@ class Stack:
         """Evaluate a named condition to ``true``, ``false`` or a placeholder."""
         return self.string(self._template.table("Conditions").get(name.value), name) or self._unknown(name.value, name)
 
-    def _spend(self, steps: int, at: Scalar) -> None:
+    def spend(self, steps: int, at: Scalar) -> None:
+        """Count evaluation steps. Raise `Invalid` beyond the limit."""
         self._steps += steps
         if self._steps > MAX_STEPS:
             raise Invalid(at, f"its evaluation takes more than {MAX_STEPS:,} steps")
@@ -98,10 +99,10 @@ class Stack:
             if isinstance(one, Located) and one.unknown:
                 return placeholder(one.unknown, at)
         if at.value == "Fn::Split" and first and isinstance(second, Located):
-            self._spend(second.count(first), at)
+            self.spend(second.count(first), at)
             return [inserted(part, at) for part in second.split(first)]
         if at.value == "Fn::Join" and isinstance(second, list):
-            self._spend(len(first.pieces) * len(second), at)
+            self.spend(len(first.pieces) * len(second), at)
             return separated(first, (_string(one, at) for one in second))
         if isinstance(second, list) and re.fullmatch("[0-9]{1,9}", first) and int(first) < len(second):
             return second[int(first)]
@@ -127,7 +128,7 @@ class Stack:
                 value = inserted(f"${{{name[1:]}}}", at)
             else:
                 value = _string(self.evaluate(names[name]) if name in names else self._reference(name, at), at)
-            self._spend(len(text.pieces) + len(value.pieces), at)
+            self.spend(len(text.pieces) + len(value.pieces), at)
             parts += [text.cut(start, match.start()), inserted(value, at)]
             start = match.end()
         return concatenate([*parts, text.cut(start, len(text))])
@@ -154,7 +155,7 @@ class Stack:
         elif not isinstance(default, Scalar) or kind.startswith("AWS::SSM::"):
             return self._unknown(name, at)
         if "List" in kind:
-            self._spend(default.value.count(","), at)
+            self.spend(default.value.count(","), at)
             return [inserted(part.strip(), at) for part in default.value.split(",")]
         return inserted(Located([default]), at)
 

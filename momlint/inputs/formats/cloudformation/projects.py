@@ -1,4 +1,4 @@
-"""Builds a project for each CloudFormation template with ActiveMQ brokers."""
+"""Builds a project for each CloudFormation template with ActiveMQ brokers or ECS tasks."""
 
 from __future__ import annotations
 
@@ -8,8 +8,10 @@ from typing import NamedTuple
 
 from momlint.access import Access
 from momlint.inputs.formats.amazon_mq import Broker, add_brokers
+from momlint.inputs.formats.cloudformation.ecs import add_ecs
 from momlint.inputs.formats.cloudformation.intrinsics import BROKER, CONFIGURATION, Stack, long_form
 from momlint.inputs.formats.config_services import symbolic_host
+from momlint.inputs.formats.ecs import has_broker_image
 from momlint.inputs.formats.filesystem import open_source
 from momlint.inputs.formats.leftovers import leftovers
 from momlint.inputs.formats.model import Project
@@ -35,7 +37,8 @@ def read(files: Sequence[str], access: Access, variables: Mapping[str, str]) -> 
         try:
             _Reader(project, _parse(source), variables).read(access)
         except Invalid as error:
-            project.problems.append(error.problem)
+            is_broker = "AWS::AmazonMQ::" in source.text.text or has_broker_image(source.text.text)
+            project.problems += [error.problem] if is_broker else leftovers(file, source.text, [])
         projects.append(project)
     return projects
 
@@ -75,6 +78,8 @@ class _Reader:
         unused = [Broker(one.name, [], data[host]) for host, one in configs.items() if host not in referenced]
         add_brokers(project, running, unused, access)
         self.used += [(piece.start, piece.end) for config in data.values() for piece in config.pieces]
+        if "AWS::ECS::TaskDefinition" in project.texts[project.file].text:
+            self.used += add_ecs(project, self.resources, self.stack, access)
         project.problems += leftovers(project.file, project.texts[project.file], self.used)
 
     def _all(self, kind: str, *, created: bool = True) -> dict[str, _Resource]:

@@ -57,8 +57,13 @@ class Run:
 
     def reference(self, name: str) -> Any:
         """Return a value that only ``--var`` can supply."""
-        name = re.sub(r"[^\w.-]+", "_", name)[:150]
+        name = reference_name(name)
         return self.overrides.get(name, Unknown(name, is_reference=True))
+
+
+def reference_name(address: str) -> str:
+    """Return the name under which a reference appears in placeholders and in ``--var``."""
+    return re.sub(r"[^\w.-]+", "_", address)[:150]
 
 
 class Scope:

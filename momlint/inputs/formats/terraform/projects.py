@@ -14,6 +14,7 @@ from momlint.inputs.formats.model import Project
 from momlint.inputs.formats.terraform import VARIABLE_SUFFIXES, aws_mq, declarations
 from momlint.inputs.formats.terraform.blocks import Block
 from momlint.inputs.formats.terraform.declarations import Declarations
+from momlint.inputs.formats.terraform.ecs import add_ecs
 from momlint.inputs.formats.terraform.evaluation import Run
 from momlint.inputs.formats.terraform.files import ModuleFiles
 from momlint.inputs.formats.terraform.host_names import gives_names
@@ -128,8 +129,12 @@ class _Reader:
         run.consumed |= run.used
         project.covers |= run.opened
         project.problems += self._unread_modules()
+        if tasks := self._resources(_is_task):
+            add_ecs(project, run, tasks, self.modules)
         others = self._resources(
-            lambda block: not _is_broker_resource(block) and bool(_RENDERS.search(block.extent.value))
+            lambda block: (
+                not (_is_broker_resource(block) or _is_task(block)) and bool(_RENDERS.search(block.extent.value))
+            )
         )
         add_rendered(project, run, others, records)
 
@@ -160,6 +165,10 @@ class _Reader:
                 if can_use and not module.source_of(call):
                     message = "this module is not in the checked folder, and it may configure RabbitMQ"
                     yield call.at.problem(message, "use a local copy, or widen the folder with `--root`")
+
+
+def _is_task(block: Block) -> bool:
+    return block.labels[0] == "aws_ecs_task_definition"
 
 
 def _is_broker_resource(block: Block) -> bool:

@@ -15,7 +15,7 @@ from momlint.source.decoding import decode
 from momlint.source.values import folder_of, join
 
 #: Words of which a module needs one to configure a broker.
-_KEYWORDS = (b"mq", b"nats", b"mosquitto", b"artemis", b"templatefile", b"template_file", b"mm2")
+_KEYWORDS = (b"mq", b"nats", b"mosquitto", b"artemis", b"templatefile", b"template_file", b"mm2", b"aws_ecs_task")
 _LOCAL_SOURCE = re.compile(rb'(?m)^[^#/\n]{0,200}?\bsource[ \t]*=[ \t]*"(\.\.?(?:/[^"\n\0]*)?)"')
 
 
