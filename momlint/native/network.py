@@ -38,6 +38,8 @@ class Network(Protocol):
     topics: tuple[str, ...]
     declares_failures: bool
     closed: bool
+    #: Whether a manifest has ``links`` of its own.
+    declares_links: bool
 
     def name(self, id_: str, key: str = "") -> str:
         """Return the name of a broker, or of its virtual host or account `key`."""

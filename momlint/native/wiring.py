@@ -75,6 +75,7 @@ class Wiring:
         self.manifest = manifest
         self.queues, self.declares_interest = manifest.queues, manifest.declares_interest
         self.topics, self.declares_failures, self.closed = manifest.topics, manifest.declares_failures, manifest.closed
+        self.declares_links = manifest.declares_links
         self.routed = files[0].family.routed
         self.checked_queues: set[Queue] = set()
         self.names = unique_names(files, names)
