@@ -1,6 +1,7 @@
 """Compares momlint's findings with what networks of real ActiveMQ brokers deliver."""
 
 import random
+from collections import Counter
 from itertools import permutations
 
 import pytest
@@ -12,6 +13,8 @@ from tests.inputs.support import check, write
 pytestmark = pytest.mark.slow
 UNSUPPRESSED = 'suppressDuplicateTopicSubscriptions="false"'
 NO_CONDUIT = 'conduitSubscriptions="false"'
+KEEP = 'forwardOnly="false"'
+LOCAL_FIRST = 'decreaseNetworkConsumerPriority="true"'
 
 
 @pytest.fixture(scope="module")
@@ -132,9 +135,60 @@ def test_a_mesh_with_subscribers_everywhere(attributes, activemq, findings):
     assert [one.code for one in findings(files)] == {1: [], 2: ["MOM804"]}[copies]
 
 
-def test_forwarding_a_virtual_topic_and_its_queue_can_duplicate(activemq):
-    """This is why momlint does not prove such a network."""
-    files = {"b": broker("b"), "a": broker("a", connector("b", 'decreaseNetworkConsumerPriority="true"'))}
-    topic, queue = "VirtualTopic.t", "queue://Consumer.A.VirtualTopic.t"
-    delivered = activemq.observe(files, [("a", topic)], [("a", queue), ("b", queue), ("b", topic)])
-    assert sum(count for key, count in delivered.items() if key[3] == queue) == 2
+def virtual_topic(attributes=""):
+    return f'<virtualTopic name="t" {attributes}/>'
+
+
+def most_copies(activemq, files, source, targets):
+    """Return the largest number of copies at one topic subscriber, or at all consumers of one queue."""
+    subscribed = [(name, one) for name in files for one in targets]
+    subscribed += [(name, source) for name in files if name != "a" or not source.startswith("queue:")]
+    copies = Counter()
+    for (_, _, name, destination), count in activemq.observe(files, [("a", source)], subscribed).items():
+        copies[destination, "" if destination.startswith("queue:") else name] += count
+    return max(copies.values())
+
+
+@pytest.mark.parametrize(
+    ("virtual", "source", "target", "lists", "copies"),
+    [
+        (virtual_topic(), "t", "queue://Consumer.A.t", {}, 2),
+        (virtual_topic('local="true"'), "t", "queue://Consumer.A.t", {}, 1),
+        (virtual_topic('prefix="c.*." postfix=".q"'), "t", "queue://c.A.t.q", {"excluded": ["queue://c.B.>"]}, 2),
+        ("", "VirtualTopic.t", "queue://Consumer.A.VirtualTopic.t", {"static": ["VirtualTopic.t"]}, 2),
+        (composite("t", "u"), "t", "u", {}, 1),
+        (composite("t", "u", attributes=KEEP), "t", "u", {}, 2),
+        (composite("t", "u", attributes=KEEP), "t", "u", {"excluded": ["u"]}, 1),
+        (composite("queue://q", "queue://r", attributes=KEEP), "queue://q", "queue://r", {}, 2),
+        (composite("t.>", "u", attributes=KEEP) + virtual_topic(), "t", "u", {"excluded": [">"]}, 2),
+        (composite("t", "u", "queue://q") + composite("u", "queue://q"), "t", "queue://q", {}, 1),
+    ],
+)
+def test_copies_from_virtual_destinations(virtual, source, target, lists, copies, activemq, findings):
+    files = {"b": broker("b", virtual=virtual), "a": broker("a", connector("b", LOCAL_FIRST, **lists), virtual=virtual)}
+    assert most_copies(activemq, files, source, [target]) == copies
+    assert [one.code for one in findings(files)] == ["MOM804"] * (copies - 1)
+
+
+@pytest.mark.parametrize("seed", range(examples(60)))
+def test_random_composite_topics(seed, activemq, findings):
+    draw, files = random.Random(seed), {}
+    for name, peer in (("c", ""), "bc", "ab"):
+        pairs = [pair for pair in (("t", draw.choice("uv")), "uv") if draw.random() < 0.5]
+        virtual = "".join(composite(*pair, attributes=draw.choice(["", KEEP])) for pair in pairs)
+        attributes = f'networkTTL="{draw.choice([1, 2])}" duplex="{draw.choice(["true", "false"])}"'
+        links = [connector(one, attributes, excluded=draw.sample("tuv", draw.choice([0, 1]))) for one in peer]
+        files[name] = broker(name, *links, virtual=virtual)
+    everywhere = [(name, topic) for name in files for topic in "tuv"]
+    copies = max(activemq.observe(files, everywhere, everywhere).values())
+    assert {one.code for one in findings(files)} == ({"MOM804"} if copies > 1 else set())
+
+
+@pytest.mark.parametrize("excluded", [["t"], ["queue://>"]])
+def test_virtual_destination_subscriptions_add_no_copy(excluded, activemq, findings):
+    on = 'useVirtualDestSubs="true"'
+    settings = {"virtual": virtual_topic(), "attributes": f'useJmx="false" {on}'}
+    files = {"b": broker("b", **settings), "a": broker("a", connector("b", on, excluded=excluded), **settings)}
+    delivered = activemq.observe(files, [("a", "t")], [("b", "t"), *(("b", f"queue://Consumer.{n}.t") for n in "AB")])
+    assert set(delivered.values()) == {1}
+    assert not findings(files)

@@ -90,8 +90,8 @@ def test_an_attribute_needs_its_release(tag, is_refused):
 @pytest.mark.parametrize(
     "settings",
     [
-        {"virtual": composite("t", "u")},
-        {"virtual": '<virtualTopic name="V.>"/>'},
+        {"virtual": composite("t", "${U}")},
+        {"virtual": '<virtualTopic name="V.>" prefix="C.*.to-"/>'},
         {"attributes": 'useMirroredQueues="true"'},
         {"more": '<plugins><bean class="example.Router"/></plugins>'},
         {"more": "<policyEntry><dispatchPolicy><clientIdFilterDispatchPolicy/></dispatchPolicy></policyEntry>"},

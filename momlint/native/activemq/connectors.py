@@ -51,6 +51,7 @@ def read_connector(config: Config, element: Element, broker: str) -> Connector |
         return None
     name = attributes.get("name", Token("", element.at))
     conduit = config.flag(element, "conduitSubscriptions", default=True)
+    has_virtual_demand = config.flag(element, "useVirtualDestSubs", default=False)
     return Connector(
         broker,
         element.at,
@@ -64,6 +65,7 @@ def read_connector(config: Config, element: Element, broker: str) -> Connector |
         suppresses_duplicates=config.flag(element, "suppressDuplicateTopicSubscriptions", default=True),
         no_conduit=None if conduit else attributes["conduitSubscriptions"].at,
         group=group,
+        virtual_demand=attributes["useVirtualDestSubs"].at if has_virtual_demand else None,
     )
 
 

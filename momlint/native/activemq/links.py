@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from collections import defaultdict
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 
@@ -11,7 +10,7 @@ from momlint.native.activemq.default_ttl import check_default_ttl
 from momlint.native.activemq.duplicates import check_duplicates
 from momlint.native.activemq.model import Bridge, Connector, settings_of
 from momlint.native.activemq.topic_links import ALSO_QUEUES, topic_links
-from momlint.native.activemq.virtual import check_forward
+from momlint.native.activemq.virtual import check_forwards
 from momlint.native.amqp_keys import literal
 from momlint.native.discovery import Discovery
 from momlint.native.form import Address, At, Link, NativeFile
@@ -38,6 +37,7 @@ def connect(files: Sequence[NativeFile], network: Network) -> None:
     if is_complete and not network.declares_interest and not network.queues:
         check_default_ttl(bridges, network)
     brokers.check_settings(bridges)
+    check_forwards(brokers.files, bridges, network)
     has_subscriptions = any(network.subscribed(native, broker.key) for native in files for broker in native.brokers)
     check_duplicates(bridges, network, has_subscriptions=has_subscriptions)
     check_queues(files, network, lambda name: filter(None, (one.route("queue", literal(name)) for one in bridges)))
@@ -85,10 +85,11 @@ class _Brokers:
         local = native.id, connector.broker
         failovers = [[self.at(native, one) for one in addresses] for addresses in connector.remotes]
         failovers += ([one] for one in self.discovered.get((native.id, connector.at), ()))
-        for remotes in failovers:
+        for position, remotes in enumerate(failovers):
             for index, remote in enumerate(one for one in dict.fromkeys(remotes) if one != local):
                 for source, target in [(local, remote), (remote, local)][: 1 + connector.duplex]:
-                    yield Bridge(native, connector, source, target, self.no_advisories(target) is None, index > 0)
+                    sees_demand = self.no_advisories(target) is None
+                    yield Bridge(native, connector, source, target, sees_demand, index > 0, position)
 
     def keep(self, native: NativeFile, link: Link) -> bool:
         """Return whether a link can carry messages."""
@@ -99,7 +100,9 @@ class _Brokers:
             return False
         remote = link.other or self.at(native, link.addresses[0])
         link.far_key = remote[1] if remote[0] else ""
-        if (self.network.queues and link.guarantees) or settings_of(native).forwards:
+        if (self.network.queues and link.guarantees) or any(
+            not one.is_built_in for one in settings_of(native).forwards
+        ):
             link.unmodelled = ALSO_QUEUES
         # A connector logs in at both ends.
         if any(id_ and key in settings_of(self.files[id_]).authorisation for id_, key in (local, remote)):
@@ -108,16 +111,17 @@ class _Brokers:
 
     def check_settings(self, bridges: Sequence[Bridge]) -> None:
         """Report the settings of each broker that affect its bridges."""
-        touching: dict[BrokerId, list[Bridge]] = defaultdict(list)
+        linked = {end for one in bridges for end in (one.source, one.target)}
         for bridge in bridges:
-            touching[bridge.source].append(bridge)
-            touching[bridge.target].append(bridge)
             self._check_advisories(bridge)
         for native in self.files.values():
             settings = settings_of(native)
-            for forward in settings.forwards:
-                check_forward(native, forward, touching[native.id, forward.broker], self.network)
-            for key in (one.key for one in native.brokers if touching[native.id, one.key]):
+            for connector in settings.connectors:
+                # Without declared clients, every broker already counts as a subscriber.
+                if connector.virtual_demand and (self.network.declares_interest or self.network.queues):
+                    message = "momlint does not evaluate the `useVirtualDestSubs` attribute"
+                    native.incomplete(connector.virtual_demand, message, DECLARE_LINKS)
+            for key in (one.key for one in native.brokers if (native.id, one.key) in linked):
                 for at, message in settings.unmodelled.get(key, ()):
                     native.incomplete(at, message, DECLARE_LINKS)
                 if key in settings.authorisation:

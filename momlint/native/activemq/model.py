@@ -68,21 +68,41 @@ class Connector:
     no_conduit: At | None
     #: The multicast group on which the connector finds its remote brokers.
     group: Address | None
+    #: The location of ``useVirtualDestSubs="true"``, which makes the consumers of a target count as demand.
+    virtual_demand: At | None
+
+
+class Target(NamedTuple):
+    """A destination that receives a copy, if the message matches its selector."""
+
+    kind: str
+    name: Words
+    has_selector: bool = False
 
 
 class Forward(NamedTuple):
-    """A virtual topic or composite destination. Each target is a kind and a name.
+    """A virtual topic or composite destination of the broker with the key `broker`."""
 
-    `keeps` says whether the original destination receives the message too.
-    """
-
-    element: str
     broker: str
     at: At
     kind: str
-    name: str
-    targets: list[tuple[str, str]]
-    keeps: bool
+    name: Words
+    targets: tuple[Target, ...] = ()
+    #: The prefix and postfix of a virtual topic's queues.
+    affixes: tuple[Words, Words] | None = None
+    #: Whether the original destination receives the message too, and whether it does so only if no target does.
+    keeps: bool = True
+    is_fallback: bool = False
+    #: Whether messages from other brokers are skipped.
+    is_local: bool = False
+    is_built_in: bool = False
+    #: Whether these fields describe the element completely.
+    is_exact: bool = True
+
+    def queues(self, topic: Words) -> Words:
+        """Return the pattern of a virtual topic's queues for a topic."""
+        prefix, postfix = self.affixes or ((), ())
+        return (*prefix, *topic, *postfix)
 
 
 @dataclass(slots=True)
@@ -116,6 +136,8 @@ class Bridge(NamedTuple):
     target: BrokerId
     sees_demand: bool
     is_standby: bool
+    #: The position of the remote broker in the connector. Its failover addresses have the same position.
+    remote: int
 
     def included(self, kind: str) -> list[Words]:
         """Return the patterns that the bridge forwards, unless they are excluded."""

@@ -7,13 +7,13 @@ from typing import Final
 
 from momlint.native.activemq.config import Config, attribute
 from momlint.native.activemq.connectors import DECLARE_PEERS, read_connector
+from momlint.native.activemq.forwards import read_forwards
 from momlint.native.activemq.model import Connector
 from momlint.native.activemq.multicast import group_of
 from momlint.native.activemq.settings import check_names, unmodelled
 from momlint.native.activemq.spring import load_context
 from momlint.native.activemq.topic_links import topic_links
 from momlint.native.activemq.uris import scheme_of
-from momlint.native.activemq.virtual import read_forwards
 from momlint.native.addresses import ANY_HOST, read_address
 from momlint.native.context import Context
 from momlint.native.form import TOP, Broker, Client, NativeFile, Token
