@@ -311,7 +311,7 @@ def test_the_address_of_a_bridges_source_queue() -> None:
     unknown = bridge("hub", "x.y").replace('<queue name="q"/>', "")
     native = read(unknown, "hub")
     assert [one.filter for one in native.links[0].passes] == ["q"]
-    assert [one[:2] for one in codes(native)] == [("MOM816", FIRST + 1)]
+    assert [queue.at.line for _, queue in native.server.undeclared] == [FIRST]
 
 
 # -- clusters ----------------------------------------------------------------------------------------------------------
@@ -380,7 +380,6 @@ def test_a_cluster_hop_does_not_count_for_federation(tmp_path: Path) -> None:
         (federation("hub", policies=policy()).replace('"1"', '"${HOPS}"'), "MOM816", "${HOPS}"),
         (federation("hub", policies=policy()).replace("max-hops", "max-hop"), "MOM814", '1">'),
         (federation("hub", policies=policy()).replace("news.#", "new*.#"), "MOM816", "new*.#"),
-        (bridge("hub", "x", more="<filter string='a=1'/>"), "MOM816", "<filter"),
         (bridge("hub", "x.#", "y"), "MOM816", "y</for"),
         (bridge("hub", "x").replace("<queue-name>q</queue-name>", ""), "MOM813", "to-hub"),
         (over_amqp("hub").replace('uri="tcp://hub.example:5672?a=b" ', ""), "MOM813", "<amqp-connection"),

@@ -112,7 +112,6 @@ def test_conditional_links_are_not_assumed(block: str) -> None:
         ("mm2", FLOW + "topics.exclude = ${X}", "*"),
         ("activemq", classic.broker("a", classic.to("b", "", classic.listed("excludedDestinations", "${X}"))), ">"),
         ("artemis", UPSTREAM.replace("news.#", "${X}"), "#"),
-        ("artemis", artemis.broker("a", artemis.bridge("b", "x", more="<filter string='n=1'/>"), "b"), "x"),
     ],
 )
 def test_an_unknown_filter_passes_topics_only_when_widened(kind: str, text: str, widest: str) -> None:

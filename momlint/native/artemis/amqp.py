@@ -6,7 +6,7 @@ Only federation counts hops. Bridges, senders and receivers have no loop prevent
 from __future__ import annotations
 
 from momlint.native.artemis.cluster_settings import read_prefixes
-from momlint.native.artemis.config import Config
+from momlint.native.artemis.config import Config, undeclared_note
 from momlint.native.artemis.filters import passes_of
 from momlint.native.artemis.model import BY_AMQP
 from momlint.native.artemis.prefixes import AddressSet
@@ -168,6 +168,8 @@ def _transfer(config: Config, element: Element, called: str, addresses: list[Add
     if given is None:
         config.incomplete(element.at, f"this {element.name} names no address", "set `address-match` or `queue-name`")
         return
+    if match is None and config.is_undeclared(given):
+        config.incomplete(*undeclared_note(given))
     pattern = config.pattern(given if match is not None else Token(config.bound_to(given), given.at))
     if pattern is not None:
         link_id = config.unique_id(f"{called}.{element.name}")

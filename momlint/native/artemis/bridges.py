@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from momlint.native.artemis.config import Config
+from momlint.native.artemis.config import Config, undeclared_note
+from momlint.native.artemis.ends import Brokers
 from momlint.native.form import Link, Pass, Token
 from momlint.native.xml_syntax import Element
 
@@ -28,8 +29,6 @@ def read_bridge(config: Config, element: Element) -> None:
     addresses = config.failover_addresses(element)
     config.native.peers += addresses[:1]
     config.report_unmodelled(element)
-    selector_at = config.selector(element) or config.queue_filters.get(queue.text.text)
-    is_open = selector_at is None or config.passes_selector(selector_at)
     address = config.bound_to(queue.text)
     source = config.pattern(Token(address, queue.text.at))
     forwarding = element.value("forwarding-address")
@@ -37,20 +36,33 @@ def read_bridge(config: Config, element: Element) -> None:
     if source is None or not addresses or (forwarding is not None and target is None):
         return
     own = _renamed(config, source, target)
-    if own is not None and is_open:
+    if own is not None:
         called = config.unique_id("bridge" if name is None else name.text)
         consumes = f"consumes the queue `{queue.text.text}`, which could fill up"
         link = Link(called, "", True, at, [own], addresses, unguarded=True, unmodelled=consumes)
         _include_diverts(config, link, address, target or source)
         config.add_forwarder(link, element)
         config.server.bridges.append((link, queue.text.text))
+        config.add_selector(config.selector(element) or config.queue_filters.get(queue.text.text), at)
+        if config.is_undeclared(queue.text):
+            config.server.undeclared.append((link, queue.text))
+
+
+def report_undeclared(brokers: Brokers) -> None:
+    """Report MOM816 for an undeclared source queue, unless no address can make its bridge loop or duplicate."""
+    for native, server in brokers:
+        for link, queue in server.undeclared:
+            others = (brokers.ends(owner, one) for owner, _ in brokers for one in owner.links if one is not link)
+            is_only_link = brokers.remote(native, link) != native.id and not any(native.id in ends for ends in others)
+            if brokers.has_declarations or server.diverts or not is_only_link:
+                native.incomplete(*undeclared_note(queue))
 
 
 def _include_diverts(config: Config, link: Link, address: str, target: Token) -> None:
     """Add a filter for each divert to the bridge's source `address`. The messages arrive as `target`."""
     for given, divert in config.diverts.get(address, ()):
-        diverted, selector = config.pattern(given), config.selector(divert)
-        if diverted is not None and (selector is None or config.passes_selector(selector)):
+        if diverted := config.pattern(given):
+            config.add_selector(config.selector(divert), link.at, diverted.text)
             config.bridged_diverts.setdefault(id(divert), []).append(link)
             # Filters at one location count as used if either is, so nothing need publish to the bridge's own address.
             link.passes += filter(None, [_renamed(config, diverted._replace(at=link.passes[0].at), target)])

@@ -6,7 +6,8 @@ import re
 from typing import Final, NamedTuple
 
 from momlint.native.addresses import ANY_HOST, is_loopback
-from momlint.native.artemis.model import DISCOVERY, Filters, Server
+from momlint.native.artemis.extensions import only_adds_headers
+from momlint.native.artemis.model import DISCOVERY, Filters, Selector, Server
 from momlint.native.artemis.uris import parse_uri
 from momlint.native.context import Context
 from momlint.native.form import TOP, Address, At, Link, NativeFile, Token
@@ -17,6 +18,16 @@ from momlint.native.xml_values import XmlConfig
 
 #: The largest number of links that are read from one broker.
 _MAX_LINKS: Final = 20_000
+SELECTOR_NOTE: Final = (
+    "momlint does not evaluate this message filter",
+    "momlint checks addresses only; make sure that the filter does not let messages loop",
+)
+
+
+def undeclared_note(queue: Token) -> tuple[At, str, str]:
+    """Return the location, message and help of the MOM816 for a queue whose address is unknown."""
+    message = f"the queue `{queue.text[:80]}` is not declared; momlint assumes that its address has the same name"
+    return queue.at, message, "declare the queue in `addresses`"
 
 
 class Wildcards(NamedTuple):
@@ -42,6 +53,8 @@ class Config(XmlConfig):
         #: The address that each queue is bound to, and the location of the queue's filter.
         self.queues: dict[str, str] = {}
         self.queue_filters: dict[str, At] = {}
+        #: The transformers that federations declare, by name.
+        self.transformers: dict[str, list[Element]] = {}
         #: The UDP address or JGroups channel of each discovery group.
         self.groups: dict[str, str] = {}
         #: Whether only broker properties are known, which may refer to an unknown ``broker.xml``.
@@ -83,15 +96,11 @@ class Config(XmlConfig):
     def bound_to(self, queue: Token) -> str:
         """Return the address of a queue, which is given by name or as ``address::queue``."""
         address, parted, _ = queue.text.partition("::")
-        if parted:
-            return address
-        if queue.text not in self.queues and not unknown_names(queue.text):
-            self.incomplete(
-                queue.at,
-                f"the queue `{queue.text[:80]}` is not declared; momlint assumes that its address has the same name",
-                "declare the queue in `addresses`",
-            )
-        return self.queues.get(queue.text, queue.text)
+        return address if parted else self.queues.get(queue.text, queue.text)
+
+    def is_undeclared(self, queue: Token) -> bool:
+        """Return whether `bound_to` has to assume the address of a queue."""
+        return "::" not in queue.text and queue.text not in self.queues and not unknown_names(queue.text)
 
     def peers(self, element: Element) -> list[list[Address]]:
         """Return the addresses of each static connector or discovery group. An unusable connector has none."""
@@ -204,9 +213,13 @@ class Config(XmlConfig):
 
     def passes_selector(self, at: At) -> bool:
         """Report a message selector that momlint cannot evaluate, and return whether to assume that it matches."""
-        help_ = "momlint checks addresses only; make sure that the filter does not let messages loop"
-        self.incomplete(at, "momlint does not evaluate this message filter", help_, is_filter=True)
+        self.incomplete(at, *SELECTOR_NOTE, is_filter=True)
         return self.context.widen
+
+    def add_selector(self, at: At | None, link: At, address: str | None = None) -> None:
+        """Record the message filter of a core bridge or divert, if it has one."""
+        if at is not None:
+            self.server.selectors.append(Selector(at, link, address, self.context.widen))
 
     def has_room(self) -> bool:
         """Return whether the broker is below the link limit. Report MOM816 if it is not."""
@@ -227,9 +240,15 @@ class Config(XmlConfig):
         """Report the transformers of a policy, bridge or divert."""
         for key in ("transformer-ref", "transformer-class-name", "transformer"):
             transformer = element.attributes.get(key) or element.child(key)
-            if transformer is not None:
+            if transformer is not None and not self._is_harmless(transformer):
                 help_ = "if it changes addresses, declare equivalent `links` in a manifest"
                 self.incomplete(transformer.at, "momlint does not know what a transformer does to messages", help_)
+
+    def _is_harmless(self, transformer: Element | Token) -> bool:
+        if isinstance(transformer, Element):
+            return only_adds_headers(transformer)
+        named = self.transformers.get(transformer.text, ())
+        return bool(named) and all(map(only_adds_headers, named))
 
     def add_policy(self, link: Link, policy: Element) -> None:
         """Add the link of an address policy."""

@@ -17,6 +17,9 @@ def read_declarations(config: Config, core: Element) -> None:
     _read_queues(config, core)
     _read_redistribution(config, core)
     config.server.backup = _backup(core)
+    for transformer in core.all("transformer"):
+        if name := transformer.attributes.get("name"):
+            config.transformers.setdefault(name.text, []).append(transformer)
     for divert in () if any(core.all("cluster-connection")) else core.all("divert"):
         source, target = divert.value("address"), divert.value("forwarding-address")
         if source is not None and target is not None:

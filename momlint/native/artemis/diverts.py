@@ -44,7 +44,7 @@ def _read_divert(config: Config, element: Element) -> list[Token]:
         config.incomplete(element.at, "this divert lacks an address", "set `address` and `forwarding-address`")
         return []
     source, selector = config.pattern(given), config.selector(element)
-    if source is None or (selector is not None and not config.passes_selector(selector)):
+    if source is None:
         return []
     names = (Token(one.strip(), forwarding.at) for one in forwarding.text.split(",") if one.strip())
     targets = [one for one in map(config.pattern, names) if one is not None]
@@ -57,6 +57,7 @@ def _read_divert(config: Config, element: Element) -> list[Token]:
     if divert.links:
         return []
     name = element.attributes.get("name", Token("divert", element.at))
+    config.add_selector(selector, name.at)
     for target in targets:
         passes = [Pass(source.text, source.text, target.text, source.at)]
         link_id, other = config.unique_id(name.text), (config.native.id, _KEY)

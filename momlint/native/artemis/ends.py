@@ -20,6 +20,12 @@ class Brokers:
     def __iter__(self) -> Iterator[tuple[NativeFile, Server]]:
         return ((native, server_of(native)) for native in self.files.values())
 
+    @property
+    def has_declarations(self) -> bool:
+        """Return whether a manifest declares clients, failures or further links."""
+        network = self.network
+        return network.declares_interest or network.declares_failures or network.declares_links or bool(network.queues)
+
     def server(self, end: str) -> Server:
         """Return the declarations of the broker at an end."""
         return server_of(self.files[end]) if end in self.files else Server()

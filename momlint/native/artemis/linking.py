@@ -6,6 +6,7 @@ from collections import defaultdict
 from collections.abc import Sequence
 from dataclasses import replace
 
+from momlint.native.artemis.bridges import report_undeclared
 from momlint.native.artemis.clusters import Carried, link_clusters, report_unknown
 from momlint.native.artemis.diverts import apply_diverts
 from momlint.native.artemis.ends import Brokers, block
@@ -13,6 +14,7 @@ from momlint.native.artemis.model import BY_CLUSTER, DISCOVERY, STOCK_QUEUES, Se
 from momlint.native.artemis.prefixes import NOTHING
 from momlint.native.artemis.queue_delivery import check_delivery, declare_queues
 from momlint.native.artemis.refusals import report_refusals
+from momlint.native.artemis.selectors import settle_selectors
 from momlint.native.artemis.single_copy import hops_of, link_hops
 from momlint.native.discovery import Discovery
 from momlint.native.form import Link, NativeFile
@@ -38,6 +40,8 @@ def connect(files: Sequence[NativeFile], network: Network) -> None:
         link_hops(brokers, hops, carried)
     _share_bridges(brokers, carried)
     apply_diverts(brokers)
+    report_undeclared(brokers)
+    settle_selectors(brokers)
     check_delivery(brokers)
     for native in files:
         for link in native.links:
@@ -65,6 +69,7 @@ def _stop_backups(brokers: Brokers) -> None:
         native.links, native.brokers = [], native.brokers[:1]
         server.federated, server.policies, server.bridges = [], [], []
         server.mirrors, server.queue_policies, server.diverts = [], [], []
+        server.selectors, server.undeclared = [], []
 
 
 def _resolve(brokers: Brokers, discovery: Discovery, native: NativeFile, link: Link) -> None:

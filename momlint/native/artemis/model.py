@@ -63,6 +63,15 @@ class Divert(NamedTuple):
     links: list[Link]
 
 
+class Selector(NamedTuple):
+    """A message filter on the links declared at `link`. It applies to one source `address`, or to all of them."""
+
+    at: At
+    link: At
+    address: str | None
+    is_widened: bool
+
+
 @dataclass(slots=True)
 class Server(Member):
     """The declarations of one broker. Addresses and patterns use the default delimiter and wildcards."""
@@ -78,6 +87,9 @@ class Server(Member):
     mirrors: list[tuple[Link, AddressSet]] = field(default_factory=list)
     queue_policies: list[QueuePolicy] = field(default_factory=list)
     diverts: list[Divert] = field(default_factory=list)
+    selectors: list[Selector] = field(default_factory=list)
+    #: The core bridges whose source queue is not declared, and its name.
+    undeclared: list[tuple[Link, Token]] = field(default_factory=list)
     #: The declared (address, queue) pairs, the addresses that are only anycast, and those that allow multicast.
     queues: set[tuple[str, str]] = field(default_factory=set)
     anycast: set[str] = field(default_factory=set)

@@ -78,6 +78,7 @@ TARGETS: Final[dict[str, dict[str, str]]] = {
     "address": {"routingTypes": "@routing-types", "queueConfigs": "queue*", "queueConfigurations": "queue*"},
     "queue": _FILTER | {"enabled": "@enabled"},
     "divert": _FILTER,
+    "transformer": {"transformerConfiguration": ".", "properties": "property*"},
     "(broadcast|discovery)-group": _GROUP,
     "cluster-connection": _PEERS
     | {
@@ -112,7 +113,7 @@ TARGETS: Final[dict[str, dict[str, str]]] = {
         "remoteQueuePolicies": "remote-queue-policy*",
         "properties": "property*",
         "credentials": "",
-        "transformerConfigurations": "",
+        "transformerConfigurations": "transformer*",
     },
     "upstream|downstream|policy-set": _STREAM,
     ".*(address|queue)-policy|bridge-.*": _POLICY,

@@ -2,16 +2,14 @@
 
 from __future__ import annotations
 
-import re
 from typing import Final
 
 from momlint.native.artemis.config import Config
+from momlint.native.artemis.extensions import is_observer
 from momlint.native.support import support_of
 from momlint.native.versions import parse_version
 from momlint.native.xml_syntax import Element
 
-#: The plugins that ship with Artemis and leave messages alone.
-_OBSERVER: Final = re.compile(r"\.(?:(?:Logging|Notification)ActiveMQServer|ConnectionPeriodicExpiry)Plugin\b")
 #: The elements for which the support table lists every child that a release allows, by the name of their parent.
 _COMPLETE: Final = {"cluster-connections": "cluster-connection", "bridges": "bridge", "diverts": "divert"}
 
@@ -55,8 +53,7 @@ def _in_effect(element: Element) -> bool:
         return False  # `refusals` reports the settings that concern a link.
     if element.text is not None:
         return element.text.text.lower() not in Config.true
-    classes = (one.attributes.get("class-name") for one in element.children)
-    return any(one is None or not _OBSERVER.search(one.text) for one in classes)
+    return not all(map(is_observer, element.children))
 
 
 def _is_section(config: Config, element: Element) -> bool:
