@@ -1,5 +1,7 @@
 """Images that the repository builds outside the service that runs them."""
 
+from itertools import count
+
 import pytest
 import yaml
 
@@ -112,6 +114,11 @@ COPY = f"COPY baked.conf {CONFIG}"
         ("2", f'{COPY}\nRUN <<END\nsed -i s,t/,other/, {CONFIG}\nEND\nCMD ["-c", "{CONFIG}"]', []),
         ("2", f"RUN echo 'listener 1883' > {CONFIG}\n{COPY}", LOOP),
         ("2", f"{COPY}\nRUN perl -pi -e s/a/b/ {CONFIG}", UNKNOWN),
+        ("2", f"ENV FILE={CONFIG}\nCOPY baked.conf /part\nRUN cat /part >> $FILE", LOOP),
+        ("2", f"COPY baked.conf /part\nCOPY <<END /s.sh\ncat /part >> {CONFIG}\nEND\nRUN sh /s.sh", LOOP),
+        ("2", f"{COPY}\nRUN tool > /etc/resolv.conf", LOOP),
+        ("2", f"{COPY}\nRUN python3 edit.py {CONFIG}", UNKNOWN),
+        ("2", f"RUN curl -o {CONFIG} https://files.example/a", UNKNOWN),
         ("2.0", ENABLE, LOOP),
         ("1.6.15", ENABLE.replace("t/#", "other/#"), []),
         ("latest", ENABLE, UNKNOWN),
@@ -119,7 +126,7 @@ COPY = f"COPY baked.conf {CONFIG}"
         ("2.0", f"RUN sed -i '/^# Bridges/a {BRIDGE}' {CONFIG}", UNKNOWN),
         ("2", f"RUN echo >> {CONFIG}\n" * 51, UNKNOWN * 2),
     ],
-    ids=range(13),
+    ids=count(),
 )
 def test_a_run_instruction_edits_the_config(tag, steps, expected):
     files = {
@@ -129,3 +136,12 @@ def test_a_run_instruction_edits_the_config(tag, steps, expected):
     assert codes(checked(files)) == expected
     if "Secret" in steps:
         assert "Sup3rSecret" not in run("check", ".", "--engine", "graph")[1]
+
+
+@pytest.mark.parametrize("edit", ["", " && echo 'listener 1884' >> /etc/mosquitto/mosquitto.conf"])
+@pytest.mark.parametrize(("copy", "expected"), [("COPY baked.conf /etc/mosquitto/conf.d/", LOOP), ("", [])])
+def test_the_debian_package_includes_its_fragments(edit, copy, expected):
+    text = (
+        f"FROM debian\nRUN apt-get install -y mosquitto{edit}\n{copy}\nCMD mosquitto -c /etc/mosquitto/mosquitto.conf"
+    )
+    assert codes(checked({"build.sh": "docker build -t own/mosquitto:1 img", "img/Dockerfile": text})) == expected

@@ -56,3 +56,11 @@ def test_a_script_renders_templates_from_an_unset_folder(topic, setting, folders
         {"bin/start.sh": f"{script}{switched('up', 'first')}{switched('down', setting)}mosquitto -c $STATE/main.conf"}
     )
     assert verdict(check()).startswith(expected)
+
+
+@pytest.mark.parametrize(("flags", "expected"), [("--replicas 1", "Proved"), ("--replicas 3", "Incomplete")])
+def test_a_script_creates_swarm_services(flags, expected):
+    command = f"docker service create {flags} --network n --name n$i nats -cluster nats://0.0.0.0:6222"
+    write({"up.sh": f"for i in 1 2 3; do {command} -routes nats://n1:6222; done"})
+    report = check()
+    assert (verdict(report).partition(":")[0], report.summary.links) == (expected, 6)

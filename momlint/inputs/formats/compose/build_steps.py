@@ -4,15 +4,18 @@ from __future__ import annotations
 
 import os
 import re
-from collections.abc import Sequence
+from collections.abc import Iterator, Mapping, Sequence
 
 from momlint.findings import Problem
+from momlint.inputs.formats.compose.build_commands import substitute
 from momlint.inputs.formats.compose.dockerfile import Instruction, exec_form
 from momlint.inputs.formats.filesystem import Mount
 from momlint.source.values import Scalar, join
 
 CONFIG_NAME = re.compile(r"(?<![\w.-])[\w.-]+\.(?:conf|cfg|config|hocon|json|properties|xml)\b")
 _WRITES = re.compile(r"\b(?:sed|awk|perl|envsubst|cp|mv|rm|ln|tee|patch|xmlstarlet|jq)\s|>")
+_GENERATES = re.compile(r"\b(?:curl|wget|python[\d.]*|ruby|node|j2|envtpl|gomplate|dockerize)\s")
+_INSTALLS_MOSQUITTO = re.compile(r"\bapt(?:-get)? [^;&|]{0,100}install [^;&|]{0,1000}(?<!\S)mosquitto(?![\w-])")
 #: The effect of a link or an API call depends on the running container. `find` and `xargs` hide the edited file.
 _UNSUPPORTED = re.compile(r"\b(?:ln|find|xargs)\s|rabbitmq(?:ctl|admin)|/api/")
 
@@ -23,10 +26,12 @@ def command_of(arguments: Scalar) -> list[Scalar]:
     return [arguments.with_value("/bin/sh"), arguments.with_value("-c"), arguments] if words is None else words
 
 
-def edit_command(instruction: Instruction) -> list[Scalar]:
-    """Return the command of a ``RUN`` that writes a config file and can be evaluated, or else no words."""
+def edit_command(instruction: Instruction, copies: Sequence[Mount], variables: Mapping[str, str]) -> list[Scalar]:
+    """Return the command of a ``RUN`` that may write a config file and can be evaluated, or else no words."""
     at, script = instruction.arguments, _script(instruction)
-    if not _written_names(script) or _UNSUPPORTED.search(script) or "mount" in instruction.flags:
+    called = re.findall(r"""(?:^|&&|[;\n]|\b(?:ba)?sh )[ "\[]*+(?:[\w./${}-]*/)?([\w.-]+\.sh)\b""", script)
+    may_write = _written_names(script, variables) or any(_is_copied(name, copies) for name in called)
+    if not may_write or _UNSUPPORTED.search(script) or "mount" in instruction.flags:
         return []
     if not instruction.heredocs:
         return command_of(at)
@@ -36,21 +41,35 @@ def edit_command(instruction: Instruction) -> list[Scalar]:
     return command_of(Scalar(script, at.source, at.start, last.end))
 
 
-def unread_edit(instruction: Instruction, copies: Sequence[Mount]) -> tuple[Problem, ...]:
+def unread_edit(instruction: Instruction, copies: Sequence[Mount], variables: Mapping[str, str]) -> tuple[Problem, ...]:
     """Return the problem to report if a ``RUN`` that may change or move a copied config file is not evaluated."""
-    for name in _written_names(_script(instruction)):
-        if any(
-            one.target.endswith(f"/{name}") or (one.name and os.path.isfile(join(one.name, name))) for one in copies
-        ):
+    for name in _written_names(_script(instruction), variables):
+        if _is_copied(name, copies):
             message = f"this `RUN` instruction may change or move `{name}`, and momlint does not run it"
             return (instruction.arguments.problem(message, "copy or mount the finished file at its final path"),)
     return ()
+
+
+def installed_files(instruction: Instruction) -> Iterator[Mount]:
+    """Yield the configuration of Debian's Mosquitto package, reduced to its only routing setting."""
+    at = instruction.arguments
+    if _INSTALLS_MOSQUITTO.search(at.value):
+        for name, text in (("mosquitto.conf", "include_dir /etc/mosquitto/conf.d\n"), ("conf.d/README", "\n")):
+            # An unlisted file is read only if a command names it. Many images install the package for other reasons.
+            yield Mount(f"/etc/mosquitto/{name}", at, f"{at.source.file}#{name}", at.with_value(text), listed=False)
+
+
+def _is_copied(name: str, copies: Sequence[Mount]) -> bool:
+    return any(one.target.endswith(f"/{name}") or (one.name and os.path.isfile(join(one.name, name))) for one in copies)
 
 
 def _script(instruction: Instruction) -> str:
     return "\n".join([instruction.arguments.value, *(one.body.value + one.name for one in instruction.heredocs)])
 
 
-def _written_names(script: str) -> list[str]:
+def _written_names(script: str, variables: Mapping[str, str]) -> list[str]:
+    script = substitute(script, {name: value[-200:] for name, value in variables.items()})
     commands = re.findall(r"""(?:"[^"]*"|'[^']*'|[^;&\n])+""", script)
-    return [name for command in commands if _WRITES.search(command) for name in CONFIG_NAME.findall(command)]
+    return [
+        name for one in commands if _WRITES.search(one) or _GENERATES.search(one) for name in CONFIG_NAME.findall(one)
+    ]

@@ -10,12 +10,18 @@ from dataclasses import dataclass, field, replace
 
 from momlint.findings import Problem
 from momlint.inputs.formats.compose.build_index import PRODUCT_WORD
-from momlint.inputs.formats.compose.build_steps import CONFIG_NAME, command_of, edit_command, unread_edit
+from momlint.inputs.formats.compose.build_steps import (
+    CONFIG_NAME,
+    command_of,
+    edit_command,
+    installed_files,
+    unread_edit,
+)
 from momlint.inputs.formats.compose.dockerfile import Instruction, default_name, exec_form, instructions
 from momlint.inputs.formats.compose.interpolation import interpolate
 from momlint.inputs.formats.compose.published import OFFICIAL, known_build
 from momlint.inputs.formats.compose.sources import Sources
-from momlint.inputs.formats.filesystem import Ignored, Mount, below, container_path, exists, host_mount
+from momlint.inputs.formats.filesystem import ContainerFiles, Ignored, Mount, below, container_path, exists, host_mount
 from momlint.inputs.formats.model import BuildStep
 from momlint.source.values import Invalid, Scalar, Table, join
 
@@ -279,8 +285,11 @@ class _Builder:
 
     def _add_step(self, instruction: Instruction) -> None:
         image, at = self._image, instruction.arguments
-        problems = unread_edit(instruction, image.copies)
-        command = [word.sourced() for word in edit_command(instruction)]
+        copied = ContainerFiles(image.copies, "/", self._sources.access)
+        image.copies += tuple(one for one in installed_files(instruction) if not copied.hides(one.target))
+        variables = image.arguments | {name: value.value for name, value in image.environment.items()}
+        problems = unread_edit(instruction, image.copies, variables)
+        command = [word.sourced() for word in edit_command(instruction, image.copies, variables)]
         if not command or not PRODUCT_WORD.search(f"{image.base} {self._content.value}".lower()):
             image.problems += problems
             return

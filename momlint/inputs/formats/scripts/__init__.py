@@ -18,6 +18,7 @@ _RELEVANT = (
     (b"/api/", rb"parameters|policies|definitions|bindings|exchanges|queues"),
     (b"federation-upstream", b""),
     (b"/shovel", b""),
+    (b"service create ", rb"(?s:.{0,1000}?)(?:rabbitmq|nats|mosquitto|emqx|(?:nano|verne|active)mq)"),
     (b" run ", rb"(?<=(?:docker|podman) run )(?s:.{0,1000}?)(?:rabbitmq|nats|mosquitto|emqx|(?:nano|verne|active)mq)"),
 )
 _COMMAND = rb"(?m)^[ \t]*+(?:[\w./]*/)?(?:sudo|docker|kubectl|curl|exec|rabbitmq\w+|nats-server|gnatsd|mosquitto) "

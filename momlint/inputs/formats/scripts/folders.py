@@ -13,6 +13,7 @@ from momlint.inputs.formats.scripts.leftovers import TEMPLATE_SUFFIXES
 from momlint.inputs.formats.scripts.reduction import broker_starts
 from momlint.inputs.formats.scripts.runs import Run
 from momlint.inputs.formats.scripts.shell.strings import MARKER
+from momlint.native.naming import stem_of
 
 _IN_FOLDER = re.compile(rf"{MARKER.pattern}(/.+)")
 
@@ -26,7 +27,10 @@ def assumed_folders(run: Run) -> dict[str, str]:
     if not broker_starts(run):
         return {}
     read = _by_variable(shell.disk.missing() - shell.writers.keys(), shell.disk.search[0])
-    folders = {name: f"/{name}" for name in _by_variable(shell.writers, shell.disk.search[0]).keys() - read.keys()}
+    script = stem_of(shell.scripts[0].pieces[0].source.file)  # The broker is named after its folder.
+    folders = {
+        name: f"/{name}/{script}" for name in _by_variable(shell.writers, shell.disk.search[0]).keys() - read.keys()
+    }
     for name, tails in read.items():
         templates = [one for one in tails if one.endswith(TEMPLATE_SUFFIXES)]
         if templates and len(found := _folders_with(templates, run)) == 1:

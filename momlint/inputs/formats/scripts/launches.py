@@ -35,6 +35,7 @@ _IMAGES = {
     "mosquitto": "eclipse-mosquitto",
 }
 _SWITCHES = "d detach i interactive t tty rm P publish-all privileged init read-only q quiet replace no-healthcheck"
+_SWITCHES += " with-registry-auth no-resolve-image"
 _LINK_FLAG = re.compile(r" --?(?:routes|clusters?|consumer\.config)\b")
 _MIRROR_MAKER = re.compile(r"(?:connect|kafka)-mirror-maker(?:\.sh)? ")
 
@@ -126,7 +127,7 @@ def _container(project: Project, call: Call, disk: Disk, names: set[str]) -> Lau
     files = ContainerFiles(
         sorted(mounts, key=lambda one: -len(one.target)), options.text("w workdir", "/"), disk.files.access
     )
-    problems: list[Problem] = []
+    problems = [*_swarm_gaps(options, name)]
     container = Container(
         service=_sourced(label.with_value(name)),
         image=image.text,
@@ -143,6 +144,14 @@ def _container(project: Project, call: Call, disk: Disk, names: set[str]) -> Lau
     has_config = any(map(may_be_native, service.container.paths))
     is_linked = options.get("network net link") or _LINK_FLAG.search(call.line) or "BRIDGE" in call.line
     return Launch(call, service, [*filter(None, written.values())], bool(has_config or is_linked or mirrors))
+
+
+def _swarm_gaps(options: Options, name: str) -> Iterator[Problem]:
+    """Report the options of ``docker service create`` that are not modelled."""
+    for flag, value in options.given:
+        if flag == "config" or (flag == "replicas" and value.value != "1") or (flag, value.value) == ("mode", "global"):
+            message = f"momlint does not read `--{flag}` of the Swarm service `{name}`"
+            yield value.scalar().problem(message, "describe the service in a Compose file")
 
 
 def _volumes(options: Options) -> Iterator[tuple[Str, str]]:

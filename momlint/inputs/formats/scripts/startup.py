@@ -22,7 +22,7 @@ from momlint.inputs.formats.scripts.shell.state import Call, State, Variable
 from momlint.inputs.formats.scripts.shell.strings import Str, with_unknowns
 from momlint.inputs.formats.scripts.stock_files import stock_files
 from momlint.native.commands import is_harmless
-from momlint.native.registry import PRODUCTS
+from momlint.native.registry import PRODUCTS, may_be_native
 from momlint.source.origin import Sourced
 from momlint.source.values import Scalar
 
@@ -65,6 +65,11 @@ class Startups:
         self._account(service, hook, keeps_files=True)
         state = reduce_command(service, run, done) if command else run.shell.state
         overlay(self._project, service, _files(service), _written(service, run, state), state.folder)
+        # A build also writes system files. If the broker does read such an unknown file, its reader reports that.
+        unrelated = {path for path, one in built.items() if one and not one.value and not _BROKER_IMAGE.search(path)}
+        edited = service.container.edited.items()
+        kept = {path: at for path, at in edited if path not in unrelated or state.files.get(path) is not built[path]}
+        service.container = service.container._replace(edited=kept)
 
     def cover_packaging(self) -> None:
         """Mark the Compose files and Dockerfiles whose only link definitions were evaluated."""
@@ -87,9 +92,8 @@ class Startups:
             stage = Service(service.name, container, layers)
             runs.append(run := self._run(stage, step.command, written, runs))
             above = ContainerFiles(files.mounts[end:start], "/", files.access)
-            written = {
-                path: one for path, one in _written(stage, run, run.shell.state).items() if not above.hides(path)
-            }
+            written = _written(stage, run, run.shell.state) | _generated(run)
+            written = {path: one for path, one in written.items() if not above.hides(path)}
         return written, runs
 
     def _feeds(self, service: Service) -> bool:
@@ -169,6 +173,17 @@ def _may_write(call: Call, service: Service) -> bool:
     return not is_harmless(call.program) and (
         call.program.endswith((".sh", ".py")) or any(path in call.line for path in service.volumes)
     )
+
+
+def _generated(run: Run) -> _Files:
+    """Return the config files that a build step passes to an unknown script. Their content is unknown."""
+    calls = (call for call in run.shell.calls if re.fullmatch(r"python[\d.]*|ruby|node|.*\.(?:py|rb|sh)", call.program))
+    return {
+        call.state.path(word.value.rpartition("=")[2]): word.with_value("").doubted(call.words[0])
+        for call in calls
+        for word in call.words[1:]
+        if may_be_native(word.value)
+    }
 
 
 def _mounted(service: Service, volumes: _Files) -> _Files:

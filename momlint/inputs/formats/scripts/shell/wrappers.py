@@ -37,7 +37,7 @@ def docker_command(words: Sequence[Str]) -> tuple[str, list[Str]]:
     program = posixpath.basename(words[0].value)
     rest = Options(words[1:], _DOCKER_OPTIONS, mixed=False).operands if program in _DOCKER else []
     is_compose = program.endswith("compose")
-    if rest and rest[0].value in ("compose", "container"):
+    if rest and rest[0].value in ("compose", "container", "service"):
         is_compose, rest = rest[0].value == "compose", Options(rest[1:], _DOCKER_OPTIONS, mixed=False).operands
     return ("compose " * is_compose + rest[0].value, rest[1:]) if rest else ("", [])
 
