@@ -136,20 +136,28 @@ def test_a_placeholder_in_angle_brackets_is_not_invalid_xml(value, expected):
     assert codes(checked({"broker.xml": artemis(f"<name>{value}</name>")})) == expected
 
 
-@pytest.mark.parametrize(("namespaces", "links"), [("aa", 2), ("ab", 0)])
-def test_discovery_stays_in_a_kubernetes_namespace(namespaces, links):
+def discovering(host):
     group = "<jgroups-file>ping.xml</jgroups-file><jgroups-channel>c</jgroups-channel>"
     own = "<connector-ref>own</connector-ref>"
-    for number, namespace in enumerate(namespaces):
-        body = (
-            f'<connectors><connector name="own">tcp://pod{number}.mq.{namespace}.svc:61616</connector></connectors>'
-            f'<broadcast-groups><broadcast-group name="b">{group}{own}</broadcast-group></broadcast-groups>'
-            f'<discovery-groups><discovery-group name="d">{group}</discovery-group></discovery-groups>'
-            f'<cluster-connections><cluster-connection name="c">{own}<discovery-group-ref discovery-group-name="d"/>'
-            "</cluster-connection></cluster-connections>"
-        )
-        write({f"pod{number}.xml": artemis(body)})
+    return artemis(
+        f'<connectors><connector name="own">tcp://{host}:61616</connector></connectors>'
+        f'<broadcast-groups><broadcast-group name="b">{group}{own}</broadcast-group></broadcast-groups>'
+        f'<discovery-groups><discovery-group name="d">{group}</discovery-group></discovery-groups>'
+        f'<cluster-connections><cluster-connection name="c">{own}<discovery-group-ref discovery-group-name="d"/>'
+        "</cluster-connection></cluster-connections>"
+    )
+
+
+@pytest.mark.parametrize(("namespaces", "links"), [("aa", 2), ("ab", 0)])
+def test_discovery_stays_in_a_kubernetes_namespace(namespaces, links):
+    write({f"pod{n}.xml": discovering(f"pod{n}.mq.{namespace}.svc") for n, namespace in enumerate(namespaces)})
     assert check().summary.links == links
+
+
+@pytest.mark.parametrize(("folders", "deployments"), [(("one/orders", "two/orders"), 2), (("node1", "node2"), 1)])
+def test_discovery_does_not_join_a_broker_to_its_copy(folders, deployments):
+    report = checked({f"{folder}/broker.xml": discovering("${HOST}") for folder in folders})
+    assert report.summary.deployments == deployments
 
 
 @pytest.mark.parametrize(
