@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections import Counter
 from collections.abc import Iterator
 from typing import Final
@@ -34,6 +35,7 @@ _FAULTS: Final = {
 }
 #: The codes that refute a property of a bridged topology, whatever their severity is.
 _REFUTING: Final = frozenset({"MOM502", "MOM801", "MOM803", "MOM804", "MOM807"})
+_IP_ADDRESS: Final = r"(?:\S+://)?(?:\d+(?:\.\d+){3}|\[[\da-fA-F:]+\])(?:[:/]|$)"
 
 
 def totals_line(report: Report) -> str:
@@ -88,7 +90,7 @@ def _verdict(report: Report) -> str:
     if any(finding.code == "MOM802" for finding in report.findings):
         return "Not proved: the links form a cycle, and only the brokers' loop prevention stops it."
     if claims := list(_claims(summary, proof)):
-        return " ".join([f"Proved: {'; '.join(claims)}.", *_remarks(proof)])
+        return " ".join([f"Proved: {'; '.join(claims)}.", *_remarks(summary, proof)])
     if not summary.brokers:
         return "Nothing to prove: found no brokers."
     if not summary.links:
@@ -163,12 +165,15 @@ def _assumption(proof: Proof) -> str:
     return f" (assuming {joined(modes, 'or')})" if modes else ""
 
 
-def _remarks(proof: Proof) -> Iterator[str]:
+def _remarks(summary: Summary, proof: Proof) -> Iterator[str]:
     """Yield the limits of a proof, and how much of it a second engine confirmed."""
     if "MOM802" in proof.codes:
         yield "This relies on the brokers' loop prevention (MOM802)."
     if "MOM808" in proof.codes:
         yield "This assumes that every link can connect (MOM808)."
+    # A configuration file rarely states its machine's IP address, so such a peer may be one of the other brokers.
+    if summary.brokers - len(proof.external) > 1 and any(re.match(_IP_ADDRESS, name) for name in proof.external):
+        yield "This assumes that no external IP address belongs to a checked broker (see `hosts` in a manifest)."
     if unchecked := proof.bridged - proof.with_subscriptions:
         where = (
             f" in {counted(unchecked, 'topology', 'topologies')}" if proof.with_subscriptions or proof.estates else ""

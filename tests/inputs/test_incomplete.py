@@ -118,3 +118,13 @@ def test_the_topology_schema_lists_every_product():
     lists = [set(json.loads(one)) for one in re.findall(r'"enum": (\[[^]]*"mosquitto"[^]]*\])', json.dumps(schema))]
     assert lists
     assert all(one - {None} == set(PRODUCTS) for one in lists)
+
+
+@pytest.mark.parametrize(
+    ("peers", "is_stated"),
+    [(["10.0.0.2:1883", "10.0.0.1:1883"], True), (["10.0.0.2"], False), (["iot.example", "mq.example"], False)],
+)
+def test_a_proof_states_that_ip_addresses_count_as_external(peers, is_stated):
+    write({f"site{number}.conf": mosquitto(peer) for number, peer in enumerate(peers)})
+    line = verdict(check())
+    assert (line.startswith("Proved"), "external IP address" in line) == (True, is_stated)
