@@ -1,0 +1,45 @@
+"""Print momlint's verdict on each of several repository checkouts, as tab-separated values.
+
+    python scripts/check_repositories.py CHECKOUT...
+
+Each checkout is checked like ``momlint check .``, with both engines. Compare the output of two commits to see which
+verdicts a change affects. ``bench/public_repositories.tsv`` lists public repositories and their commits.
+"""
+
+from __future__ import annotations
+
+import argparse
+import contextlib
+from pathlib import Path
+
+import momlint
+from momlint.findings import Severity
+from momlint.report.closing import proof_line
+
+COLUMNS = ("checkout", "deployments", "brokers", "links", "unread places", "verdict", "errors and warnings")
+
+
+def row(checkout: Path) -> tuple[object, ...]:
+    """Check one folder and return its values for `COLUMNS`."""
+    with contextlib.chdir(checkout):
+        report = momlint.check(".")
+    summary = report.summary
+    verdict = proof_line(report).splitlines()[-1].partition(":")[0] if summary.files else "No input"
+    codes = " ".join(sorted({one.code for one in report.findings if one.severity is not Severity.NOTE}))
+    return checkout.name, summary.deployments, summary.brokers, summary.links, len(report.proof.gaps), verdict, codes
+
+
+def main() -> None:
+    """Print one row for each checkout."""
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("checkouts", nargs="+", type=Path, metavar="CHECKOUT")
+    checkouts = parser.parse_args().checkouts
+    if missing := [str(one) for one in checkouts if not one.is_dir()]:
+        parser.error(f"not a folder: {', '.join(missing)}")
+    print(*COLUMNS, sep="\t")
+    for checkout in checkouts:
+        print(*row(checkout.resolve()), sep="\t", flush=True)
+
+
+if __name__ == "__main__":
+    main()

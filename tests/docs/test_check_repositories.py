@@ -1,0 +1,25 @@
+"""The script that prints the verdicts on repository checkouts."""
+
+import subprocess
+import sys
+from pathlib import Path
+
+import pytest
+
+from tests.inputs.support import mosquitto
+
+SCRIPT = Path(__file__).parents[2] / "scripts" / "check_repositories.py"
+
+
+@pytest.mark.slow
+def test_each_checkout_gets_one_row(tmp_path):
+    for name in ("loop", "empty"):
+        (tmp_path / name).mkdir()
+    (tmp_path / "loop/edge.conf").write_text(mosquitto("hub"))
+    (tmp_path / "loop/hub.conf").write_text(mosquitto("edge"))
+    output = subprocess.check_output([sys.executable, SCRIPT, "loop", "empty"], cwd=tmp_path, text=True)
+    rows = [line.split("\t") for line in output.splitlines()[1:]]
+    assert [(one[0], one[2], *one[5:]) for one in rows] == [
+        ("loop", "2", "Failed", "MOM801"),
+        ("empty", "0", "No input", ""),
+    ]
