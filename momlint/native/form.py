@@ -131,6 +131,8 @@ class Link:
     cost: int = 1
     #: The clause that names the assumed version, if the link's loop prevention depends on it.
     assumption: str = ""
+    #: Identifies an external remote end, if different addresses can mean the same one.
+    external_id: tuple[object, ...] = ()
 
 
 class Subscription(NamedTuple):

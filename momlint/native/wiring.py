@@ -219,7 +219,7 @@ class Wiring:
             return None
         # The same placeholder or ambiguous name may stand for a different broker in each file.
         owner = native.id if self.resolution(native, address).kind in ("private", "ambiguous") else None
-        key = owner, address.host, address.port, address.path, link.far_key
+        key = owner, *(link.external_id or (address.host, address.port, address.path, link.far_key))
         if key not in self._external:
             name = reserve(f"{address.text}/{link.far_key}" if link.far_key else address.text, self._taken)
             self._external[key] = name

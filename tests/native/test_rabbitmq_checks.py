@@ -170,3 +170,37 @@ def test_a_second_copy_with_another_key_is_not_proved():
         parameters=[local(src_queue="q", dest_exchange="amq.topic")],
     )
     assert found({"definitions.json": text}) == {"MOM816"}
+
+
+def static_shovel(name, source, target, key):
+    return f"""{{{name}, [
+      {{sources, [{{broker, "amqp://{source}"}}, {{declarations, [
+        {{'exchange.declare', [{{exchange, <<"events">>}}, {{type, <<"topic">>}}]}},
+        {{'queue.declare', [{{queue, <<"{name}">>}}]}},
+        {{'queue.bind', [{{exchange, <<"events">>}}, {{queue, <<"{name}">>}}, {{routing_key, <<"{key}">>}}]}}]}}]}},
+      {{destinations, [{{broker, "amqp://{target}"}}]}},
+      {{queue, <<"{name}">>}}, {{publish_fields, [{{exchange, <<"events">>}}]}}]}}"""
+
+
+@pytest.mark.parametrize("near", ["", "shop.example"])
+@pytest.mark.parametrize(("key", "expected"), [("down.#", set()), ("#", {"MOM801"})])
+def test_static_declarations_apply_on_an_external_broker(near, key, expected):
+    shovels = f"{static_shovel('up', near, 'hub.example', 'up.#')}, {static_shovel('down', 'hub.example', near, key)}"
+    assert found({"rabbitmq.config": f"[{{rabbitmq_shovel, [{{shovels, [{shovels}]}}]}}]."}) == expected
+
+
+@pytest.mark.parametrize(("key", "expected"), [("a.b", set()), ("a.*", {"MOM806"})])
+def test_definitions_without_exchanges_are_found(key, expected):
+    bound = {"vhost": "/", "source": "amq.direct", "destination": "q", "destination_type": "queue", "routing_key": key}
+    assert found({"mq.json": json.dumps({"queues": [{"vhost": "/", "name": "q"}], "bindings": [bound]})}) == expected
+
+
+@pytest.mark.parametrize("uri", ["amqp://far.example", "amqp://other@FAR.example:5672/%2f", "amqps://far.example"])
+@pytest.mark.parametrize(("key", "expected"), [("other", set()), ("fixed", {"MOM801"})])
+def test_a_replaced_key_returns_from_an_external_broker(uri, key, expected):
+    out = {"src-uri": "amqp://", "src-exchange": "amq.topic", "src-exchange-key": "#"}
+    out |= {"dest-uri": "amqp://far.example", "dest-exchange": "x", "dest-exchange-key": "fixed"}
+    back = {"src-uri": uri, "src-exchange": "x", "src-exchange-key": key}
+    back |= {"dest-uri": "amqp://", "dest-exchange": "amq.topic"}
+    shovels = [{"component": "shovel", "name": name, "value": one} for name, one in (("out", out), ("back", back))]
+    assert found({"definitions.json": json.dumps({"parameters": shovels})}) == expected

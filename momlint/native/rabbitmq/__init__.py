@@ -22,6 +22,8 @@ def _detect(data: bytes) -> bool:
         return True
     if has(data, rb'"exchanges"\s*:\s*\[') and has(data, rb'"(?:vhosts?|queues|bindings|rabbit(?:mq)?_version)"\s*:'):
         return True
+    if has(data, rb'"bindings"\s*:\s*\[') and has(data, rb'"destination_type"\s*:') and has(data, rb'"vhost"\s*:'):
+        return True
     return has(data, rb'"parameters"\s*:\s*\[') and has(
         data, rb'"(?:rabbit(?:mq)?_version|global_parameters|vhosts)"\s*:|"component"\s*:\s*"(?:federation|shovel)'
     )

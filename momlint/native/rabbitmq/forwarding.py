@@ -88,7 +88,7 @@ class Forwarding:
 
     def shovel_route(self, shovel: ShovelLink, source: VhostId) -> Route:
         """Return a shovel's route. Without a binding key, RabbitMQ binds the shovel with a generated name."""
-        end, target, vhost = shovel.source, shovel.target, self.peers.vhost(source)
+        end, target, vhost = shovel.source, shovel.target, self.peers.known_objects(source)
         exchange = None if vhost is None else vhost.exchanges.get(end.name.text)
         key = "" if end.key is None else end.key.text
         keys: tuple[Words, ...] | None

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 
+from momlint.native.addresses import is_loopback
 from momlint.native.form import Address
 from momlint.native.rabbitmq.declarations import Vhost
 from momlint.native.rabbitmq.model import Rabbit, ShovelLink
@@ -13,10 +14,13 @@ def is_own_host(server: Rabbit, address: Address) -> bool:
     """Guess whether an unresolved host is the public name of a lone definitions file's own cluster.
 
     That is assumed if every URI in the file has this host, and each link joins two of the file's virtual hosts.
-    It is also assumed if a shovel has this host at both ends, and the file declares both of them.
+    It is also assumed if a shovel has this host at both ends, and the file declares both of them, or if it is the
+    hub of a file that has nothing but static shovels.
     """
     if server.node is not None:
         return False
+    if _hub(server) == (address.host, address.port):
+        return True
     if any(_stays_inside(one, address, server.definitions.vhosts) for one in server.shovels):
         return True
     names = server.keys.keys()
@@ -28,6 +32,21 @@ def is_own_host(server: Rabbit, address: Address) -> bool:
         for one in server.shovels
         for end, other in ((one.source, one.target), (one.target, one.source))
     )
+
+
+def _hub(server: Rabbit) -> tuple[str, int | None] | None:
+    """Return the first host and port that all shovels use, if the broker has no objects and no local shovel end.
+
+    Such a broker routes nothing itself, so the paths of messages are the same whether or not it is that host.
+    """
+    if server.definitions.has_routing or not server.shovels:
+        return None
+    ends = [end.address for one in server.shovels for end in (one.source, one.target)]
+    hosts = [(one.host, one.port) for one in ends if one and not one.unknown and not is_loopback(one.host)]
+    if len(hosts) < len(ends):
+        return None
+    pairs = [*zip(hosts[::2], hosts[1::2], strict=True)]
+    return next((host for host in pairs[0] if all(host in pair for pair in pairs)), None)
 
 
 def _stays_inside(shovel: ShovelLink, address: Address, vhosts: Mapping[str, Vhost]) -> bool:

@@ -47,14 +47,14 @@ class Peers:
         self.pulls: list[Pull] = []
         #: Each shovel with the broker that runs it, its source and its destination.
         self.shovels: list[tuple[NativeFile, ShovelLink, VhostId, VhostId]] = []
+        #: The external virtual hosts that shovels use, each with the broker whose files locate its declarations.
+        self.external: dict[VhostId, tuple[NativeFile, Vhost]] = {}
 
     def resolve(self) -> None:
         """Resolve every link, and remove those that cannot carry messages."""
         for native in self.files:
             for end in (end for one in rabbit(native).shovels for end in (one.source, one.target)):
-                spot = self.spot(native, end.address, end.vhost)
-                if end.declares and (vhost := self.vhost(spot)):
-                    declare_at(vhost, end.declares, is_local=spot.file == native.id)
+                self._declare(native, end)
         for native in self.files:
             for federation in rabbit(native).federations:
                 self.pull(native, federation)
@@ -70,6 +70,15 @@ class Peers:
                             message,
                             "if the hosts are nodes of one cluster, list them as its `hosts` in a manifest",
                         )
+
+    def _declare(self, native: NativeFile, end: End) -> None:
+        """Add a shovel's declarations to the virtual host at one of its ends."""
+        spot = self.spot(native, end.address, end.vhost)
+        owner = spot.file
+        if owner is None:
+            owner = self.external.setdefault(spot, (native, Vhost(spot.vhost, end.name.at)))[0].id
+        if end.declares and (vhost := self.known_objects(spot)):
+            declare_at(vhost, end.declares, is_local=owner == native.id)
 
     def mqtt_vhost(self, bridge: MqttBridge) -> VhostId:
         """Return the virtual host that an MQTT bridge connects to."""
@@ -110,7 +119,8 @@ class Peers:
                 there.brokers.append(Broker(vhost, first.at, first.hosts, first.ports))
             return VhostId(there.id, vhost)
         assert address is not None
-        return VhostId(None, vhost, (address.host, address.port))
+        # One broker serves both default ports, with and without TLS.
+        return VhostId(None, vhost, (address.host, 5672 if address.port == 5671 else address.port))
 
     def file_at(self, native: NativeFile, address: Address) -> NativeFile | None:
         """Return the broker at an address, or None if it is external."""
@@ -130,9 +140,15 @@ class Peers:
             return None
         return rabbit(self.by_file[spot.file]).definitions.vhosts.get(spot.vhost)
 
+    def known_objects(self, spot: VhostId) -> Vhost | None:
+        """Return the declarations of a virtual host, including those that static shovels make on an external one."""
+        return self.external[spot][1] if spot in self.external else self.vhost(spot)
+
     def lead(self, link: Link, spot: VhostId) -> None:
-        """Set a link's remote end to a virtual host, unless that is external."""
-        if spot.file is not None:
+        """Set a link's remote end to a virtual host."""
+        if spot.file is None:
+            link.external_id = spot
+        else:
             link.other = (spot.file, rabbit(self.by_file[spot.file]).keys[spot.vhost])
 
     def pull(self, native: NativeFile, one: Federation) -> None:

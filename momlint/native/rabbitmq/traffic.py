@@ -117,10 +117,10 @@ class Traffic:
         return kind, name, key if kind == "exchange" else None
 
     def routing(self, spot: VhostId) -> Routing | None:
-        """Return the routing graph of a virtual host, or None if it is external."""
+        """Return the routing graph of a virtual host, or None if nothing is known about it."""
         found = self.routings.get(spot)
         if found is None:
-            vhost = self.peers.vhost(spot)
+            vhost = self.peers.known_objects(spot)
             if vhost is None:
                 return None
             found = self.routings[spot] = Routing(vhost, self.tapped.get(spot, ()))
@@ -148,8 +148,7 @@ class Traffic:
     def report_approximations(self) -> None:
         """Report the exchanges and size limits that make the result inexact."""
         for spot, routing in self.routings.items():
-            assert spot.file is not None
-            native = self.peers.by_file[spot.file]
+            native = self.peers.external[spot][0] if spot.file is None else self.peers.by_file[spot.file]
             if spot in self.forked:
                 message = f"a message can reach `{self.forked[spot]}` again by dead-lettering; only one copy is checked"
                 native.incomplete(routing.vhost.at, message, "make sure that the dead-lettered copy cannot loop")
@@ -164,10 +163,10 @@ class Traffic:
 
 def _labels(peers: Peers) -> Labels:
     files = peers.files
-    exchanges = [
-        name for native in files for vhost in rabbit(native).definitions.vhosts.values() for name in vhost.exchanges
-    ]
-    queues = [name for native in files for vhost in rabbit(native).definitions.vhosts.values() for name in vhost.queues]
+    vhosts = [vhost for native in files for vhost in rabbit(native).definitions.vhosts.values()]
+    vhosts += [vhost for _, vhost in peers.external.values()]
+    exchanges = [name for vhost in vhosts for name in vhost.exchanges]
+    queues = [name for vhost in vhosts for name in vhost.queues]
     for native in files:
         for federation in rabbit(native).federations:
             names = (name for pair in federation.pairs for name in pair)

@@ -113,7 +113,7 @@ def test_scaffolds_are_ignored(change, expected):
 @pytest.mark.parametrize(
     ("secrets", "state"),
     [
-        ([], "is not in the repository"),
+        ([], "was not found"),
         ([secret("hub", uri="")], "is empty"),
         ([secret("hub", uri="hunter2")], "is encrypted or is not a URI"),
     ],

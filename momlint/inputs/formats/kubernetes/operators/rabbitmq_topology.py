@@ -97,7 +97,7 @@ def _uris(resource: Resource, cluster: Cluster, key: str, causes: dict[str, str]
     if value and ("://" in value.value or value.unset):
         return [name.with_value(uri.strip()) for uri in re.split(r",(?=\s*amqp)", value.value)]
     if cluster.find("Secret", name.value, resource.namespace) is None:
-        state = "is not in the repository"
+        state = "was not found"
     else:
         state = "is encrypted or is not a URI" if value and value.value.strip() else "is empty"
     variable = unknown(name, f"{name.value}_{key}")
