@@ -6,7 +6,10 @@ import yaml
 from momlint.inputs.pipelines.selection import MAX_ENDS
 from tests.inputs.support import check, mosquitto, run, verdict, write
 
-pytestmark = pytest.mark.usefixtures("repository")
+
+@pytest.fixture(autouse=True)
+def broker(repository):
+    write({"mosquitto.conf": mosquitto("hub.example", more="# No topic mappings.\n")})
 
 
 def mqtt(topic, host="edge"):
@@ -60,7 +63,6 @@ def reported():
 def test_output(output, is_harmless):
     resources = [{"label": "store", **mqtt("out")}, {"label": "itself", "resource": "itself"}]
     write({"p.yaml": pipeline(mqtt(["$share/g/in/#"]), output, output_resources=resources)})
-    write({"mosquitto.conf": mosquitto("hub.example", more="# No topic mappings.\n")})
     assert verdict(check()).startswith("Proved" if is_harmless else "Incomplete")
 
 
@@ -125,3 +127,13 @@ def test_container(fields, is_harmless):
 def test_other_pipelines_are_reported(text):
     write({"p.yaml": text})
     assert reported() == ["p.yaml"]
+
+
+def test_pipeline_without_brokers_is_reported():
+    write({"alone/p.yaml": pipeline(mqtt(["in"]), mqtt("out"))})
+    assert verdict(check("alone")).startswith("Incomplete")
+
+
+def test_comments_do_not_cause_backtracking():
+    write({"p.yaml": "input:\n" + "  # comment\n" * 100 + "output:\n"})
+    assert reported() == []

@@ -54,7 +54,7 @@ _CONFIG_FILE = r"(?:(?:mosquitto|emqx|nanomq|vernemq|nats(?:-server)?)\.conf|(?:
 _BROKERS = (b"mosquitto", b"emqx", b"nanomq", b"vernemq", b"nats", b"activemq", b"broker.xml", b"mm2")
 #: A broker protocol inside the `input` or `output` block of a pipeline.
 _BROKER_END = (
-    r"(?:_resources)?:(?:.*\n(?:(?:\1[ -].*| *)\n){0,200}?\1[ -]++|.{0,200}?[{,] *)"
+    r"(?:_resources)?:(?:.*\n(?>(?:\1[ -].*| *)\n){0,200}?\1[ -]++|.{0,200}?[{,] *)"
     r"(?:mqtt|nats\w*|amqp_\w+|kafka\w*|redpanda\w*): *(?:$|[{&*])"
 )
 _HTTP_WRITE = r"(?i)\b(?:-?X)?(?:put|post)\b"
@@ -345,7 +345,7 @@ SIGNATURES = (
     # Programs that forward messages from one broker to another
     Signature(
         "the Redpanda Connect or Benthos pipeline",
-        _DESCRIBE,
+        "make sure that its output cannot return to its input or arrive twice" + _EXCLUDE,
         ("yaml", "template"),
         (b"input:&output:",),
         f"^( *+)input{_BROKER_END}",

@@ -36,8 +36,9 @@ def harmless_pipelines(
 ) -> set[str]:
     """Return the `unread` files that are pipelines and can cause neither a loop nor a duplicate."""
     opened = (attempt(partial(open_source, file, workspace.access(file)), workspace) for file in unread)
-    sources = [one for one in opened if one and re.search(r"(?m)^input:", one.text.text)]
-    if not sources or TOPOLOGY in kinds.values():  # The links of a topology file are not among `natives`.
+    sources = [one for one in opened if one and re.search(r"(?:^|[\r\n])input:", one.text.text)]
+    # The argument needs the brokers' configuration. The links of a topology file are not among `natives`.
+    if not sources or not natives or TOPOLOGY in kinds.values():
         return set()
     runners = _runners(kinds, workspace)
     found = {one.file: attempt(partial(_processes, one, runners, workspace), workspace) or [] for one in sources}

@@ -106,7 +106,7 @@ class FlowReader(ABC):
     def hosts(self, servers: Value) -> set[str]:
         """Return the known bootstrap servers in a list, as ``host:port``."""
         namespace = self.context.variables.get(NAMESPACE, "")
-        addresses = (read_address(*server) for server in servers.items())
+        addresses = (read_address(text.strip("\"'"), at) for text, at in servers.items())
         known = (one.text for one in addresses if self.is_server(one))
         return {canonical(one.lower().rpartition("://")[2], namespace) for one in known}
 

@@ -40,6 +40,7 @@ def script(*commands):
     return {"run.sh": " &\n".join(commands)}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("package", [compose, one_container, script, pod])
 @pytest.mark.parametrize("program", ["bin/kafka-mirror-maker.sh", "kafka-run-class.sh kafka.tools.MirrorMaker"])
 @pytest.mark.parametrize(("topics", "expected"), [("bills", []), ("'bills, ord.*'", LOOP)])
