@@ -6,7 +6,7 @@ from collections.abc import Iterator
 
 from momlint.access import Access
 from momlint.inputs.formats.cloudformation.intrinsics import MAX_DEPTH, Result, Stack
-from momlint.inputs.formats.ecs.resources import AwsResource, property_name
+from momlint.inputs.formats.ecs.resources import AwsResource, property_name, scalar_of
 from momlint.inputs.formats.ecs.tasks import add_tasks, is_evaluated
 from momlint.inputs.formats.model import Project
 from momlint.inputs.formats.strings import unknown_value
@@ -30,21 +30,21 @@ _KINDS = {
 
 def add_ecs(project: Project, resources: Table, stack: Stack, access: Access) -> list[tuple[int, int]]:
     """Add the containers of a template. Return the ranges of offsets that they account for."""
-    declared = list(_declared(resources, stack))
+    declared = list(_declared(resources, stack, project))
     if not add_tasks(project, declared, access):
         return []
     tasks = (resources[one.address] for one in declared if is_evaluated(one))
     return [(one.start, one.end) for task in tasks for _, one in walk(task)]
 
 
-def _declared(resources: Table, stack: Stack) -> Iterator[AwsResource]:
+def _declared(resources: Table, stack: Stack, project: Project) -> Iterator[AwsResource]:
     for name, entry in resources.items():
         type_ = entry.get("Type") if isinstance(entry, Table) else None
         if not (isinstance(entry, Table) and isinstance(type_, Scalar) and type_.value in _KINDS):
             continue
         at, condition = resources.at[name], entry.scalar("Condition")
         truth = stack.condition(condition) if condition else None
-        resource = AwsResource(_KINDS[type_.value], name, at, _table(entry.table("Properties"), stack, 0))
+        resource = AwsResource(_KINDS[type_.value], name, at, _table(entry.table("Properties"), stack, project, 0))
         if truth == "false":
             if resource.kind not in ("task", "service"):
                 continue
@@ -55,23 +55,24 @@ def _declared(resources: Table, stack: Stack) -> Iterator[AwsResource]:
         yield resource
 
 
-def _table(written: Table, stack: Stack, depth: int) -> Table:
+def _table(written: Table, stack: Stack, project: Project, depth: int) -> Table:
     table = Table()
     for key in filter(property_name, written):
         at = written.at[key]
         stack.spend(1, at)
         if depth > MAX_DEPTH:
             raise Invalid(at, f"it is nested more than {MAX_DEPTH} levels deep")
-        table.put(at.with_value(property_name(key)), _value(stack.evaluate(written[key]), at, stack, depth + 1))
+        table.put(
+            at.with_value(property_name(key)), _value(stack.evaluate(written[key]), at, stack, project, depth + 1)
+        )
     return table
 
 
-def _value(result: Result, at: Scalar, stack: Stack, depth: int) -> Value:
+def _value(result: Result, at: Scalar, stack: Stack, project: Project, depth: int) -> Value:
     if isinstance(result, Table):
-        return _table(result, stack, depth)
+        return _table(result, stack, project, depth)
     if isinstance(result, list):
-        return [_value(one, at, stack, depth + 1) for one in result]
+        return [_value(one, at, stack, project, depth + 1) for one in result]
     if result is None:
         return None
-    first = result.pieces[0] if result else at
-    return first if first.value == result and not first.edits else first.with_value(str(result))
+    return scalar_of(result, project) if result else at.with_value("")

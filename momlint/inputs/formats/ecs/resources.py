@@ -8,7 +8,10 @@ from collections.abc import Callable, Iterable
 from dataclasses import dataclass, field
 
 from momlint.findings import Problem
-from momlint.source.values import Scalar, Table, Value, walk
+from momlint.inputs.formats.model import Project
+from momlint.inputs.formats.strings import Located
+from momlint.source.decoding import Text
+from momlint.source.values import Scalar, Source, Table, Value, walk
 
 #: The properties that are read, as `property_name` spells them.
 _PROPERTIES = """
@@ -48,6 +51,15 @@ def normalised(value: Value, convert: Callable[[Scalar], Scalar]) -> Value:
     for key in filter(property_name, value):
         table.put(convert(value.at[key]).with_value(property_name(key)), normalised(value[key], convert))
     return table
+
+
+def scalar_of(text: Located, project: Project) -> Scalar:
+    """Convert a non-empty string. One with several pieces becomes an embedded text, so that each keeps its location."""
+    if len(text.pieces) == 1 and not text.pieces[0].edits:
+        return text.pieces[0]
+    name = f"{project.file}#{len(project.origins)}"
+    project.origins[name] = text.origin(name)
+    return Source(name, Text(str(text)), text.pieces[0].source.folder).whole()
 
 
 @dataclass(eq=False)

@@ -7,7 +7,7 @@ from collections.abc import Mapping, Sequence
 from itertools import accumulate, pairwise
 from typing import Any
 
-from momlint.inputs.formats.ecs.resources import AwsResource, normalised, property_name
+from momlint.inputs.formats.ecs.resources import AwsResource, normalised, property_name, scalar_of
 from momlint.inputs.formats.ecs.tasks import add_tasks, is_evaluated
 from momlint.inputs.formats.model import Project
 from momlint.inputs.formats.strings import Located
@@ -45,40 +45,40 @@ def add_ecs(project: Project, run: Run, tasks: Sequence[Resource], modules: Sequ
     unread: set[Scalar] = set()
     for task in tasks:
         used, opened = set(run.used), set(run.opened)
-        declared.append(_converted("task", task))
+        declared.append(_converted("task", task, project))
         inputs = (run.used - used) | {run.files.open(file).whole() for file in run.opened - opened}
         (read if is_evaluated(declared[-1]) else unread).update(inputs)
     for module in modules:
         for block in (*module.declared.all("resource"), *module.declared.all("data")):
             if kind := _KINDS.get(block.labels[0].replace("aws_alb", "aws_lb")):
-                declared += [_converted(kind, one) for one in module.instances(block)]
+                declared += [_converted(kind, one, project) for one in module.instances(block)]
     if add_tasks(project, declared, run.files.access):
         run.consumed |= read - unread
 
 
-def _converted(kind: str, resource: Resource) -> AwsResource:
+def _converted(kind: str, resource: Resource, project: Project) -> AwsResource:
     at, problems = resource.block.at, [uncertainty(resource)] if resource.uncertain else []
     return AwsResource(
-        kind, reference_name(resource.address), at.with_value(resource.name), _table(resource, at), problems
+        kind, reference_name(resource.address), at.with_value(resource.name), _table(resource, at, project), problems
     )
 
 
-def _table(value: Mapping[str, Any], at: Scalar) -> Table:
+def _table(value: Mapping[str, Any], at: Scalar, project: Project) -> Table:
     table = Table()
     for key in filter(property_name, value):
         name = value.at(key) if isinstance(value, Body) else to_scalar(key, at)
         convert = _containers if key == "container_definitions" else _value
-        table.put(name.with_value(property_name(key)), convert(value[key], name))
+        table.put(name.with_value(property_name(key)), convert(value[key], name, project))
     return table
 
 
-def _value(value: Any, at: Scalar) -> Value:
+def _value(value: Any, at: Scalar, project: Project) -> Value:
     if isinstance(value, Mapping):
-        return _table(value, at)
+        return _table(value, at, project)
     if isinstance(value, list):
-        return [_value(one, at) for one in value]
+        return [_value(one, at, project) for one in value]
     if isinstance(value, Located) and value.pieces:
-        return _spanning(value.pieces, str(value))
+        return scalar_of(value, project)
     return None if value is None else to_scalar(value, at)
 
 
@@ -91,10 +91,10 @@ def _spanning(pieces: Sequence[Scalar], value: str) -> Scalar:
     return first.with_value(value)._replace(end=pieces[-1].end if is_adjacent else first.end)
 
 
-def _containers(value: Any, at: Scalar) -> Value:
+def _containers(value: Any, at: Scalar, project: Project) -> Value:
     """Parse the JSON text of ``container_definitions``. Malformed text remains a string, which counts as unknown."""
     if isinstance(value, Encoded) or not isinstance(value, str) or not value:
-        return _value(value.decoded if isinstance(value, Encoded) else value, at)
+        return _value(value.decoded if isinstance(value, Encoded) else value, at, project)
     pieces = value.pieces if isinstance(value, Located) else [at.with_value(value)]
     starts, slicers = [0, *accumulate(len(one.value) for one in pieces)], [Slicer(one) for one in pieces]
 
