@@ -115,6 +115,18 @@ def test_leaf_nodes_in_a_triangle_are_cut(tmp_path: Path) -> None:
 
 
 @pytest.mark.slow
+def test_leaf_nodes_with_one_name_disconnect_each_other(tmp_path: Path) -> None:
+    leaf = PLAIN.format("edge") + 'leafnodes { remotes: [{url: "nats://hub.example:7422"}] }'
+    files, ports = on_loopback({"hub": HUB.format("hub"), "a": leaf, "b": leaf})
+    assert told(files, tmp_path) == {"MOM810"}
+    with running([program("nats-server"), "-D", "-c"], files, ports, tmp_path) as logs:
+        until = time.monotonic() + 20
+        while logs["hub"].read_text().count("Replacing connection from same server") < 2:
+            assert time.monotonic() < until
+            time.sleep(0.05)
+
+
+@pytest.mark.slow
 def test_leaf_clusters_with_one_name_exchange_no_messages(tmp_path: Path) -> None:
     files, ports = on_loopback(case("45-nats-leaf-clusters-with-same-name"))
     assert told(files, tmp_path) == {"MOM810"}

@@ -184,3 +184,22 @@ def test_operator_mode(resolver, user, expected):
     )
     assert routing_codes() == expected
     assert "PLANTED" not in run("inspect", "--format", "json")[1] + run("check", "--engine", "graph")[1]
+
+
+def test_leaf_nodes_that_share_a_named_configuration():
+    write({"hub.conf": HUB, "a.conf": f"server_name: edge\n{LEAF}", "b.conf": f"server_name: edge\n{LEAF}"})
+    assert codes(check()) == []
+    files = {"hub": "hub", "north": "a", "south": "a"}
+    services = {
+        name: {"image": "nats", "command": f"-c /c/{file}.conf", "volumes": [".:/c"]} for name, file in files.items()
+    }
+    write({"compose.yaml": f"services: {services}", "b.conf": ""})
+    assert codes(check()) == ["MOM810 error"]
+    assert "`north` and `south` both use" in run("check", "--engine", "graph")[1]
+
+
+def test_the_advice_renames_the_one_gateway_that_differs():
+    entry = 'gateways: [{name: west, urls: ["nats://b:7222", "nats://c:7222"]}]'
+    blocks = {"a": f"east, {entry}", "b": "west", "c": "wets"}
+    write({f"{name}.conf": f"gateway {{ port: 7222, name: {text} }}" for name, text in blocks.items()})
+    assert ["name that server's gateway `west`" in one.help for one in check().findings] == [True]

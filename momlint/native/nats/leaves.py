@@ -29,6 +29,7 @@ from momlint.native.nats.operator_mode import check_resolvers
 from momlint.native.nats.permissions import Rule, reachable
 from momlint.native.nats.route_permissions import restrict_routes
 from momlint.native.nats.server import Leaf, User, server_of
+from momlint.native.nats.server_names import check_leaf_names, check_mesh_names
 from momlint.native.nats.subjects import covers
 from momlint.native.network import Network
 from momlint.native.settings import NOT_MODELLED
@@ -49,7 +50,9 @@ def connect(files: Sequence[NativeFile], network: Network) -> None:
     restrict_routes(meshes)
     leaves.link(remotes)
     apply_mappings(meshes, leaves.links)
-    meshes.check_server_names()
+    check_mesh_names(meshes)
+    uplinks = ((one.native, (one.hub.id, one.leaf.account, one.user.account)) for one in remotes if one.hub)
+    check_leaf_names(uplinks, network)
     check_resolvers(files)
 
 

@@ -160,7 +160,7 @@ class Meshes:
                         "MOM810",
                         gateway.name.at,
                         f"the gateway at `{address.text}` is called `{theirs.text}`, not `{gateway.name.text}`",
-                        f"write `name: {theirs.text}`: the names have to agree",
+                        _rename_help(gateway.name.text, theirs.text, found),
                         label=f"its name is `{theirs.text}`",
                         related=(other.related(theirs.at, "the gateway's name"),),
                         about={"broker": theirs.text},
@@ -274,25 +274,12 @@ class Meshes:
         outside = any(self.resolve(one, address) is None for one in servers for address in server_of(one).routes)
         return outside or len(clusters) < len(servers)
 
-    def check_server_names(self) -> None:
-        """Report servers of one mesh that have the same name."""
-        first: dict[tuple[str, str], NativeFile] = {}
-        for native in self.files:
-            name = server_of(native).name
-            if name is None:
-                continue
-            other = first.setdefault((self.meshes.of[native.id], name.text), native)
-            theirs = server_of(other).name
-            if other is not native and theirs is not None:
-                native.report(
-                    "MOM810",
-                    name.at,
-                    f"two servers of one mesh are called `{name.text}`: they refuse each other",
-                    "give each server a unique name",
-                    label="taken by another server",
-                    related=(other.related(theirs.at, "the same name"),),
-                    about={"broker": name.text},
-                )
+
+def _rename_help(expected: str, actual: str, servers: Sequence[NativeFile | None]) -> str:
+    """Advise which gateway name to change. `servers` are at the URLs of the entry that expects the name."""
+    if any(one and (name := server_of(one).gateway) and name.text == expected for one in servers):
+        return f"name that server's gateway `{expected}` like the others in this entry, or remove its URL"
+    return f"write `name: {actual}`: the names have to agree"
 
 
 def _rejects(native: NativeFile, other: NativeFile) -> bool:
