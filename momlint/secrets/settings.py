@@ -61,8 +61,8 @@ _ELEMENT_TEXT = re.compile(
     r"(?:\s*+<!\[CDATA\[((?s:.*?))(?:\]\]>|\Z)|((?:[^<]*+<(?!/))?[^<]*+)</|(.*?)(?:</|$))",
     re.MULTILINE,
 )
-_NAMED_BY = re.compile(r"""\b(?:name|key)["']?\s*[:=]\s*["']?$""")
-_VALUE_KEY = re.compile(r"""["']?[\s,]*+["']?(value)(?=["']?\s*[:=])""")
+_NAMED_BY = re.compile(r"""\b(?:[Nn]ame|[Kk]ey)["']?\s*[:=]\s*["']?$""")
+_VALUE_KEY = re.compile(r"""["']?[\s,]*+["']?([Vv]alue)(?=["']?\s*[:=])""")
 _VALUE_ATTRIBUTE = re.compile(r"\svalue\s*=\s*")
 _PROPERTY_TAG = re.compile(r"<(?:\w+:)?(?:property|prop|entry|param|constructor-arg|set)\s")
 _TOPOLOGY = re.compile(r"""^[{ ]*+"?momlint"?:""", re.MULTILINE)
