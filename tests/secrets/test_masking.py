@@ -39,6 +39,7 @@ FILES = [
     "password: |\n  «abc»\n\n  «d: e»\nport: 1",
     "password:\n  «abc»\nport: 1",
     "password: «abc»\r\n  «def»\r\nport: 1",
+    "- Name: MQTT_PASSWORD\n  Value: «abc»",
     "- name: MQTT_PASSWORD\n  value: «abc»",
     '- RABBITMQ_DEFAULT_PASS=«a b»\n- "RABBITMQ_ERLANG_COOKIE=«a b»"\n- DOCKER_VERNEMQ_USER_BOB=«abc»',
     "export PASSWORD_HUB=«abc»\nAWS_SECRET_ACCESS_KEY=«abc»\nENV AUTH_TOKEN «abc»\nuser_password: «abc»",
