@@ -36,7 +36,9 @@ def _traits(native: NativeFile, owner: str, link: Link) -> LinkTraits:
     at = link.extent or link.at
     return LinkTraits(
         native.kind,
-        link.id if native.kind == "mm2" else f"{owner}.{re.sub(r'[.](?:out|in)(?: static)?$', '', link.id)}",
+        link.id
+        if native.kind == "mm2"
+        else f"{owner}.{re.sub(r'[.](?:out|in)(?: static|[.]from[.][0-9]+)?$', '', link.id)}",
         (native.texts[at.text][0], at.span),
         link.outward,
         tuple(_with_qos(frozenset(shared), level) for level in levels),
