@@ -43,6 +43,7 @@ nav:
       - Terraform: formats/terraform.md
       - CloudFormation: formats/cloudformation.md
       - Kubernetes: formats/kubernetes.md
+      - Deployment commands: formats/deployment-commands.md
       - Helm: formats/helm.md
       - Kustomize: formats/kustomize.md
       - RabbitMQ operators: formats/rabbitmq-operators.md

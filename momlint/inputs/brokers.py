@@ -12,6 +12,7 @@ from momlint.inputs.kinds import FORMATS
 from momlint.inputs.model import Workspace
 from momlint.inputs.variables import parse_env
 from momlint.native.context import Context
+from momlint.native.example_values import mark_examples
 from momlint.native.form import NativeFile
 from momlint.native.product import load
 from momlint.native.reading import read_config, read_container
@@ -86,4 +87,6 @@ def read_service(project: Project, service: Service, workspace: Workspace, *, wi
         native.problems += service.problems
         native.has_config = all(native.file not in one for one in (project.texts, project.origins, native.origins))
         native.ports_known &= not service.unmanaged
+        if project.examples:
+            mark_examples(native, project.examples, service.extra_hosts)
     return native

@@ -33,10 +33,16 @@ def networks(routers: Sequence[NativeFile], peers: Mapping[PeerKey, Resolution])
     meshes: dict[str, str] = {}
     links += [(one.id, meshes.setdefault(mesh.text, one.id)) for one in routers if (mesh := router_of(one).mesh)]
     members = [frozenset(by_id[one].called or one for one in part) for part in connected(by_id, links)]
-    if not clients and len(set(members)) == len(members):
+    if not clients and not all(map(_is_own_mesh, routers)) and len(set(members)) == len(members):
         links += pairwise(one.id for one in routers if takes_part(one))
     for part in map(set, connected(by_id, links)):
         yield [one for one in routers if one.id in part]
+
+
+def _is_own_mesh(native: NativeFile) -> bool:
+    """Return whether a router links only to its own replicas, which is why it is in interior mode."""
+    router = router_of(native)
+    return router.mesh is not None and all(one.role not in ROUTER_ROLES for one in router.connectors)
 
 
 def takes_part(native: NativeFile) -> bool:

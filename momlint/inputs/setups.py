@@ -30,6 +30,7 @@ def with_setups(
     for source in sources.values():
         merged.texts.update(source.texts)
         merged.origins.update(source.origins)
+        merged.examples = merged.examples | source.examples
         if source.file != project.file:
             merged.problems += [replace(one, file=one.file or source.file) for one in source.problems]
     setups = [sources[one.source].setups[one.number] for one in attachments]

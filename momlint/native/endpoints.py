@@ -11,6 +11,8 @@ from momlint.native.form import Address, NativeFile
 
 #: The network of the names that work in a whole Kubernetes cluster. Short names are on ``kubernetes/NAMESPACE``.
 CLUSTER_NETWORK = "kubernetes"
+#: Stands for the cluster's domain in the host that OpenShift generates for a route.
+ANY_DOMAIN = "*"
 
 
 class Placement(NamedTuple):

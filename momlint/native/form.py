@@ -192,6 +192,8 @@ class NativeFile:
     consulted: list[str] = field(default_factory=list)
     #: The real locations of the `texts` that the reader generated.
     origins: dict[str, Origin] = field(default_factory=dict)
+    #: The hosts that come from a README, and may be mere examples.
+    example_hosts: frozenset[str] = frozenset()
     #: The family of the product. `momlint.native.reading` sets it.
     family: Family = field(init=False, repr=False, compare=False)
 

@@ -7,6 +7,7 @@ import re
 from collections.abc import Iterator
 
 from momlint.findings import Problem, Severity
+from momlint.native import example_values
 from momlint.native.addresses import is_loopback
 from momlint.native.form import Address, Client, NativeFile
 from momlint.native.wiring import Wiring
@@ -66,6 +67,9 @@ def _unresolved(wiring: Wiring, native: NativeFile, address: Address) -> Iterato
         message = f"the address `{address.text}` matches `{targets[0]}`, which was skipped because Git ignores it"
         help_ = "to check that file, pass it as an argument or set `respect-gitignore = false`; otherwise exclude it"
         yield _problem("MOM815", native, address, message, help_, "treated as external", Severity.NOTE)
+    elif kind in ("external", "private") and address.host in native.example_hosts:
+        message = f"the address `{address.text}` comes from a README and matches no broker, so it may be an example"
+        yield _problem("MOM816", native, address, message, example_values.HELP, "treated as external")
     elif kind == "service":
         message = f"the address `{address.text}` leads to a service that momlint does not recognise as a broker"
         yield _problem("MOM815", native, address, message, choose, "treated as external", Severity.NOTE)

@@ -11,7 +11,7 @@ from collections import defaultdict
 from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
 
 from momlint.native.addresses import is_loopback
-from momlint.native.endpoints import EXTERNAL, Endpoint, PeerKey, Resolution
+from momlint.native.endpoints import ANY_DOMAIN, EXTERNAL, Endpoint, PeerKey, Resolution
 from momlint.native.families import can_connect
 from momlint.native.form import Address
 from momlint.native.labels import VARIANT_WORDS
@@ -134,7 +134,21 @@ class AddressIndex:
                 found = [one for one in found if not {host, label}.isdisjoint({one.name, *one.file_names})] or found
             return _through_service(found, host, address.port, Endpoint.accepts)
         name = self._declared.get(host) or self._declared.get(label)
-        return None if name is None else Resolution("declared", (name,))
+        return self._by_route(source, address) if name is None else Resolution("declared", (name,))
+
+    def _by_route(self, source: Endpoint, address: Address) -> Resolution | None:
+        """Resolve the generated host of an OpenShift route. Only its first label is known."""
+        label, _, domain = address.host.partition(".")
+        name = f"{label}.{ANY_DOMAIN}"
+        found = self._nearest(source, [("service", name)]) if "." in domain and ".svc" not in domain else []
+        if not found:
+            return None
+        # A route of the source's own workload, or one with several domains, exists in more than one cluster.
+        hosts = {host for one in (source, *found) for host, _ in one.addresses if host.startswith(f"{label}.")}
+        if len(hosts) > 1 or any(host in hosts for one in found for host, _ in one.addresses):
+            others = self._nearest(source, [("service", name)], lambda one: one not in found)
+            return Resolution("similar", _ids(others or found))
+        return _through_service(_same_environment(source, found), name, address.port, Endpoint.accepts)
 
     def _on_machine(self, source: Endpoint, port: int | None) -> Resolution | None:
         """Resolve a port of the machine that the brokers share. A port is weak evidence, so only neighbours count."""

@@ -109,6 +109,8 @@ class Project:
     covers: set[str] = field(default_factory=set)
     #: The inventory or values file that the reader found for this environment. Excluding it excludes the project.
     environment_file: str = ""
+    #: The values that come from a README.
+    examples: set[str] = field(default_factory=set)
     #: The name of a Compose project, and the files that ``docker compose -f`` starts it with.
     compose_name: str = ""
     compose_files: Sequence[str] = ()

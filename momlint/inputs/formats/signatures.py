@@ -409,7 +409,7 @@ SIGNATURES = (
         (*_BROKERS, b"hivemq"),
         r"""\b(?:name|chart): *["']?(?:[\w-]+/)?"""
         r"""(?:mosquitto|emqx|nanomq|vernemq|hivemq|activemq(?:-artemis)?)["' ]*$""",
-        r"\AChart\.yaml$|\Ahelmfile|^kind: HelmRelease|^helmCharts:",
+        r"\AChart\.yaml$|\Ahelmfile|^helmCharts:",
     ),
     Signature(
         "the broker chart",
@@ -417,7 +417,17 @@ SIGNATURES = (
         ("yaml",),
         (b"nats",),
         r"""\b(?:name|chart): *["']?(?:[\w-]+/)?nats["' ]*$""",
-        r"\Ahelmfile|^kind: HelmRelease|^helmCharts:",
+        r"\Ahelmfile|^helmCharts:",
+    ),
+    # A client's release also names the broker, in `dependsOn` and in references to Secrets.
+    Signature(
+        "the broker chart",
+        _RENDER,
+        ("yaml",),
+        (*_BROKERS, b"hivemq", b"nats"),
+        r"""(?:(?:(?<=^  )|(?<=^    )|\bchartRef:\s+(?:kind: \w+\s+)?)name|\bchart): *["']?(?:[\w-]+/)?"""
+        r"""(?:mosquitto|emqx|nanomq|vernemq|hivemq|nats|activemq(?:-artemis)?)["' ]*$""",
+        r"^kind: HelmRelease",
     ),
     Signature("the broker config", _RENDER, ("template",), _BROKERS, r"\S", rf"\A{_CONFIG_FILE}\."),
 )

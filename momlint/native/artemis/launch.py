@@ -13,6 +13,8 @@ from momlint.native.context import Container, Context
 from momlint.native.form import NativeFile
 from momlint.native.script_launch import ScriptLaunch, Signature
 from momlint.source.files import File
+from momlint.source.generated import embedded
+from momlint.source.values import Scalar
 
 _SIGNATURE: Final = Signature(
     # Other projects also publish an image named `artemis`, so `launch` checks the publisher of that name.
@@ -45,6 +47,10 @@ def launch(container: Container, context: Context) -> NativeFile | None:
     named = startup.search(r"""--broker[ =](?:file:)?([^\s"';]+)""")
     # The images copy `etc-override` over `etc` when they create the broker.
     file = startup.config(named, sorted(startup.standard_paths(), key=lambda path: "etc-override" not in path))
+    origins = {}
+    if (inline := startup.variable("BROKER_XML")) and _is_inline_config(inline.value, container):
+        name = f"{context.id}/BROKER_XML"
+        file, origins[name] = embedded(name, Scalar.of(inline))
     files = _property_files(startup)
     system = {key.removeprefix(_SYSTEM): one for key, one in startup.properties.items() if key.startswith(_SYSTEM)}
     options = startup.variable("EXTRA_ARGS", "AMQ_EXTRA_ARGS")
@@ -57,8 +63,15 @@ def launch(container: Container, context: Context) -> NativeFile | None:
         native = read_layers(file, files or (None if file else []), system, startup.context, created)
     else:
         native = startup.stock()
+    native.origins.update(origins)
     _report_unread(startup, native, has_cluster=file is not None or bool(created))
     return startup.finish(native, has_config=file is not None or bool(files))
+
+
+def _is_inline_config(text: str, container: Container) -> bool:
+    """Return whether the start script of an AMQ Broker or ArkMQ image writes this ``BROKER_XML`` to ``broker.xml``."""
+    is_enabled = "<core" in text and "Remove this tag to enable custom configuration" not in text
+    return is_enabled and re.search("amq|artemis-broker|arkmq", container.image) is not None
 
 
 def _property_files(startup: ScriptLaunch) -> list[File]:
@@ -85,5 +98,6 @@ def _report_unread(startup: ScriptLaunch, native: NativeFile, *, has_cluster: bo
             startup.gap(container.service, f"momlint does not apply `{path}` to the broker's configuration")
     for name, value in (*container.environment.items(), *(("", one) for one in startup.commands)):
         is_clustered = CLUSTERED.search(value.value) or (name.endswith("_CLUSTERED") and value.value != "false")
-        if name == "BROKER_XML" or _ROUTING.search(value.value) or (not has_cluster and is_clustered):
+        is_unread = name == "BROKER_XML" and not _is_inline_config(value.value, container)
+        if is_unread or _ROUTING.search(value.value) or (not has_cluster and is_clustered):
             startup.gap(value, "momlint does not read the connections that this setting generates")

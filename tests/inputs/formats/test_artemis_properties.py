@@ -139,8 +139,8 @@ def test_properties_in_a_secret():
     assert "hunter2" not in run("check", "--engine", "graph", ".")[1]
 
 
-def test_a_loop_through_exposed_routes_is_not_proved():
+def test_a_loop_through_exposed_routes():
     for name, peer in (("east", "hub"), ("hub", "west"), ("west", "east")):
-        text = resource(name, pull(f"{peer}-amqp-0-svc-rte-default.apps.example.org"))
+        text = resource(name, pull(f"{peer}-amqp-0-svc-rte-default.apps.example.org")).replace("org:5672", "org:443")
         write({f"{name}.yaml": text + "  acceptors: [{name: amqp, port: 5672, expose: true}]\n"})
-    assert set(codes(check())) == {"MOM815 warning"}
+    assert codes(check()) == ["MOM801 error"]

@@ -38,7 +38,7 @@ def assemble(
     services |= _start(cluster, _unmounted(cluster, coverage), coverage)
     services |= _start(cluster, _unknown_backends(cluster, [*services]), coverage)
     _name(services)
-    connect(cluster, services)
+    connect(cluster, services, {each for one in manifests for each in one.exposures})
     project.services += services.values()
     for manifest in manifests:
         project.texts[manifest.file] = manifest.source.text

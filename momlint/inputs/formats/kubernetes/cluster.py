@@ -48,6 +48,8 @@ class Pod:
     annotations: dict[str, str] = field(default_factory=dict)
     main: Pod | None = None
     unmanaged: bool = False
+    #: The hosts of the Routes and Ingresses that an operator creates for the pod.
+    routes: Sequence[str] = ()
 
 
 class Cluster:

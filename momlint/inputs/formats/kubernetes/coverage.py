@@ -91,10 +91,10 @@ class Coverage:
             return []
         current = self._by_file[manifest.file]
         kept = {one.name for one in current}
-        ranges = [_extent(one) for one in manifest.resources if one.name not in kept]
+        ranges = [each for one in manifest.resources if one.name not in kept for each in _extents(one)]
         for one in current:
             if one.key in self._objects or (has_operator(one.kind, one.api_version) and one.kind not in RELEASES):
-                ranges.append(_extent(one))
+                ranges += _extents(one)
             elif one.kind in STORES:
                 for table in map(one.body.table, ("data", "stringData", "binaryData")):
                     read = (key for key in table if one.data.get(key) in self._read)
@@ -119,6 +119,8 @@ def _is_script_input(name: str, script: str) -> bool:
     return is_named and name.endswith((".sh", ".bash", ".json"))
 
 
-def _extent(resource: Resource) -> tuple[int, int]:
+def _extents(resource: Resource) -> list[tuple[int, int]]:
+    if resource.generated_from:  # Its values lie among others, which may be unread.
+        return [(one.start, one.end) for _, one in walk([resource.body, *resource.generated_from])]
     start = min(one.start for one in resource.body.at.values())
-    return start, max(one.end for _, one in walk(resource.body) if one.source.file == resource.file)
+    return [(start, max(one.end for _, one in walk(resource.body) if one.source.file == resource.file))]

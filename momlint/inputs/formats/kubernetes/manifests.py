@@ -6,17 +6,21 @@ import re
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field, replace
 from itertools import pairwise
+from typing import NamedTuple
 
 from momlint.findings import Problem
 from momlint.inputs.formats.kubernetes import BUILT_IN, KNOWN_KIND, WORKLOADS
 from momlint.inputs.formats.kubernetes.objects import (
     DEFAULT_NAMESPACE,
     Budget,
+    Exposure,
     Resource,
+    any_of,
     rewritten,
     substituted,
     tables,
 )
+from momlint.inputs.formats.kubernetes.operators import app_template
 from momlint.inputs.formats.kubernetes.registry import has_operator
 from momlint.inputs.formats.kubernetes.relevance import RELEASES, has_broker_resource, is_relevant, mentions_broker
 from momlint.inputs.formats.kubernetes.workloads import pod_labels, selector
@@ -40,6 +44,17 @@ _FILLED = (
 )
 
 
+class Supplied(NamedTuple):
+    """The values of a deployment command. If it `is_example`, its template `parameters` do not override defaults."""
+
+    replaced: Mapping[str, str] = {}
+    parameters: Mapping[str, str] = {}
+    is_example: bool = False
+
+
+_NOTHING = Supplied()
+
+
 @dataclass(eq=False)
 class Manifest:
     """The objects of one file. `relevant` are those that concern brokers, and `problems` are malformed ones."""
@@ -50,6 +65,10 @@ class Manifest:
     problems: list[Problem] = field(default_factory=list)
     #: Whether a malformed document concerns a broker.
     is_broken: bool = False
+    #: The files whose commands deploy the manifest, the values among them that a README gives, and what they expose.
+    suppliers: list[Source] = field(default_factory=list)
+    examples: set[str] = field(default_factory=set)
+    exposures: list[Exposure] = field(default_factory=list)
 
     @property
     def file(self) -> str:
@@ -57,7 +76,7 @@ class Manifest:
         return self.source.file
 
 
-def read_manifest(source: Source, variables: Mapping[str, str]) -> Manifest:
+def read_manifest(source: Source, variables: Mapping[str, str], supplied: Supplied = _NOTHING) -> Manifest:
     """Return the objects that have a reader. `variables` override the parameters of OpenShift templates."""
     manifest = Manifest(source)
     text = source.text.text
@@ -71,7 +90,7 @@ def read_manifest(source: Source, variables: Mapping[str, str]) -> Manifest:
         limit = min(MAX_VALUES, len(document) + MAX_VALUES // (len(starts) + 1))
         try:
             for body in _parse(source, start, end, limit):
-                for resource in _resources(body, variables, Budget()):
+                for resource in _resources(_replaced(body, supplied.replaced), variables, supplied, Budget()):
                     _add(manifest, resource)
         except Invalid as error:
             is_broker = (kind[1] in (*BUILT_IN, *RELEASES) and mentions_broker(document)) or has_broker_resource(
@@ -101,11 +120,18 @@ def _add(manifest: Manifest, resource: Resource) -> None:
     manifest.resources.append(resource)
 
 
-def _resources(body: Table, variables: Mapping[str, str], budget: Budget) -> Iterator[Resource]:
+def _replaced(body: Table, values: Mapping[str, str]) -> Table:
+    if not values:
+        return body
+    pattern, budget = any_of(values), Budget()
+    return rewritten(body, lambda _, text: budget.spend(substituted(text, pattern, lambda one: values[one[0]])))
+
+
+def _resources(body: Table, variables: Mapping[str, str], supplied: Supplied, budget: Budget) -> Iterator[Resource]:
     kind, version = body.string("kind"), body.string("apiVersion")
     if kind.endswith("List") or kind == "Template":
-        for item in _instantiate(body, variables, budget) if kind == "Template" else tables(body, "items"):
-            yield from _resources(item, variables, budget)
+        for item in _instantiate(body, variables, supplied, budget) if kind == "Template" else tables(body, "items"):
+            yield from _resources(item, variables, supplied, budget)
     elif kind in BUILT_IN or has_operator(kind, version):
         if variables:
             body = rewritten(body, lambda key, one: _filled(one, variables, budget) if key in _FILLED else one)
@@ -114,15 +140,19 @@ def _resources(body: Table, variables: Mapping[str, str], budget: Budget) -> Ite
         if name is None:
             raise Invalid(body.at["kind"], "it has no `metadata.name`")
         namespace = metadata.string("namespace")
-        yield Resource(kind, version, name, namespace or DEFAULT_NAMESPACE, body, has_namespace=bool(namespace))
+        resource = Resource(kind, version, name, namespace or DEFAULT_NAMESPACE, body, has_namespace=bool(namespace))
+        yield from (app_template.expand(resource) if kind in RELEASES else []) or [resource]
 
 
-def _instantiate(template: Table, variables: Mapping[str, str], budget: Budget) -> list[Table]:
+def _instantiate(template: Table, variables: Mapping[str, str], supplied: Supplied, budget: Budget) -> list[Table]:
     """Return the objects of an OpenShift template. A parameter without a value stays unknown."""
     values = {}
     for parameter in tables(template, "parameters"):
         name, default = parameter.string("name"), parameter.scalar("value")
-        values[name] = variables.get(name, default.value if default else f"${{{name}}}")
+        value = default.value if default else f"${{{name}}}"
+        if not (supplied.is_example and default and default.value):
+            value = supplied.parameters.get(name, value)
+        values[name] = variables.get(name, value)
 
     return [rewritten(one, lambda _, text: _filled(text, values, budget)) for one in tables(template, "objects")]
 

@@ -8,7 +8,8 @@ from pathlib import PurePath
 
 from momlint.inputs.formats.kubernetes import ROUTES
 from momlint.inputs.formats.kubernetes.cluster import Cluster, Pod, dns_names
-from momlint.inputs.formats.kubernetes.objects import Resource, number, tables
+from momlint.inputs.formats.kubernetes.objects import Exposure, Resource, number, tables
+from momlint.inputs.formats.kubernetes.outer_names import annotated, route_host
 from momlint.inputs.formats.kubernetes.workloads import POD_NAME, selector
 from momlint.inputs.formats.model import Service
 from momlint.native.endpoints import CLUSTER_NETWORK
@@ -41,7 +42,7 @@ def _labels(pod: Pod) -> set[tuple[str, str]]:
     return {*pod.labels.items(), *((POD_NAME, host.partition(".")[0]) for host in pod.hosts)}
 
 
-def connect(cluster: Cluster, services: Mapping[Pod, Service]) -> None:
+def connect(cluster: Cluster, services: Mapping[Pod, Service], exposures: Iterable[Exposure]) -> None:
     """Set the networks, ports and host aliases of the services."""
     selection = Selection(services)
     aliases: dict[str, dict[str, str]] = defaultdict(dict)
@@ -60,7 +61,12 @@ def connect(cluster: Cluster, services: Mapping[Pod, Service]) -> None:
     for route in cluster.of_kind(*ROUTES):
         with cluster.reading(route):
             _route(cluster, route, selection, services)
+    for exposure in (*annotated(cluster), *exposures):
+        for pod in _exposed(cluster, exposure, selection, services):
+            _add(services[pod], CLUSTER_NETWORK, [exposure.address.lower()])
     for pod, service in services.items():
+        for host in pod.routes:
+            _add_route(service, host)
         with cluster.reading(pod.owner):
             service.extra_hosts = aliases[""] | aliases[pod.owner.namespace] | _host_aliases(pod.spec)
             if pod.main and pod.main in services:
@@ -135,15 +141,28 @@ def _route(cluster: Cluster, route: Resource, selection: Selection, services: Ma
         backend = cluster.find("Service", name, route.namespace)
         managed = (pod for pod in services if name in pod.services and route.may_be_in(pod.owner.namespace))
         for pod in selection.of(backend) if backend else managed:
-            service = services[pod]
-            # The router may end TLS or choose by path, so the listener is unknown.
-            service.ports = {**service.ports, host: {80: None, 443: None, **service.ports.get(host, {})}}
-            _add(service, CLUSTER_NETWORK, [host])
+            _add_route(services[pod], host)
+
+
+def _add_route(service: Service, host: str) -> None:
+    # The router may end TLS or choose by path, so the listener is unknown.
+    service.ports = {**service.ports, host: {80: None, 443: None, **service.ports.get(host, {})}}
+    _add(service, CLUSTER_NETWORK, [host])
+
+
+def _exposed(cluster: Cluster, exposure: Exposure, selection: Selection, pods: Iterable[Pod]) -> list[Pod]:
+    is_service, name, namespace, _ = exposure
+    near = [pod for pod in pods if not namespace or pod.owner.may_be_in(namespace)]
+    if not is_service:
+        return [*{pod.owner: pod for pod in reversed(near) if pod.owner.name.value == name}.values()]
+    selected = {pod for one in cluster.of_kind("Service") if one.name.value == name for pod in selection.of(one)}
+    return [pod for pod in near if pod in selected or name in pod.services]
 
 
 def _backends(route: Resource) -> Iterator[tuple[str, str]]:
     """Yield each host of a Route or Ingress, with the name of a Service behind it."""
-    if host := route.spec.string("host"):
+    if route.kind == "Route":
+        host = route.spec.string("host") or route_host(route.name.value, route.namespace)
         yield host.lower(), route.spec.table("to").string("name")
     for rule in tables(route.spec, "rules"):
         for path in tables(rule.table("http"), "paths") if rule.string("host") else ():

@@ -4,9 +4,10 @@ from __future__ import annotations
 
 import binascii
 import re
-from collections.abc import Callable, Mapping
-from dataclasses import dataclass, field
+from collections.abc import Callable, Iterable, Mapping
+from dataclasses import dataclass, field, replace
 from functools import cached_property
+from typing import NamedTuple
 
 from momlint.source.generated import MAX_CHARACTERS
 from momlint.source.values import Edit, Invalid, Scalar, Table, Value, table_of, walk
@@ -31,6 +32,8 @@ class Resource:
     body: Table
     has_namespace: bool = True
     common_labels: Mapping[str, str] = field(default_factory=dict)
+    #: The names of the release and the chart, if the object is generated from Helm values.
+    generated_from: tuple[Scalar, ...] = ()
 
     @property
     def key(self) -> tuple[str, str, str]:
@@ -41,6 +44,10 @@ class Resource:
     def digest(self) -> frozenset[tuple[tuple[str, ...], str]]:
         """Return a value that is equal for objects with the same content, apart from their metadata."""
         return frozenset((path, one.value) for path, one in walk(self.body) if path[0] != "metadata")
+
+    def placed(self, namespace: str) -> Resource:
+        """Return the object as ``kubectl apply --namespace`` creates it. `namespace` may be empty."""
+        return replace(self, namespace=namespace, has_namespace=True) if namespace and not self.has_namespace else self
 
     def may_be_in(self, namespace: str) -> bool:
         """Return whether the object has this namespace or leaves its namespace open."""
@@ -62,6 +69,15 @@ class Resource:
         encoded, plain = ("data", "stringData") if self.kind == "Secret" else ("binaryData", "data")
         decoded = {key: _decoded(key, value) for key, value in strings(self.body.table(encoded)).items()}
         return decoded | strings(self.body.table(plain))
+
+
+class Exposure(NamedTuple):
+    """A Service or workload that every Skupper site reaches at `address`. `namespace` is empty if it is unknown."""
+
+    is_service: bool
+    name: str
+    namespace: str
+    address: str
 
 
 def store_of(kind: str, name: Scalar, namespace: str, values: Mapping[str, Scalar]) -> Resource:
@@ -106,6 +122,12 @@ def rewritten(table: Table, change: Callable[[str, Scalar], Scalar]) -> Table:
     for key, value in table.items():
         result.put(table.at[key], copy(key, value))
     return result
+
+
+def any_of(placeholders: Iterable[str]) -> str:
+    """Return a pattern for some placeholders, in which ``$A`` does not match the start of ``$AB``."""
+    ordered = sorted(placeholders, key=len, reverse=True)
+    return "|".join(re.escape(one) + (r"\b" if re.fullmatch(r"\$\w+", one) else "") for one in ordered)
 
 
 def substituted(scalar: Scalar, pattern: str, value_of: Callable[[re.Match[str]], str]) -> Scalar:

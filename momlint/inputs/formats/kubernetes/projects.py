@@ -4,14 +4,13 @@ from __future__ import annotations
 
 import os
 import re
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from pathlib import PurePath
 
 from momlint.access import Access, Refused
 from momlint.inputs.formats.filesystem import exists
 from momlint.inputs.formats.kubernetes import KUSTOMIZATIONS
 from momlint.inputs.formats.kubernetes.assembly import assemble
-from momlint.inputs.formats.kubernetes.created import created_stores
 from momlint.inputs.formats.kubernetes.grouping import groups
 from momlint.inputs.formats.kubernetes.manifests import Manifest
 from momlint.inputs.formats.kubernetes.screening import read_candidates
@@ -35,13 +34,24 @@ def read(
         {file: data for file, data in contents.items() if file not in owned}, access, variables
     )
     manifests = [one for one in candidates if not _is_template(one, access)]
-    for main, variants in groups(manifests).items():
-        for variant, members in variants.items():
-            project = Project(main, variant, texts={one.file: one.source.text for one in members})
-            resources = [one for member in members for one in member.resources]
-            assemble(project, members, [*resources, *created_stores(project, resources, access)], access, variables)
-            projects.append(project)
+    if any(one.relevant or one.is_broken for one in manifests):
+        projects += _plain_projects(manifests, access, variables)
     return projects
+
+
+def _plain_projects(manifests: Sequence[Manifest], access: Access, variables: Mapping[str, str]) -> Iterator[Project]:
+    from momlint.inputs.formats.kubernetes.commands.evaluation import Scripts
+    from momlint.inputs.formats.kubernetes.commands.instances import created_stores, deployed, placed_resources
+
+    scripts = Scripts(access, variables)
+    for main, variants in groups([deployed(one, scripts.near(one.file), variables) for one in manifests]).items():
+        for variant, members in variants.items():
+            texts = {source.file: source.text for one in members for source in (one.source, *one.suppliers)}
+            project = Project(main, variant, texts=texts, examples={each for one in members for each in one.examples})
+            resources = placed_resources(members)
+            resources += [*created_stores(project, resources, scripts.near(main))]
+            assemble(project, members, resources, access, variables)
+            yield project
 
 
 def _contents(files: Sequence[str], access: Access) -> tuple[dict[str, bytes], list[Project]]:
@@ -60,6 +70,7 @@ def _contents(files: Sequence[str], access: Access) -> tuple[dict[str, bytes], l
 def _is_template(manifest: Manifest, access: Access) -> bool:
     """Return whether a file is in the templates folder of a Helm chart, or uses the objects of one."""
     folders = PurePath(os.path.abspath(manifest.file)).parents
-    if re.search(r"\{\{.{0,200}?(?:\.Values|\.Release|include \")", manifest.source.text.text):
+    is_release = any(one.generated_from for one in manifest.resources)
+    if not is_release and re.search(r"\{\{.{0,200}?(?:\.Values|\.Release|include \")", manifest.source.text.text):
         return True
     return any(one.name == "templates" and exists(access, str(one.parent / "Chart.yaml")) for one in folders)

@@ -26,6 +26,7 @@ OPERATORS: Final[tuple[Operator, ...]] = (
     # The groups are `broker.amq.io` and `broker.arkmq.org`.
     Operator(("ActiveMQArtemis", "ActiveMQArtemisAddress", "Broker"), "artemis:read", group="broker.a"),
     Operator(tuple(_RABBITMQ.split()), "rabbitmq:read", group="rabbitmq.com"),
+    Operator(("Interconnect",), "interconnect:read", group="interconnectedcloud"),
     Operator(("HelmRelease", "Application"), "nats_chart.releases:read"),
 )
 

@@ -24,6 +24,7 @@ _BROKER = re.compile(
     r"|(?:mosquitto|emqx|nanomq|vernemq|nats|rabbitmq)\.conf|(?:activemq|broker)\.xml|mm2\.properties|(?:qd|sk)routerd"
     r"|rabbitmq(?:ctl|admin|-server)|nats-server|gnatsd|mirror-maker|mirrorsourceconnector|/mosquitto/config"
     r"|/api/(?:parameters|policies|definitions|bindings|exchanges|queues)|/connectors|federation-upstream|src-uri"
+    r"|/etc/qpid-dispatch"
     r"|<networkconnector|<cluster-connection|leafnodes|nats-route:|vmq_bridge|topic +\S{1,300} +(?:in|out|both)\b"
 )
 

@@ -18,7 +18,7 @@ from momlint.inputs.formats.kubernetes.workloads import pod_labels, selector
 _HINTS = (
     b"mq", b"mosquitto", b"nats", b"artemis", b"kafka", b"mirror", b"mm2", b".conf", b".cfg", b".hocon", b"vhost",
     b".properties", b"topic ", b"listener ", b"leafnodes", b"rabbit", b"/connectors", b"routerd", b"skupper", b"\0",
-    b"acceptorconf", b"connectorconf",
+    b"acceptorconf", b"connectorconf", b"interconnect", b"qpid",
 )  # fmt: skip
 _MANAGEMENT_API = re.compile(rb"/api/(?:parameters|policies|definitions|bindings|exchanges|queues)")
 #: The longest chain of references: from a ConfigMap to a workload, a Service and a Route.

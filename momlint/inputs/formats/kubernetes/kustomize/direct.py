@@ -27,12 +27,18 @@ def first_unsupported(tree: Tree) -> Scalar | None:
     """Return the first field that only ``kustomize`` can apply."""
     for body in (one for documents in tree.documents.values() for one in documents):
         for key in body:
-            if body[key] and key not in _SUPPORTED:
+            if body[key] and key not in _SUPPORTED and not (key == "configurations" and _only_names(tree, body)):
                 return body.at[key]
         for path, value in walk(body):
             if path[0] == "labels" and path[1:2] in (("includeTemplates",), ("fields",)) and value.value != "false":
                 return body.at["labels"]
     return None
+
+
+def _only_names(tree: Tree, body: Table) -> bool:
+    """Return whether `configurations` only lists references to generated names, which keep their names here."""
+    files = [tree.files.get(tree.targets.get(path, ""), b"") for _, path in walk(body["configurations"])]
+    return all(re.findall(rb"(?m)^[^\s#-][^:\n]*", data) == [b"nameReference"] for data in files)
 
 
 class Build:

@@ -8,6 +8,7 @@ from typing import Final
 
 from momlint.inputs.formats.kubernetes.cluster import Cluster, Pod
 from momlint.inputs.formats.kubernetes.objects import Resource, labels, tables
+from momlint.inputs.formats.kubernetes.outer_names import route_host
 from momlint.inputs.formats.strings import unknown_value
 from momlint.source.generated import TextBuilder
 from momlint.source.values import Invalid, Scalar
@@ -51,6 +52,7 @@ def _pod(resource: Resource, cluster: Cluster, ordinal: int, size: int) -> Pod:
     pod.services = [f"{name}-hdls-svc"] * (ordinal == 0) + [
         f"{name}-{one.string('name')}-{ordinal}-svc" for one in tables(spec, "acceptors")
     ]
+    pod.routes = [*_routes(resource, ordinal)]
     pod.container.put(at.with_value("env"), spec.get("env"))
     variables = {"STATEFUL_SET_ORDINAL": str(ordinal), "HOSTNAME": host, "CR_NAME": name, "ARTEMIS_PROPERTIES": _FOLDER}
     pod.environment = {key: at.with_value(value) for key, value in variables.items()}
@@ -63,6 +65,19 @@ def _pod(resource: Resource, cluster: Cluster, ordinal: int, size: int) -> Pod:
         help_ = "keep connections in `brokerProperties`, and then suppress this note"
         pod.problems.append(init.problem("a custom init image can change the broker's configuration", help_))
     return pod
+
+
+def _routes(resource: Resource, ordinal: int) -> Iterator[str]:
+    """Yield the host of the Route or Ingress of each exposed acceptor."""
+    name, domain = resource.name.value, resource.spec.string("ingressDomain")
+    for acceptor in (one for one in tables(resource.spec, "acceptors") if one.string("expose").lower() == "true"):
+        mode, item = acceptor.string("exposeMode"), acceptor.string("name")
+        for kind in {"route": ["rte"], "ingress": ["ing"]}.get(mode, ["rte", "ing"]):
+            host = acceptor.string("ingressHost")[:500]
+            values = {"CR_NAME": name, "CR_NAMESPACE": resource.namespace, "BROKER_ORDINAL": str(ordinal)}
+            for key, value in (values | {"ITEM_NAME": item, "RES_TYPE": kind, "INGRESS_DOMAIN": domain}).items():
+                host = host.replace(f"$({key})", value)[:500]
+            yield host.lower() or route_host(f"{name}-{item}-{ordinal}-svc-{kind}", resource.namespace, domain)
 
 
 def _properties(resource: Resource, cluster: Cluster, ordinal: int, size: int) -> TextBuilder:

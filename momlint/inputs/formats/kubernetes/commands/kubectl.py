@@ -1,0 +1,175 @@
+"""Interprets the evaluated ``kubectl``, ``oc`` and ``skupper`` calls of one script."""
+
+from __future__ import annotations
+
+import os
+import re
+from collections.abc import Iterator, Mapping
+from dataclasses import dataclass, field
+from typing import NamedTuple
+
+from momlint.inputs.formats.kubernetes.commands.replacements import replacements
+from momlint.inputs.formats.kubernetes.objects import Exposure, Resource, store_of
+from momlint.inputs.formats.scripts.shell.options import Options
+from momlint.inputs.formats.scripts.shell.state import Call, Shell
+from momlint.inputs.formats.scripts.shell.strings import Str
+from momlint.inputs.variables import parse_env
+from momlint.source.files import MAX_INCLUDED
+from momlint.source.values import Scalar, Source
+
+_VALUED = (
+    "f filename file n namespace p param v param-file o output l labels context kubeconfig cluster server token as "
+    "from-file from-literal from-env-file template name e env address port target-port protocol"
+)
+_FILLS = re.compile(r"\b(?:envsubst|sed|process|new-app)\b")
+_MANIFESTS = (".yaml", ".yml", ".json")
+
+
+class Application(NamedTuple):
+    """One use of a manifest. `parameters` is None unless the command processes an OpenShift template."""
+
+    file: str
+    namespace: str
+    replaced: Mapping[str, str]
+    parameters: Mapping[str, str] | None = None
+
+
+@dataclass(eq=False)
+class Commands:
+    """What one file deploys. `called` names the scripts that it runs, and `inputs` the files that supply values."""
+
+    source: Source
+    called: set[str]
+    inputs: list[Source]
+    applications: list[Application] = field(default_factory=list)
+    stores: list[Resource] = field(default_factory=list)
+    exposures: list[Exposure] = field(default_factory=list)
+
+
+def is_document(source: Source) -> bool:
+    """Return whether a file is a README, whose values may be mere examples."""
+    return os.path.basename(source.file).lower().startswith("readme")
+
+
+def read_commands(source: Source, shell: Shell) -> Commands:
+    """Interpret the calls. A manifest gets no values if one of the commands that fill it was not understood."""
+    scripts = {piece.source.file: piece.source for one in shell.scripts for piece in one.pieces[:1]}
+    reader = _Reader(Commands(source, scripts.keys() - {source.file}, [source, *scripts.values()]), shell)
+    for call in shell.calls:
+        if call.program in ("kubectl", "oc", "skupper"):
+            reader.read(call)
+    commands = reader.commands
+    missed = set(_missed(source, reader.understood))
+    commands.applications = [one for one in commands.applications if os.path.basename(one.file) not in missed]
+    return commands
+
+
+def _missed(source: Source, understood: set[int]) -> Iterator[str]:
+    """Yield the words of the lines that fill and apply a file, and that contain none of the `understood` offsets."""
+    for line in re.finditer(r"(?:.*[\\|]\r?\n)*+.*", source.text.text):
+        code = line[0].partition("#")[0]
+        deploys = _FILLS.search(code) and re.search(r"\b(?:kubectl|oc) .{0,200}?\b(?:apply|create|new-app) ", code)
+        if deploys and understood.isdisjoint(range(*line.span())):
+            yield from re.findall(r"[\w.-]+", code)
+
+
+class _Reader:
+    def __init__(self, commands: Commands, shell: Shell) -> None:
+        self.commands, self._disk = commands, shell.disk
+        #: The offsets of the calls that applied a known file.
+        self.understood: set[int] = set()
+        self._namespace = ""
+        #: What the previous call has printed for the next one to apply.
+        self._printed: list[Application | Resource] = []
+
+    def read(self, call: Call) -> None:
+        options = Options(call.words[1:], _VALUED)
+        printed, self._printed = self._printed, []
+        namespace = _literal(options.text("n namespace", self._namespace))
+        match [one.text for one in options.operands]:
+            case ["project" | "new-project", name, *_]:
+                self._namespace = name
+            case ["config", "set-context", *_]:
+                self._namespace = namespace
+            case ["config", "use-context", *_] | ["login", *_]:
+                self._namespace = ""
+            case ["process", *_]:
+                self._printed = [*self._process(call, options)]
+            case ["new-app", *_]:
+                self._add(call, [*self._process(call, options)], namespace)
+            case ["apply" | "create" | "replace"] if not options.get("dry-run"):
+                applied = [one for name in options.all("f filename") for one in self._manifests(call, name.value)]
+                self._add(call, [*applied] or printed, namespace)
+            case ["create", "configmap" | "cm", _] | ["create", "secret", "generic", _]:
+                self._printed = [*self._store(call, options)]
+                if not options.get("dry-run"):
+                    self._add(call, self._printed, namespace)
+                    self._printed = []
+            case ["annotate" | "expose", *words]:
+                self._expose(call, options, " ".join(words), namespace)
+
+    def _add(self, call: Call, objects: list[Application | Resource], namespace: str) -> None:
+        for one in objects:
+            if isinstance(one, Application):
+                self.commands.applications.append(one._replace(namespace=namespace))
+                self.understood.update(piece.start for word in call.words for piece in word.pieces)
+            else:
+                self.commands.stores.append(one.placed(namespace))
+
+    def _files(self, call: Call, name: str) -> dict[str, Str]:
+        """Return standard input, a file or the files of a folder, by base name."""
+        if content := call.stdin if name in ("-", "/dev/stdin") else call.state.read(name, self._disk):
+            return {os.path.basename(name): content}
+        names = sorted(self._disk.names(self._disk.locate(call.state.path(name))))
+        names = names if len(names) <= MAX_INCLUDED else []
+        return {one: content for one in names if (content := call.state.read(f"{name}/{one}", self._disk))}
+
+    def _manifests(self, call: Call, name: str) -> Iterator[Application]:
+        for content in self._files(call, name).values():
+            for file, source in {piece.source.file: piece.source for piece in content.pieces}.items():
+                if file.endswith(_MANIFESTS):
+                    yield Application(file, "", replacements(content, source))
+
+    def _process(self, call: Call, options: Options) -> Iterator[Application]:
+        parameters: dict[str, str] = {}
+        for name in options.all("param-file"):
+            content = call.state.read(name.value, self._disk)
+            if content is None or content.doubt:
+                return
+            self.commands.inputs.append(content.pieces[0].source)
+            parameters |= parse_env(content.text.encode("utf-8", "replace"))[0]
+        verb, *operands = options.operands
+        # For `new-app`, an operand sets an environment variable instead.
+        for word in (*options.all("p param v"), *(operands if verb.value == "process" else ())):
+            if pair := re.fullmatch(r"(?s)=?(\w+)=(.*)", word.text):
+                parameters[pair[1]] = f"${{{pair[1]}}}" if word.doubt else pair[2]
+        for name in options.all("f filename file") or [one for one in operands if one.value.endswith(_MANIFESTS)]:
+            yield from (one._replace(parameters=parameters) for one in self._manifests(call, name.value))
+
+    def _store(self, call: Call, options: Options) -> Iterator[Resource]:
+        """Yield the ConfigMap or Secret of a command whose sources are all unchanged files."""
+        values: dict[str, Scalar] = {}
+        for argument in options.all("from-file"):
+            key, _, path = argument.value.rpartition("=")
+            files = self._files(call, path)
+            if not files or any(one.doubt or one.value != one.pieces[0].source.text.text for one in files.values()):
+                return
+            values |= {key or name: one.pieces[0].source.whole() for name, one in files.items()}
+        if values and not options.get("from-literal from-env-file"):
+            kind = "Secret" if options.operands[1].value == "secret" else "ConfigMap"
+            yield store_of(kind, options.operands[-1].scalar(), _literal(options.text("n namespace")), values)
+
+    def _expose(self, call: Call, options: Options, operands: str, namespace: str) -> None:
+        target = re.match(r"(service|svc|deployment|statefulset)s?[ /]([\w-]+)(?!\S)", operands)
+        annotation = re.search(r"skupper\.io/address=(\S+)", operands)
+        if target and (annotation or call.program == "skupper"):
+            address = annotation[1] if annotation else options.text("address", target[2])
+            new = Exposure(target[1] in ("service", "svc"), target[2], namespace, address)
+            # Without `--overwrite`, a second annotation of the same object fails.
+            is_repeated = namespace and any(one[:3] == new[:3] for one in self.commands.exposures)
+            if not (annotation and is_repeated) or options.get("overwrite"):
+                self.commands.exposures.append(new)
+
+
+def _literal(namespace: str) -> str:
+    return namespace if re.fullmatch(r"[a-z0-9-]+", namespace) else ""
