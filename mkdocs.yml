@@ -42,6 +42,7 @@ nav:
       - Documents: formats/documents.md
       - Terraform: formats/terraform.md
       - CloudFormation: formats/cloudformation.md
+      - Amazon ECS: formats/ecs.md
       - Kubernetes: formats/kubernetes.md
       - Deployment commands: formats/deployment-commands.md
       - Helm: formats/helm.md
