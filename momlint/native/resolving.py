@@ -130,6 +130,8 @@ class AddressIndex:
         if found := self._nearest(source, keys, accept):
             if source.placement is None:  # A pod with the same name as a file probably runs an image built from it.
                 found = [one for one in found if not (one.placement and one.placement.namespaces)] or found
+            if len({one.slot for one in found}) == 1:  # Other services may mount a file that is named like this one.
+                found = [one for one in found if ("service", host) in _keys(one)] or found
             if source.native.family.routed:  # A router id may have been copied by mistake, so other names win.
                 found = [one for one in found if not {host, label}.isdisjoint({one.name, *one.file_names})] or found
             return _through_service(found, host, address.port, Endpoint.accepts)
