@@ -225,8 +225,8 @@ def _same_environment(source: Endpoint, found: list[Endpoint]) -> list[Endpoint]
 
 
 def _series(endpoint: Endpoint) -> str:
-    """Return the path of a broker's file without the numbers in its name, as in ``static-broker2b.xml``."""
-    return re.sub(r"[0-9]+[a-z]?(?=[._-][^/]*$)", "*", endpoint.slot)
+    """Return the path of a broker's file without its number or letter, as in ``broker2b.xml`` or ``brokerA.xml``."""
+    return re.sub(r"(?:[0-9]+[a-z]?|(?<=[a-z])[A-Z]|(?<=[a-z][_-])[A-Za-z])(?=[._-][^/]*$)", "*", endpoint.slot)
 
 
 def _run_together(one: Endpoint, other: Endpoint) -> bool:

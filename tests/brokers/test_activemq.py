@@ -192,3 +192,29 @@ def test_virtual_destination_subscriptions_add_no_copy(excluded, activemq, findi
     delivered = activemq.observe(files, [("a", "t")], [("b", "t"), *(("b", f"queue://Consumer.{n}.t") for n in "AB")])
     assert set(delivered.values()) == {1}
     assert not findings(files)
+
+
+def entry(pattern, groups):
+    return f'<authorizationEntry topic="{pattern}" read="{groups}" write="{groups}" admin="{groups}"/>'
+
+
+@pytest.mark.parametrize("restricted", "ab")
+@pytest.mark.parametrize(
+    ("entries", "copies"),
+    [
+        (entry(">", "links") + entry("t", "others"), 1),
+        (entry("t.>", "*"), 1),
+        (entry("u", "links"), 0),
+    ],
+)
+def test_permissions(entries, copies, restricted, activemq, tmp_path):
+    plugins = f"""<plugins><simpleAuthenticationPlugin anonymousAccessAllowed="true"><users>
+<authenticationUser username="link" password="s3cret" groups="staff, links"/></users></simpleAuthenticationPlugin>
+<authorizationPlugin><map><authorizationMap><authorizationEntries>
+{entry(">", "anonymous")}{entry("ActiveMQ.Advisory.>", "staff")}{entries}
+</authorizationEntries></authorizationMap></map></authorizationPlugin></plugins>"""
+    connectors = {"b": "", "a": connector("b", 'userName="link" password="s3cret"', dynamic=["t"])}
+    files = {name: broker(name, one, more=plugins * (name == restricted)) for name, one in connectors.items()}
+    write({f"{name}.xml": text for name, text in files.items()}, tmp_path)
+    assert [one.code for one in check(tmp_path).findings] == ([] if copies else ["MOM816"])
+    assert activemq.observe(files, [("a", "t")], [("b", "t")]).total() == copies

@@ -108,3 +108,19 @@ def test_numbered_files_are_peers_although_another_file_has_the_port():
     files = {"pair1": broker("one"), "other": broker("other"), "pair2": broker("two", connector("localhost"))}
     write({f"{name}.xml": text.replace("two:61616", "two:61618") for name, text in files.items()})
     assert [(link["from"], link["to"]) for one in inspect(".") for link in one["links"]] == [("two", "one")]
+
+
+@pytest.mark.parametrize(
+    ("name", "expected"), [("broker.util.LoggingBrokerPlugin", []), ("security.AuthorizationPlugin", ["MOM816 note"])]
+)
+def test_shipped_plugins_as_plain_beans(name, expected):
+    plugins = f'<plugins><bean class="org.apache.activemq.{name}"/></plugins>'
+    write({"a.xml": broker("a", connector("b"), more=plugins), "b.xml": broker("b")})
+    assert codes(check()) == expected
+
+
+@pytest.mark.parametrize(("peer", "expected"), [("brokerB", []), ("other", ["MOM815 warning"])])
+def test_a_lettered_series_settles_a_shared_local_port(peer, expected):
+    files = {"brokerA": broker("a", connector("b")), peer: broker("b"), "secure": broker("b")}
+    write({f"{name}.xml": text.replace("b:61616", "localhost:61617") for name, text in files.items()})
+    assert codes(check()) == expected

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Final
 
-from momlint.native.activemq.config import Config
+from momlint.native.activemq.config import Config, attribute
 from momlint.native.activemq.destinations import read_lists
 from momlint.native.activemq.model import Connector
 from momlint.native.activemq.multicast import group_of
@@ -65,6 +65,8 @@ def read_connector(config: Config, element: Element, broker: str) -> Connector |
         suppresses_duplicates=config.flag(element, "suppressDuplicateTopicSubscriptions", default=True),
         no_conduit=None if conduit else attributes["conduitSubscriptions"].at,
         group=group,
+        user=attribute(element, "userName"),
+        remote_user=attribute(element, "remoteUserName", attribute(element, "userName")),
         virtual_demand=attributes["useVirtualDestSubs"].at if has_virtual_demand else None,
     )
 

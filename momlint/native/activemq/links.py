@@ -9,6 +9,7 @@ from momlint.native.activemq.connectors import DECLARE_PEERS
 from momlint.native.activemq.default_ttl import check_default_ttl
 from momlint.native.activemq.duplicates import check_duplicates
 from momlint.native.activemq.model import Bridge, Connector, settings_of
+from momlint.native.activemq.permissions import allows
 from momlint.native.activemq.topic_links import ALSO_QUEUES, topic_links
 from momlint.native.activemq.virtual import check_forwards
 from momlint.native.amqp_keys import literal
@@ -30,6 +31,7 @@ def connect(files: Sequence[NativeFile], network: Network) -> None:
         for connector in settings_of(native).connectors
         for one in brokers.bridges(native, connector)
     ]
+    brokers.settle_permissions(bridges)
     for native in files:
         native.links[:] = [link for link in native.links if brokers.keep(native, link)]
         native.clients[:] = [one for one in native.clients if brokers.at(native, one.address) != (native.id, "")]
@@ -91,6 +93,23 @@ class _Brokers:
                     sees_demand = self.no_advisories(target) is None
                     yield Bridge(native, connector, source, target, sees_demand, index > 0, position)
 
+    def settle_permissions(self, bridges: Sequence[Bridge]) -> None:
+        """Keep only the authorisation plugins that may restrict a bridge."""
+        plugins = {
+            (id_, key): one
+            for id_, native in self.files.items()
+            for key, one in settings_of(native).authorisation.items()
+        }
+        restricting = {
+            end
+            for one in bridges
+            for end in (one.source, one.target)
+            if end in plugins
+            and not allows(plugins[end], one.connector, is_local=end == (one.native.id, one.connector.broker))
+        }
+        for id_, key in plugins.keys() - restricting:
+            del settings_of(self.files[id_]).authorisation[key]
+
     def keep(self, native: NativeFile, link: Link) -> bool:
         """Return whether a link can carry messages."""
         local = native.id, link.broker
@@ -127,7 +146,7 @@ class _Brokers:
                 if key in settings.authorisation:
                     message = "this plugin may block topics of a network connector; momlint assumes that it allows them"
                     help_ = "check that the connector's user may read and write its topics and the advisory topics"
-                    native.incomplete(settings.authorisation[key], message, help_, is_filter=True)
+                    native.incomplete(settings.authorisation[key].at, message, help_, is_filter=True)
 
     def _check_advisories(self, bridge: Bridge) -> None:
         disabled, lists = self.no_advisories(bridge.target), bridge.connector.lists.values()

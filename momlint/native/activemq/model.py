@@ -70,6 +70,20 @@ class Connector:
     group: Address | None
     #: The location of ``useVirtualDestSubs="true"``, which makes the consumers of a target count as demand.
     virtual_demand: At | None
+    #: The users with which the connector logs in to its own broker and to the remote one.
+    user: str
+    remote_user: str
+
+
+class Authorisation(NamedTuple):
+    """An ``authorizationPlugin``. `groups` holds the groups of each known user; the anonymous user has no name.
+
+    `entries` holds destination patterns and the groups that may use them, by kind and action.
+    """
+
+    at: At
+    groups: dict[str, frozenset[str]]
+    entries: dict[tuple[str, str], list[tuple[Words, frozenset[str]]]]
 
 
 class Target(NamedTuple):
@@ -113,8 +127,8 @@ class Settings(Member):
     forwards: list[Forward] = field(default_factory=list)
     #: The location of ``advisorySupport="false"``, by broker key.
     no_advisories: dict[str, At] = field(default_factory=dict)
-    #: The location of the ``authorizationPlugin``, by broker key.
-    authorisation: dict[str, At] = field(default_factory=dict)
+    #: The plugin of each broker key. Linking removes those that allow everything to every connector.
+    authorisation: dict[str, Authorisation] = field(default_factory=dict)
     #: The location and message of each setting that is not modelled and matters only in a network, by broker key.
     unmodelled: dict[str, list[tuple[At, str]]] = field(default_factory=dict)
 

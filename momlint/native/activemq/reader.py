@@ -10,6 +10,7 @@ from momlint.native.activemq.connectors import DECLARE_PEERS, read_connector
 from momlint.native.activemq.forwards import read_forwards
 from momlint.native.activemq.model import Connector
 from momlint.native.activemq.multicast import group_of
+from momlint.native.activemq.permissions import read_authorisation
 from momlint.native.activemq.settings import check_names, unmodelled
 from momlint.native.activemq.spring import load_context
 from momlint.native.activemq.topic_links import topic_links
@@ -56,8 +57,8 @@ def _read_broker(config: Config, element: Element, key: str, name: str) -> None:
     _read_listeners(config, element, broker)
     if not config.flag(element, "advisorySupport", default=True):
         settings.no_advisories[key] = element.attributes["advisorySupport"].at
-    for plugin in element.all("authorizationPlugin"):
-        settings.authorisation[key] = plugin.at
+    if authorisation := read_authorisation(element):
+        settings.authorisation[key] = authorisation
     settings.unmodelled[key] = list(unmodelled(element))
     settings.forwards += read_forwards(config, element, key)
     uris = element.attributes.get("networkConnectorURIs") or element.child("networkConnectorURIs")

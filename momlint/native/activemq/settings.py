@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterator, Sequence
 from typing import Final
 
@@ -30,6 +31,9 @@ _BEAN_LISTS: Final = (
     "virtualDestinations",
     "dispatchPolicy",
     "networkBridgeFilterFactory",
+)
+_SHIPPED_CLASS: Final = re.compile(
+    r"org\.apache\.activemq\.(?:plugin|security|broker\.(?:util|view|region\.policy))\.(\w)(\w+)"
 )
 #: Settings that are reported elsewhere, with more specific messages.
 _REPORTED: Final = (
@@ -81,7 +85,7 @@ def unmodelled(broker: Element) -> Iterator[tuple[At, str]]:
         if element.name not in support.sections or element.name == "networkConnector":
             continue
         used = [(key, one.at) for key, one in element.attributes.items() if one.text != "false"]
-        for name, at in [*used, *((child.name, child.at) for child in element.children)]:
+        for name, at in [*used, *((_element_name(child), child.at) for child in element.children)]:
             setting = support.find(element.name, name)
             if name in _FEATURES:
                 yield at, f"momlint does not check {_FEATURES[name]}"
@@ -90,6 +94,16 @@ def unmodelled(broker: Element) -> Iterator[tuple[At, str]]:
                     yield at, f"momlint does not know how this entry of `{element.name}` affects messages"
             elif setting.status == "not_modelled" and name not in _REPORTED:
                 yield at, f"momlint does not model `{name}`, which {setting.effect}"
+
+
+def _element_name(element: Element) -> str:
+    """Return the name of an element, or the short form of a bean that ships with ActiveMQ and leaves routing alone."""
+    if shipped := _SHIPPED_CLASS.fullmatch(attribute(element, "class")):
+        name = shipped[1].lower() + shipped[2]
+        settings = (support_of("activemq").find(section, name) for section in _BEAN_LISTS)
+        if any(one and one.status == "irrelevant" for one in settings):
+            return name
+    return element.name
 
 
 def check_names(config: Config, broker: Element, connectors: Sequence[Element]) -> None:
