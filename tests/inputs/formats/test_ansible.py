@@ -200,3 +200,12 @@ def test_mutations_keep_problems_inside_their_files():
         for project in read(["site.yml"], Access("."), {}):
             assert all(one.span.start.line <= len(project.texts[one.file].starts) for one in project.problems)
         write({name: text})
+
+
+@pytest.mark.parametrize("first", ["missing.yml", "{{ ansible_os_family }}.yml", "os-{{ ansible_os_family }}.yml"])
+@pytest.mark.parametrize(("pattern", "expected"), [("t", ["MOM801 error"]), ("{{ peer }}", [])])
+def test_first_found_accepts_files_and_paths(first, pattern, expected):
+    terms = f"[{{files: ['{first}', default.yml], paths: 'none:../settings', skip: true}}]"
+    write(LOOP | {TASKS: f"- include_vars: '{{{{ item }}}}'\n  with_first_found: {terms}\n{INSTALL}"})
+    write({TEMPLATE: BRIDGE.replace("t/#", "{{ pattern }}"), "roles/r/settings/default.yml": f"pattern: '{pattern}'"})
+    assert codes(check()) == expected
