@@ -58,6 +58,7 @@ nav:
       - Overview: brokers/index.md
       - Supported settings: brokers/settings.md
       - Mosquitto: brokers/mosquitto.md
+      - RSMB: brokers/rsmb.md
       - VerneMQ: brokers/vernemq.md
       - EMQX: brokers/emqx.md
       - NanoMQ: brokers/nanomq.md

@@ -74,7 +74,9 @@ Latencies = Annotated[
 
 Syntax = Literal["mqtt", "amqp", "nats", "jms", "kafka"]
 #: Products whose configuration files are read.
-NativeKind = Literal["mosquitto", "vernemq", "nanomq", "emqx", "rabbitmq", "nats", "activemq", "artemis", "mm2", "qpid"]
+NativeKind = Literal[
+    "mosquitto", "vernemq", "nanomq", "emqx", "rabbitmq", "nats", "activemq", "artemis", "mm2", "qpid", "rsmb"
+]
 KINDS: tuple[str, ...] = get_args(NativeKind)
 
 

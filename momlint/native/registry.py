@@ -7,7 +7,7 @@ from typing import Final
 from momlint.native.activemq import ACTIVEMQ
 from momlint.native.artemis import ARTEMIS
 from momlint.native.kafka import MIRRORMAKER
-from momlint.native.mqtt import EMQX, MOSQUITTO, NANOMQ, VERNEMQ
+from momlint.native.mqtt import EMQX, MOSQUITTO, NANOMQ, RSMB, VERNEMQ
 from momlint.native.nats import NATS
 from momlint.native.product import Product, has, has_line
 from momlint.native.qpid import QPID
@@ -15,7 +15,8 @@ from momlint.native.rabbitmq import RABBITMQ
 
 #: The products by kind. Detection tries them in this order.
 PRODUCTS: Final[dict[str, Product]] = {
-    one.kind: one for one in (QPID, RABBITMQ, VERNEMQ, MOSQUITTO, NANOMQ, EMQX, NATS, ARTEMIS, ACTIVEMQ, MIRRORMAKER)
+    one.kind: one
+    for one in (QPID, RABBITMQ, VERNEMQ, RSMB, MOSQUITTO, NANOMQ, EMQX, NATS, ARTEMIS, ACTIVEMQ, MIRRORMAKER)
 }
 #: The file name suffixes of all products.
 SUFFIXES: Final = tuple(dict.fromkeys(suffix for one in PRODUCTS.values() for suffix in one.suffixes))

@@ -46,7 +46,7 @@ def test_nats_streaming_loads_its_own_config():
 
 def test_an_rsmb_config_is_not_checked_as_mosquitto():
     config = "listener 1885 INADDR_ANY mqtts\n  ipv6 true\nconnection up\n  address hub:1883\n  topic a out\n"
-    report = checked({"gateway.conf": config})
+    report = checked({"broker.cfg": config})
     assert [one.message for one in report.findings] == ["momlint does not read the RSMB bridge in this config file"]
 
 

@@ -217,12 +217,12 @@ def star(version: int) -> dict[str, str]:
     } | {"hub.conf": HUB}
 
 
-def test_a_star_of_version_4_loops_and_one_of_version_5_does_not(tmp_path: Path) -> None:
-    """A bridge receives its own messages unless it subscribes with No Local."""
+def test_a_two_way_star_loops_even_with_no_local(tmp_path: Path) -> None:
+    """With No Local, each edge still returns the messages of the other edge to the hub."""
     looping = verdict(star(4), tmp_path)
     # The two loops share the hub, so they are one finding.
     assert looping == [("MOM801", "east.conf", 5)]
-    assert verdict(star(5), tmp_path) == []
+    assert [code for code, *_ in verdict(star(5), tmp_path)] == ["MOM801"]
 
 
 def test_a_two_way_edge_of_emqx_loops(tmp_path: Path) -> None:
@@ -298,7 +298,7 @@ class _Bridge(NamedTuple):
 
 
 def _simulate(bridges: list[_Bridge], at: str, topic: str) -> tuple[str, dict[tuple[str, str], int]]:
-    """Follow one message through the bridges. A `quiet` bridge does not echo."""
+    """Follow one message through the bridges. The remote broker of a `quiet` bridge does not echo."""
     arrived: Counter[tuple[str, str]] = Counter()
     start = (at, None)
     waiting: list[tuple[tuple[str, tuple[str, int] | None], frozenset[object]]] = [(start, frozenset({start}))]
@@ -317,7 +317,7 @@ def _simulate(bridges: list[_Bridge], at: str, topic: str) -> tuple[str, dict[tu
                 count = matching if filters is bridge.forwards else 1
                 if not matching:
                     continue
-                state = (target, own)
+                state = (target, own if filters is bridge.forwards else None)
                 if state in path:
                     return "loops", {}
                 arrived[target, topic] += count

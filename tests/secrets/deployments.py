@@ -25,6 +25,10 @@ BROKERS = {
         "router {\n id: SELF\n mode: interior\n}\nlistener {\n port: 55672\n role: inter-router\n}\n"
         "connector {\n host: PEER\n saslPassword: SECRET\n port: 55671\n role: inter-router\n}\n",
     ),
+    "rsmb": (
+        "conf",
+        "listener 1883 INADDR_ANY\nconnection to-PEER\naddress PEER:1883\npassword SECRET\ntopic # both\n",
+    ),
     "mosquitto": (
         "conf",
         "listener 1883\nconnection to-PEER\naddress PEER:1883\nremote_password SECRET\ntopic # both 1\n"

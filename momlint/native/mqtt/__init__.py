@@ -1,4 +1,4 @@
-"""Describes Mosquitto, VerneMQ, NanoMQ and EMQX for the product registry."""
+"""Describes Mosquitto, VerneMQ, NanoMQ, EMQX and RSMB for the product registry."""
 
 from momlint.native.product import Family, Product, has, has_line
 
@@ -11,9 +11,11 @@ _HOCON = (
 )
 
 
+def _is_rsmb(data: bytes) -> bool:
+    return (b"INADDR_ANY" in data or b"mqtts" in data) and has_line(data, RSMB_LISTENER.encode())
+
+
 def _is_mosquitto(data: bytes) -> bool:
-    if (b"INADDR_ANY" in data or b"mqtts" in data) and has_line(data, RSMB_LISTENER.encode()):
-        return False
     return (has_line(data, rb"connection[ \t]+[^\s=:]") and has_line(data, rb"address(?:es)?[ \t]+[^\s=]")) or has_line(
         data,
         rb"(?:listener[ \t]+[0-9]+[ \t\r]*(?:$|[\w.:/*-]+[ \t\r]*$)|allow_anonymous[ \t]+(?:true|false)|"
@@ -59,6 +61,7 @@ MOSQUITTO = Product(
     f"{__name__}.mosquitto:launch",
     images="eclipse-mosquitto",
 )
+RSMB = Product("rsmb", "RSMB", _FAMILY, (), _SUFFIXES, _is_rsmb, f"{__name__}.rsmb:read")
 VERNEMQ = Product(
     "vernemq",
     "VerneMQ",

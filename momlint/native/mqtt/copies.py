@@ -47,7 +47,7 @@ def split_copies(native: NativeFile, link: Link, remote: NativeFile | None) -> l
 
 
 def _duplicates(native: NativeFile, link: Link, remote: NativeFile | None) -> bool | None:
-    if native.kind != "mosquitto":
+    if native.kind not in ("mosquitto", "rsmb"):
         is_one_source = native.kind == "emqx" and len({one.filter for one in link.passes}) == 1
         return link.outward or is_one_source or native.kind == "vernemq"
     sender = native if link.outward else remote

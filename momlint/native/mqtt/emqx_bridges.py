@@ -39,7 +39,11 @@ class _Reader(RuleReader):
 
     def run(self) -> None:
         for section in ("bridges", "bridge"):
-            for entry in last_entries(self.block(self.root, section, "mqtt")):
+            bridges = self.block(self.root, section, "mqtt")
+            if bridges and self.native.kind == "nanomq" and text_of(bridges.get("address")):
+                self.bridge("mqtt", bridges.entries[0], bridges)  # Early releases have one bridge without a name.
+                continue
+            for entry in last_entries(bridges):
                 is_cache = self.native.kind == "nanomq" and entry.key == "cache"
                 if not is_cache and (block := self.as_map(entry)) is not None:
                     self.bridge(entry.key, entry, block)
@@ -162,6 +166,8 @@ class _Reader(RuleReader):
                     passes,
                     [address],
                     connection=name if guarded else f"{name} {way}",
+                    # No Local binds only the remote broker. NanoMQ matches `forwards` against received messages too.
+                    echoes=guarded and way == "in",
                     extent=at,
                 )
             )

@@ -31,6 +31,7 @@ _ESCAPE: Final = re.compile(r"\\(?:u([0-9A-Fa-f]{4})|(.))", re.DOTALL)
 _ESCAPES: Final = {"t": "\t", "n": "\n", "r": "\r", "b": "\b", "f": "\f"}
 _SETTING: Final = re.compile(r"^[ \t]*([^\s=#][^\s=]*)[ \t]*(=?)[ \t]*([^\r\n]*)", re.MULTILINE)
 _FLAT: Final = re.compile(
+    r"^bridge\.mqtt\.address[ \t]*=|"
     r"^[ \t]*(?:bridge\.mqtt\.[^.\s=]+\.(?:address|bridge_mode)|listener\.tcp\.\w+|zone\.external\.\w+)[ \t]*=",
     re.MULTILINE,
 )

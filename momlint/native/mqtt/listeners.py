@@ -77,8 +77,11 @@ def _apply_echo(native: NativeFile, link: Link, remote: NativeFile) -> None:
     inward = [one for one in native.links if one.connection == link.connection and not one.outward]
     meet = may_overlap if native.unknown_topics else overlap
     if any(meet(published(sent), back.filter) for one in inward for back in one.passes for sent in link.passes):
-        message = "EMQX may send this bridge's messages back to it, which is not modelled"
-        _report_once(native, link.at, message, "set `bridge_protocol_version mqttv50` on the bridge")
+        message = f"{remote.kind.upper()} may send this bridge's messages back to it, which is not modelled"
+        help_ = "set `bridge_protocol_version mqttv50` on the bridge"
+        if "rsmb" in (native.kind, remote.kind):  # RSMB has no MQTT 5.
+            help_ = "use different topics in each direction"
+        _report_once(native, link.at, message, help_)
 
 
 def _apply_mount(link: Link, remote: NativeFile, port: int | None) -> None:

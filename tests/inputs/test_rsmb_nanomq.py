@@ -1,0 +1,41 @@
+"""Tests RSMB and NanoMQ bridges to Mosquitto. The expected results follow the brokers' source."""
+
+import pytest
+
+from tests.inputs.support import check, codes, mosquitto, write
+
+pytestmark = pytest.mark.usefixtures("repository")
+
+GATEWAY = "listener 1885 INADDR_ANY mqtts\n\tipv6 true\nlistener 1886\nconnection up\n\taddress hub:1883 # main\n"
+
+
+@pytest.mark.parametrize(
+    ("lines", "expected"),
+    [
+        ("topic a/+/c both\ntopic a/b/+ out", []),
+        ("topic a/# both\ntry_private false", ["MOM804 warning"]),
+        ("topic t/# out", ["MOM801 error"]),
+        ('topic t/# out "" site/', []),
+        ("topic a out\ntopic b out 1", ["MOM812 warning"]),
+        ('topic t/# out\ntopic t/a out "" site/', ["MOM816 note"]),
+        ("topic t/# out\nprotocol mqtts", ["MOM816 note"]),
+        ("topic a out\nlistener 1887\nmount_point m/", ["MOM816 note"]),
+    ],
+)
+def test_rsmb_bridges(lines, expected):
+    write({"gateway.conf": GATEWAY + lines, "hub.conf": mosquitto("gateway:1886")})
+    assert codes(check()) == expected
+
+
+@pytest.mark.parametrize(("topic", "expected"), [("up/#", ["MOM804 warning"]), ("down/#", [])])
+def test_nanomq_returns_received_messages_despite_no_local(topic, expected):
+    bridge = f'server = "mqtt-tcp://hub", proto_ver = 5, forwards = ["up/#"], subscription = [{{topic = "{topic}"}}]'
+    write({"nanomq.conf": f"bridges.mqtt.b {{ {bridge} }}", "hub.conf": mosquitto()})
+    assert codes(check()) == expected
+
+
+@pytest.mark.parametrize(("mode", "expected"), [("true", ["MOM801 error"]), ("false", [])])
+def test_an_early_nanomq_bridge_has_no_name(mode, expected):
+    lines = "address=mqtt-tcp://hub:1883", f"bridge_mode={mode}", "forwards=t/#"
+    write({"edge/nanomq.conf": "".join(f"bridge.mqtt.{one}\n" for one in lines), "hub.conf": mosquitto("edge")})
+    assert codes(check()) == expected
