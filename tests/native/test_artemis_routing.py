@@ -228,6 +228,17 @@ def test_cluster_that_the_image_creates(options, links):
     assert (codes(found), found.summary.links) == ([], links)
 
 
+@pytest.mark.parametrize("image", ["artemiscloud/activemq-artemis-broker", "amq7/amq-broker-rhel8"])
+@pytest.mark.parametrize(
+    ("value", "expected"), [("true", ([], 2)), ("false", ([], 0)), ("$X", (["MOM816 note"] * 2, 0))]
+)
+def test_amq_clustered(image, value, expected):
+    service = f"{{image: {image}, environment: {{AMQ_CLUSTERED: '{value}'}}}}"
+    write({"compose.yaml": f"services:\n  a: {service}\n  b: {service}\n"})
+    found = check()
+    assert (codes(found), found.summary.links) == expected
+
+
 def test_copies_of_a_discovered_cluster_stay_apart():
     for folder in ("one", "two"):
         write({f"{name}/broker.xml": broker(name, groups(name) + DISCOVERED, name) for name in "ab"}, folder)

@@ -7,7 +7,7 @@ import re
 from typing import Final
 
 from momlint.native.artemis import ARTEMIS, is_properties
-from momlint.native.artemis.create_options import CLUSTERED, cluster_properties
+from momlint.native.artemis.create_options import CLUSTERED, created_properties
 from momlint.native.artemis.reader import read_layers
 from momlint.native.context import Container, Context
 from momlint.native.form import NativeFile
@@ -42,7 +42,8 @@ def launch(container: Container, context: Context) -> NativeFile | None:
     )
     signature = _SIGNATURE._replace(image="artemis") if is_official or has_config else _SIGNATURE
     startup = ScriptLaunch(ARTEMIS._replace(suffixes=(".xml",)), signature, container, context)
-    if not startup.runs_product():
+    # The scale-down controller only starts temporary pods that drain a removed broker.
+    if "scaledown" in container.image_name or not startup.runs_product():
         return None
     named = startup.search(r"""--broker[ =](?:file:)?([^\s"';]+)""")
     # The images copy `etc-override` over `etc` when they create the broker.
@@ -53,12 +54,7 @@ def launch(container: Container, context: Context) -> NativeFile | None:
         file, origins[name] = embedded(name, Scalar.of(inline))
     files = _property_files(startup)
     system = {key.removeprefix(_SYSTEM): one for key, one in startup.properties.items() if key.startswith(_SYSTEM)}
-    options = startup.variable("EXTRA_ARGS", "AMQ_EXTRA_ARGS")
-    created = (
-        cluster_properties(options, context.version)
-        if file is None and options and CLUSTERED.search(options.value)
-        else {}
-    )
+    created = created_properties(startup) if file is None else {}
     if file is not None or files or system or created:
         native = read_layers(file, files or (None if file else []), system, startup.context, created)
     else:
