@@ -204,3 +204,17 @@ def test_a_replaced_key_returns_from_an_external_broker(uri, key, expected):
     back |= {"dest-uri": "amqp://", "dest-exchange": "amq.topic"}
     shovels = [{"component": "shovel", "name": name, "value": one} for name, one in (("out", out), ("back", back))]
     assert found({"definitions.json": json.dumps({"parameters": shovels})}) == expected
+
+
+@pytest.mark.parametrize(
+    ("name", "text", "expected"),
+    [
+        ("rabbitmq.config", '[{rabbitmq_federation, [{upstream_sets, [{"s", [[{connection, "c"}]]}]}]}].', {"MOM816"}),
+        ("rabbitmq.config", "[{rabbitmq_federation, [{upstream_sets, []}]}].", set()),
+        ("app.properties", "rabbit.shovel.target-uri=amqp://user:hunter2@hub", {"MOM816"}),
+        ("app.properties", "rabbit.uri=amqp://hub\nshovel.enabled=false", set()),
+    ],
+)
+def test_links_without_a_reader(name, text, expected):
+    assert found({name: text, "compose.yaml": compose("rabbitmq", name)}) == expected
+    assert "hunter2" not in run("check", ".", "--engine", "graph")[1]

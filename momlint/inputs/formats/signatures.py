@@ -181,6 +181,23 @@ SIGNATURES = (
         (b"shovels",),
         r"\{\s*shovels\s*,\s*\[\s*[{<]",
     ),
+    Signature(
+        "the RabbitMQ 2.x federation",
+        _DESCRIBE,
+        _ALL,
+        (b"upstream_sets",),
+        r"\{\s*upstream_sets\s*,\s*\[\s*[{<]",
+        "rabbitmq_federation",
+        has_reader=False,
+    ),
+    Signature(
+        "the application's shovel or federation settings",
+        _EXPORT,
+        ("config",),
+        (b"shovel&amqp", b"federation&amqp"),
+        r"(?i)^[\w.-]{0,80}(?:shovel|federation)[\w.-]{0,80}ur[il] *=.{0,80}amqps?://",
+        r"(?i)rabbit",
+    ),
     # NATS
     Signature(
         "the NATS routes",
