@@ -113,7 +113,7 @@ COPY = f"COPY baked.conf {CONFIG}"
         ("2", f"{COPY}\nARG TOPIC=other\nRUN sed -i s,t/,$TOPIC/, {CONFIG}", []),
         ("2", f'{COPY}\nRUN <<END\nsed -i s,t/,other/, {CONFIG}\nEND\nCMD ["-c", "{CONFIG}"]', []),
         ("2", f"RUN echo 'listener 1883' > {CONFIG}\n{COPY}", LOOP),
-        ("2", f"{COPY}\nRUN perl -pi -e s/a/b/ {CONFIG}", UNKNOWN),
+        ("2", f"{COPY}\nRUN perl -pi -e y/a/b/ {CONFIG}", UNKNOWN),
         ("2", f"ENV FILE={CONFIG}\nCOPY baked.conf /part\nRUN cat /part >> $FILE", LOOP),
         ("2", f"COPY baked.conf /part\nCOPY <<END /s.sh\ncat /part >> {CONFIG}\nEND\nRUN sh /s.sh", LOOP),
         ("2", f"{COPY}\nRUN tool > /etc/resolv.conf", LOOP),
@@ -138,7 +138,7 @@ def test_a_run_instruction_edits_the_config(tag, steps, expected):
         assert "Sup3rSecret" not in run("check", ".", "--engine", "graph")[1]
 
 
-@pytest.mark.parametrize("edit", ["", " && echo 'listener 1884' >> /etc/mosquitto/mosquitto.conf"])
+@pytest.mark.parametrize("edit", ["", " && echo 'allow_anonymous true' >> /etc/mosquitto/mosquitto.conf"])
 @pytest.mark.parametrize(("copy", "expected"), [("COPY baked.conf /etc/mosquitto/conf.d/", LOOP), ("", [])])
 def test_the_debian_package_includes_its_fragments(edit, copy, expected):
     text = (

@@ -208,7 +208,7 @@ def test_a_container_makes_a_call(services):
         (f"[ -f /a.conf ] || cp /in/*.tpl /a.conf; mv /a.conf {CONFIG}", {"MOM801"}),
         (f'echo listener 1883 > {CONFIG}; [ -n "$UNSET" ] && echo "{mosquitto("hub")}" > {CONFIG}', set()),
         (f'echo listener 1883 > {CONFIG}; [ -n "$FLAG" ] && echo "{mosquitto("hub")}" > {CONFIG}', {"MOM816"}),
-        (f'echo "{mosquitto("hub")}" > {CONFIG}; perl -pi -e s/a/b/ {CONFIG}', {"MOM816"}),
+        (f'echo "{mosquitto("hub")}" > {CONFIG}; perl -pi -e y/a/b/ {CONFIG}', {"MOM816"}),
         ("python3 /generate.py", {"MOM816"}),
     ],
 )

@@ -27,8 +27,8 @@ def evaluate(script):
 
 @pytest.mark.parametrize("case", CASES, ids=range(len(CASES)))
 def test_the_output_equals_that_of_bash(case):
-    if not shutil.which("bash") or ("envsubst" in case and not shutil.which("envsubst")):
-        pytest.skip("bash or envsubst is not installed")
+    if not shutil.which("bash") or any(one in case and not shutil.which(one) for one in ("envsubst", "perl")):
+        pytest.skip("bash, envsubst or perl is not installed")
     run = evaluate(PRELUDE + case)
     assert run.problem is None
     assert [path.name for path in Path().iterdir()] == ["case.sh"]

@@ -1,4 +1,4 @@
-"""Replicas, and host scripts that assemble a broker's configuration."""
+"""Replicas, host paths, and host scripts that assemble a broker's configuration."""
 
 import pytest
 import yaml
@@ -64,3 +64,19 @@ def test_a_script_creates_swarm_services(flags, expected):
     write({"up.sh": f"for i in 1 2 3; do {command} -routes nats://n1:6222; done"})
     report = check()
     assert (verdict(report).partition(":")[0], report.summary.links) == (expected, 6)
+
+
+@pytest.mark.parametrize(("folder", "expected"), [("site", "Proved"), ("other", "Incomplete")])
+def test_a_windows_path_leads_into_the_project(folder, expected):
+    write({"site/.env": f"BASE=c:\\code\\{folder}\n", "site/edge.conf": mosquitto("cloud.example")})
+    write(
+        {"site/compose.yaml": f"services:\n  edge: {{image: eclipse-mosquitto, volumes: ['$BASE/edge.conf:{CONFIG}']}}"}
+    )
+    assert verdict(check()).startswith(expected)
+
+
+@pytest.mark.parametrize(("value", "expected"), [("$$HUB_HOST", "Incomplete"), ("$${HUB_HOST:-x.example}", "Proved")])
+def test_a_blank_address_is_unknown(value, expected):
+    script = f'echo "{mosquitto(value)}" > /m.conf; mosquitto -c /m.conf'
+    report = checked(edge={"image": "eclipse-mosquitto", "environment": ["HUB_HOST="], "command": ["sh", "-c", script]})
+    assert verdict(report).startswith(expected)

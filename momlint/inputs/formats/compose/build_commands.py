@@ -39,7 +39,7 @@ def constants(text: str) -> dict[str, str]:
     """Return the variables to which a script, Makefile or YAML file assigns exactly one value."""
     values: defaultdict[str, set[str]] = defaultdict(set)
     known = dict.fromkeys(("PWD", "pwd", "CURDIR"), ".")
-    for name, written in _ASSIGNMENT.findall(text):
+    for name, written in _ASSIGNMENT.findall(text.replace("\r", "\n")):
         value = known[name] = substitute(written.partition(" #")[0], known).strip("\"' \t")
         values[name].add(value)
         if len(values[name]) > 1 or len(value) > 200:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 import re
 from collections import Counter
 from functools import lru_cache
@@ -19,7 +20,19 @@ def in_checkout(path: Scalar, access: Access) -> Scalar:
     """Return a path relative to its project if it starts with the project's folder on the host, or else unchanged."""
     is_absolute = path.value.startswith(("/", "~/", "${HOME}/"))
     prefix = is_absolute and _host_folder(path.source.text.text, path.source.folder, access)
-    return path.with_value(f"./{path.value.removeprefix(prefix)}") if prefix and path.value.startswith(prefix) else path
+    if prefix and path.value.startswith(prefix):
+        return path.with_value(f"./{path.value.removeprefix(prefix)}")
+    return _below_own_name(path, access)
+
+
+def _below_own_name(path: Scalar, access: Access) -> Scalar:
+    """Shorten a path in a home folder or on a Windows drive that names the project's subfolder and one of its files."""
+    folder, text = path.source.folder, re.sub(r"\\+", "/", path.value)
+    if not re.match(r"[A-Za-z]:/|/(?:home|Users)/|~/", text) or not access.has(join(folder, "..")):
+        return path
+    _, found, rest = text.rpartition(f"/{os.path.basename(os.path.abspath(folder))}/")
+    short = path.with_value(f"./{rest}")
+    return short if found and (file := short.path()) and exists(access, file) else path
 
 
 @lru_cache(maxsize=1)

@@ -19,7 +19,7 @@ from momlint.inputs.formats.scripts.reduction import broker_starts, reduce_comma
 from momlint.inputs.formats.scripts.runs import Run, record_inputs, run_command, unfinished
 from momlint.inputs.formats.scripts.shell.disk import Disk
 from momlint.inputs.formats.scripts.shell.state import Call, State, Variable
-from momlint.inputs.formats.scripts.shell.strings import Str, with_unknowns
+from momlint.inputs.formats.scripts.shell.strings import UNSET, Str, with_unknowns
 from momlint.inputs.formats.scripts.stock_files import stock_files
 from momlint.native.commands import is_harmless
 from momlint.native.registry import PRODUCTS, may_be_native
@@ -27,6 +27,7 @@ from momlint.source.origin import Sourced
 from momlint.source.values import Scalar
 
 _Files = dict[str, Str | None]
+_ADDRESS = re.compile(r"(?:^|_)(?:UR[IL]|HOST|ADDR|ADDRESS|CONNECTION|SERVER)$")
 _BROKER_IMAGE = re.compile("|".join(PRODUCTS))
 #: Stock images whose configuration files have no links, so that appended text is all that matters.
 _STOCK_IMAGE = re.compile(r"(?:^|/)(?:eclipse-mosquitto|emqx|vernemq|nanomq)$|^(?:.*library/)?[^/]+$")
@@ -112,6 +113,10 @@ class Startups:
         words = [Str.of(Scalar.of(word)) for word in command]
         values = {name: at.unknown(name) for name in ("HOSTNAME", "HOME", "PATH", *self._uninterpolated(command))}
         values |= {name: with_unknowns(Scalar.of(value)) for name, value in container.environment.items()}
+        # A blank address is left for the user to fill in. Conditions still see it as empty.
+        values |= {
+            name: one.unknown(name, UNSET) for name, one in values.items() if not one.value and _ADDRESS.search(name)
+        }
         values |= {name: at.with_value(value) for name, value in self._variables.items()}
         if not any(re.fullmatch(r"-\w*c\w*", word.value) for word in command):
             words = [with_unknowns(Scalar.of(word)) for word in command]

@@ -12,6 +12,7 @@ from momlint.inputs.formats.scripts.shell.arithmetic import calculate, integer
 from momlint.inputs.formats.scripts.shell.jq import jq
 from momlint.inputs.formats.scripts.shell.options import Options
 from momlint.inputs.formats.scripts.shell.patterns import expand_classes, regex
+from momlint.inputs.formats.scripts.shell.perl import perl
 from momlint.inputs.formats.scripts.shell.state import Shell
 from momlint.inputs.formats.scripts.shell.strings import Str
 from momlint.inputs.formats.scripts.shell.words import ESCAPE, unescape
@@ -163,6 +164,7 @@ FILTERS: dict[str, Callable[[Shell, Sequence[Str]], Str | None]] = {
     "expr": lambda shell, words: _line(shell, calculate(shell, " ".join(word.value for word in words))),
     "xargs": lambda shell, words: None if words else _xargs(shell),
     "jq": jq,
+    "perl": perl,
     "seq": _seq,
     "tr": _tr,
     "cut": _cut,

@@ -7,7 +7,6 @@ from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from typing import TypeAlias
 
-from momlint.inputs.formats.scripts.shell.disk import ABRIDGED
 from momlint.inputs.formats.scripts.shell.options import Options
 from momlint.inputs.formats.scripts.shell.patterns import regex
 from momlint.inputs.formats.scripts.shell.state import Shell
@@ -70,8 +69,7 @@ def sed(shell: Shell, words: Sequence[Str]) -> Status:
             if in_place and is_unseen and all(map(_appends, commands)):
                 shell.write(name, script.join(one.text for one in commands), append=True)
                 continue
-            is_partial = ABRIDGED in content.value or shell.state.path(name) in shell.extended
-            if is_partial and not all(_is_decided(one, content) for one in commands):
+            if shell.is_partial(name) and not all(_is_decided(one, content) for one in commands):
                 raise _Unsupported
             result = Str(content.join(_edit(shell, commands, content, bool(options.get("n")))).pieces, content.doubt)
         except _Unsupported:

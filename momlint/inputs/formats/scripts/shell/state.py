@@ -9,7 +9,7 @@ from dataclasses import dataclass
 from typing import NamedTuple
 
 from momlint.inputs.formats.filesystem import below, container_path
-from momlint.inputs.formats.scripts.shell.disk import REMOTE, Disk
+from momlint.inputs.formats.scripts.shell.disk import ABRIDGED, REMOTE, Disk
 from momlint.inputs.formats.scripts.shell.strings import UNKNOWN, UNSET, Str
 from momlint.inputs.formats.scripts.shell.syntax import Statement, Status
 from momlint.source.values import Invalid
@@ -224,6 +224,10 @@ class Shell(ABC):
         content = self.stdin if name in ("-", "/dev/stdin") else self.state.read(name, self.disk)
         self.spend(1, content)
         return content or self.unknown_output()
+
+    def is_partial(self, name: str) -> bool:
+        """Return whether a file of the image has more lines than the known ones."""
+        return self.state.path(name) in self.extended or ABRIDGED in self.read(name).value
 
     def write(self, name: str, content: Str | None, *, append: bool = False) -> None:
         """Write a file, or remove it if `content` is None."""
