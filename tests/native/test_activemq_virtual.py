@@ -61,3 +61,11 @@ def test_virtual_demand_is_not_modelled_for_declared_clients():
 def test_the_number_of_copies_is_limited(monkeypatch):
     monkeypatch.setattr("momlint.native.activemq.virtual_copies.MAX_COPIES", 2)
     assert codes(pair(VIRTUAL)) == UNDECIDED
+
+
+def test_a_large_mesh_of_queues_is_decided():
+    names = "abcdefghij"
+    for name in names:
+        connectors = (connector(one, 'networkTTL="-1"', excluded=[">"]) for one in names if one != name)
+        write({f"{name}.xml": broker(name, *connectors, virtual=VIRTUAL)})
+    assert not check().findings

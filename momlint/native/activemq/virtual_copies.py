@@ -78,6 +78,8 @@ class Copies:
         if self._remaining < 0 or len(copy.path) + len(copy.forwards) > _MAX_DEPTH:
             raise TooMany
         forwards = self._matching(copy.path[-1], copy.kind, copy.name)
+        if copy.kind == "queue" and not any(self._matching(one, "queue", copy.name) for one in self._forwards):
+            return self._consumers(copy)
         parts = [self._arrive(one) for forward in forwards for one in self._forwarded(copy, forward)]
         keeping = [one for one in forwards if one.keeps]
         if keeping or not forwards:
@@ -93,6 +95,20 @@ class Copies:
         forwards = (*copy.forwards, (copy.path[-1], forward))
         for kind, name, has_selector in (*forward.targets, *(Target("queue", one) for one in queues)):
             yield Copy(kind, name, copy.path, forwards, has_selector or copy.has_selector)
+
+    def _consumers(self, copy: Copy) -> _Deliveries:
+        """Return the brokers where an ordinary queue can deliver a copy. One path to each is enough."""
+        made = len(copy.path) - 1
+        routes = Routes(
+            route._replace(max_hops=route.max_hops and route.max_hops - made)
+            for hops in self._hops("queue", copy.name).values()
+            for _, route in hops
+            if route.target not in copy.path
+        )
+        return {
+            (end, "queue", copy.name): copy._replace(path=(*copy.path, *(one.target for one in path)))
+            for end, path in routes.paths(copy.path[-1]).items()
+        }
 
     def _deliver(self, copy: Copy) -> _Deliveries:
         """Return the local delivery and those over bridges. Each entry of `choices` holds exclusive alternatives."""

@@ -53,10 +53,14 @@ def _examples(pattern: Words, others: Collection[Words]) -> list[Words]:
         for inside, without in groups:
             common = [(one, [each for each in without if shared(one, each)]) for one in shared(inside, other)]
             parts = [(inside, [*without, other]), *common]
-            split += [one for one in parts if example(*one)] if common else [(inside, without)]
+            split += [one for one in parts if _example(*one)] if common else [(inside, without)]
         groups = split
         if len(groups) > _MAX_GROUPS:
             raise TooMany
-    # `a.>` also matches `a`, but `a.x` is the clearer example.
-    names = (example(one, [*without, one[:-1]]) or example(one, without) for one, without in groups)
-    return list(filter(None, names))
+    return [name for one in groups if (name := _example(*one))]
+
+
+def _example(pattern: Words, without: Sequence[Words]) -> Words | None:
+    """Return a name that matches only `pattern`. Filling each wildcard with one word usually avoids a search."""
+    name = tuple("x" if word in ("*", "#") else word for word in pattern)
+    return example(pattern, without) if any(matches(one, name) for one in without) else name
