@@ -145,3 +145,8 @@ def test_the_debian_package_includes_its_fragments(edit, copy, expected):
         f"FROM debian\nRUN apt-get install -y mosquitto{edit}\n{copy}\nCMD mosquitto -c /etc/mosquitto/mosquitto.conf"
     )
     assert codes(checked({"build.sh": "docker build -t own/mosquitto:1 img", "img/Dockerfile": text})) == expected
+
+
+def test_an_append_to_a_custom_base_image_is_incomplete():
+    text = f"FROM other/mosquitto\nRUN echo 'log_type all' >> {CONFIG}"
+    assert codes(checked({"build.sh": "docker build -t own/mosquitto:1 img", "img/Dockerfile": text})) == UNKNOWN

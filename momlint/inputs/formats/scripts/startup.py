@@ -19,7 +19,7 @@ from momlint.inputs.formats.scripts.reduction import broker_starts, reduce_comma
 from momlint.inputs.formats.scripts.runs import Run, record_inputs, run_command, unfinished
 from momlint.inputs.formats.scripts.shell.disk import Disk
 from momlint.inputs.formats.scripts.shell.state import Call, State, Variable
-from momlint.inputs.formats.scripts.shell.strings import UNSET, Str, with_unknowns
+from momlint.inputs.formats.scripts.shell.strings import MARKER, UNSET, Str, with_unknowns
 from momlint.inputs.formats.scripts.stock_files import stock_files
 from momlint.native.commands import is_harmless
 from momlint.native.registry import PRODUCTS, may_be_native
@@ -66,11 +66,8 @@ class Startups:
         self._account(service, hook, keeps_files=True)
         state = reduce_command(service, run, done) if command else run.shell.state
         overlay(self._project, service, _files(service), _written(service, run, state), state.folder)
-        # A build also writes system files. If the broker does read such an unknown file, its reader reports that.
-        unrelated = {path for path, one in built.items() if one and not one.value and not _BROKER_IMAGE.search(path)}
-        edited = service.container.edited.items()
-        kept = {path: at for path, at in edited if path not in unrelated or state.files.get(path) is not built[path]}
-        service.container = service.container._replace(edited=kept)
+        _ignore_system_files(service, built, state)
+        _keep_blanks_unknown(service, state)
 
     def cover_packaging(self) -> None:
         """Mark the Compose files and Dockerfiles whose only link definitions were evaluated."""
@@ -180,6 +177,24 @@ def _may_write(call: Call, service: Service) -> bool:
     )
 
 
+def _ignore_system_files(service: Service, built: _Files, state: State) -> None:
+    """Ignore the build's unknown files that no product is named in. A reader that needs such a file reports it."""
+    unrelated = {path for path, one in built.items() if one and not one.value and not _BROKER_IMAGE.search(path)}
+    edited = service.container.edited.items()
+    kept = {path: at for path, at in edited if path not in unrelated or state.files.get(path) is not built[path]}
+    service.container = service.container._replace(edited=kept)
+
+
+def _keep_blanks_unknown(service: Service, state: State) -> None:
+    """Stop the product's reader from filling a written placeholder with the blank value that it stands for."""
+    names = {name for one in state.files.values() if one for name in MARKER.findall(one.value)}
+    environment = {
+        name: one._replace(value=f"${{{name}}}") if name in names and not one.value else one
+        for name, one in service.container.environment.items()
+    }
+    service.container = service.container._replace(environment=environment)
+
+
 def _generated(run: Run) -> _Files:
     """Return the config files that a build step passes to an unknown script. Their content is unknown."""
     calls = (call for call in run.shell.calls if re.fullmatch(r"python[\d.]*|ruby|node|.*\.(?:py|rb|sh)", call.program))
@@ -200,7 +215,7 @@ def _written(service: Service, run: Run, state: State) -> _Files:
     """Return the written files. One that extends an unseen file of a custom image or a volume is uncertain."""
     files = dict(state.files)
     is_custom = _STOCK_IMAGE.search(service.container.repository) is None
-    for path in run.shell.extended:
+    for path in run.shell.extended & run.shell.writers.keys():
         is_main = _BROKER_IMAGE.match(posixpath.basename(path)) is not None
         if (content := files.get(path)) and is_main and (is_custom or run.shell.disk.is_opaque(path)):
             files[path] = content.doubted(run.shell.writers[path])
