@@ -59,7 +59,9 @@ def test_inspect_lists_the_files_with_the_commands(files):
     assert {one["file"] for one in inspect()[0]["inputs"]} == {"b.yaml", *files}
 
 
-@pytest.mark.parametrize("address", ["cloud.example", "localhost:1999", "<your-host>", "$(oc get route)"])
+@pytest.mark.parametrize(
+    "address", ["cloud.example", "localhost:1999", "<your-host>", "", "hub:xxxx", "$(oc get route)"]
+)
 def test_a_readme_does_not_define_an_external_broker(address):
     write({"b.yaml": dump(*OBJECTS), "README.md": readme(both(ENVSUBST, address))})
     assert codes(check()) == GAP

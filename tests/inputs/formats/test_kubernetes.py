@@ -341,6 +341,15 @@ def test_addresses_that_resemble_other_clusters_are_incomplete():
     assert set(codes(check())) == {"MOM815 warning"}
 
 
+@pytest.mark.parametrize(("has_links", "expected"), [(True, LOOP), (False, GAP)])
+@pytest.mark.slow
+def test_service_variables(has_links, expected):
+    config = mosquitto("$EDGE_SERVICE_HOST:$EDGE_SERVICE_PORT")
+    container = {"command": ["sh", "-c", f'echo "{config}" > /m.conf; mosquitto -c /m.conf'], "volumeMounts": []}
+    hub = workload("hub", container=container, pod={"enableServiceLinks": has_links})
+    assert codes(with_edge(hub, service("hub"))) == expected
+
+
 def test_script_starts_a_broker_in_another_image():
     container = {"image": "alpine", "command": ["sh", "-c", "sleep 1; mosquitto -c /mosquitto/config/mosquitto.conf"]}
     report = with_edge(config_map("hub", "edge"), workload("hub", container=container), service("hub"))

@@ -6,6 +6,7 @@ from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass, field, replace
+from functools import cached_property
 
 from momlint.access import Access
 from momlint.findings import Problem
@@ -73,6 +74,11 @@ class Cluster:
     def of_kind(self, *kinds: str, group: str = "") -> list[Resource]:
         """Return the objects that have one of `kinds` and whose ``apiVersion`` contains `group`."""
         return [one for one in self.resources if one.kind in kinds and group in one.api_version]
+
+    @cached_property
+    def services(self) -> list[Resource]:
+        """Return the Services."""
+        return self.of_kind("Service")
 
     def find(self, kind: str, name: str, namespace: str) -> Resource | None:
         """Return an object, or None if the repository does not define it."""

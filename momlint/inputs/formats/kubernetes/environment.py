@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+from collections.abc import Iterator
 
 from momlint.inputs.formats.kubernetes.cluster import Cluster, Pod
 from momlint.inputs.formats.kubernetes.objects import Budget, substituted, tables, unknown
@@ -10,6 +11,8 @@ from momlint.source.values import Scalar, Table
 
 #: Marks an environment that may have more variables, because an ``envFrom`` source is not in the repository.
 _MORE = "*"
+#: Each pod gets the variables of each Service, so larger sets of objects get none.
+MAX_LINKED_SERVICES = 50
 
 
 class Environment:
@@ -18,7 +21,7 @@ class Environment:
     def __init__(self, cluster: Cluster, pod: Pod, container: Table) -> None:
         self._cluster, self._pod = cluster, pod
         self._budget = Budget()
-        self.values: dict[str, Scalar] = {}
+        self.values: dict[str, Scalar] = dict(_service_links(cluster, pod))
         self.sources: list[Scalar] = []
         for source in tables(container, "envFrom"):
             self._add_all("ConfigMap", source.table("configMapRef"), source.string("prefix"))
@@ -78,3 +81,20 @@ class Environment:
             return pod.hostname or (pod.main or pod).name
         match = re.fullmatch(r"metadata\.(labels|annotations)\['(.*)'\]", path)
         return (pod.labels if match[1] == "labels" else pod.annotations).get(match[2]) if match else None
+
+
+def _service_links(cluster: Cluster, pod: Pod) -> Iterator[tuple[str, Scalar]]:
+    """Yield the variables that Kubernetes sets for the Services of a namespace. A Service's name stands for its IP."""
+    if len(cluster.services) > MAX_LINKED_SERVICES or pod.spec.string("enableServiceLinks") == "false":
+        return
+    for service in (one for one in cluster.services if one.may_be_in(pod.owner.namespace)):
+        with cluster.reading(service):
+            ports = [(one.string("name"), one.scalar("port")) for one in tables(service.spec, "ports")]
+            if ports and service.spec.string("clusterIP") != "None" and "externalName" not in service.spec:
+                values = {
+                    "HOST": service.name,
+                    "PORT": ports[0][1],
+                    **{f"PORT_{key}": one for key, one in ports if key},
+                }
+                prefix = f"{service.name.value}_SERVICE_"
+                yield from (((prefix + key).upper().replace("-", "_"), one) for key, one in values.items() if one)

@@ -16,6 +16,8 @@ from momlint.native.placeholders import unknown_names
 from momlint.source.values import Scalar, folder_of, join
 
 MAX_INSTANCES = 32
+#: What a README writes in place of a value that the reader must supply.
+_BLANK = re.compile(r"(?i:^$|\.\.\.|…|xxx|^your|change.?me|^todo$)|^\[[\w -]+\]$|^[A-Z_]+_(?:HOST|PORT|URL|NAME|HERE)$")
 
 
 def deployed(manifest: Manifest, nearby: Sequence[Commands], variables: Mapping[str, str]) -> Manifest:
@@ -30,7 +32,7 @@ def deployed(manifest: Manifest, nearby: Sequence[Commands], variables: Mapping[
     uses = [one for one in uses if one.replaced or one.parameters or one.namespace not in filled]
     result = Manifest(manifest.source, suppliers=[source for one in found for source in one.inputs])
     result.exposures = [each for one in found for each in one.exposures]
-    for use in uses[:MAX_INSTANCES]:
+    for use in map(_without_blanks, uses[:MAX_INSTANCES]) if is_example else uses[:MAX_INSTANCES]:
         supplied = Supplied(dict(_replaced(use, manifest, variables, is_example)), use.parameters or {}, is_example)
         instance = read_manifest(manifest.source, variables, supplied)
         for resource in instance.resources:
@@ -59,6 +61,13 @@ def _applications(manifest: Manifest, commands: Commands) -> list[Application]:
     # Applying a template only stores it.
     is_template = uses and re.search(r"""kind["']? *: *["']?Template\b""", manifest.source.text.text)
     return [one for one in uses if one.parameters is not None or not is_template]
+
+
+def _without_blanks(use: Application) -> Application:
+    def real(values: Mapping[str, str]) -> dict[str, str]:
+        return {name: value for name, value in values.items() if not _BLANK.search(value)}
+
+    return use._replace(replaced=real(use.replaced), parameters=real(use.parameters or {}))
 
 
 def _replaced(

@@ -68,7 +68,7 @@ def _missed(source: Source, understood: set[int]) -> Iterator[str]:
     """Yield the words of the lines that fill and apply a file, and that contain none of the `understood` offsets."""
     for line in re.finditer(r"(?:.*[\\|]\r?\n)*+.*", source.text.text):
         code = line[0].partition("#")[0]
-        deploys = _FILLS.search(code) and re.search(r"\b(?:kubectl|oc) .{0,200}?\b(?:apply|create|new-app) ", code)
+        deploys = _FILLS.search(code) and re.search(r"\b(?:kubectl|oc)\s.{0,200}?\b(?:apply|create|new-app)\s", code)
         if deploys and understood.isdisjoint(range(*line.span())):
             yield from re.findall(r"[\w.-]+", code)
 
