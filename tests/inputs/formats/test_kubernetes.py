@@ -350,6 +350,12 @@ def test_service_variables(has_links, expected):
     assert codes(with_edge(hub, service("hub"))) == expected
 
 
+@pytest.mark.parametrize(("port", "expected"), [(5672, GAP), (8080, [])])
+def test_image_whose_tag_names_a_broker(port, expected):
+    container = {"image": "corp/suite:v3-rabbitmq", "ports": [{"containerPort": port}], "volumeMounts": []}
+    assert codes(with_edge(workload("other", container=container))) == expected
+
+
 def test_script_starts_a_broker_in_another_image():
     container = {"image": "alpine", "command": ["sh", "-c", "sleep 1; mosquitto -c /mosquitto/config/mosquitto.conf"]}
     report = with_edge(config_map("hub", "edge"), workload("hub", container=container), service("hub"))

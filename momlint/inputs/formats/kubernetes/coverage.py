@@ -13,7 +13,7 @@ from momlint.inputs.formats.kubernetes.containers import Started
 from momlint.inputs.formats.kubernetes.manifests import Manifest
 from momlint.inputs.formats.kubernetes.objects import Resource
 from momlint.inputs.formats.kubernetes.registry import has_operator
-from momlint.inputs.formats.kubernetes.relevance import RELEASES, product_of, references
+from momlint.inputs.formats.kubernetes.relevance import RELEASES, mentions_broker, product_of, references
 from momlint.inputs.formats.kubernetes.workloads import is_stopped
 from momlint.inputs.formats.leftovers import leftovers
 from momlint.inputs.formats.model import Project, Service
@@ -24,6 +24,7 @@ from momlint.source.files import RecordingFiles
 from momlint.source.values import Scalar, walk
 
 _SCRIPT = r"(?:^|[/.])(?:(?:ba|a|da)?sh|cp|curl|envsubst|rabbitmq(?:ctl|admin))$"
+_BROKER_PORTS = ("1883", "8883", "4222", "5671", "5672", "61616")
 
 
 class Coverage:
@@ -58,6 +59,11 @@ class Coverage:
         if is_broker:
             self.brokers.append(pod)
             self._claimed.update(started.files.values())
+        elif image := _unrecognised_broker(pod, started):
+            message = "this container seems to run a broker, but momlint does not recognise its image"
+            problem = image.problem(message, "mount the broker's configuration file from the repository")
+            if problem not in self._cluster.project.problems:
+                self._cluster.project.problems.append(problem)
         if is_broker or script:
             self._objects.update([] if pod.owner.kind in STORES else [pod.owner.key])
             self._read.update(started.variables)
@@ -100,6 +106,15 @@ class Coverage:
                     read = (key for key in table if one.data.get(key) in self._read)
                     ranges += [(table.at[key].start, (table.scalar(key) or table.at[key]).end) for key in read]
         return leftovers(manifest.file, manifest.source.text, ranges)
+
+
+def _unrecognised_broker(pod: Pod, started: Started) -> Scalar | None:
+    """Return the image if its tag names a product, and the container has a broker's port but no config."""
+    ports = {one.value for path, one in walk(pod.container) if path == ("ports", "containerPort")}
+    if ports.isdisjoint(_BROKER_PORTS) or any(product_of(name, one.value) for name, one in started.files.items()):
+        return None
+    tag = pod.image.rpartition("/")[2].partition(":")[2]
+    return pod.container.scalar("image") if mentions_broker(f"image: {tag}") else None
 
 
 def _stores(workloads: Iterable[Resource]) -> set[tuple[str, str, str]]:
