@@ -42,13 +42,17 @@ def dead_filters(outcomes: Outcomes, locate: Callable[[Place], object] = lambda 
                 first = arc.entries[shadow]
                 takes = "everything" if first.given is None else f"`{first.given.filter}`"
                 reported.add(entry.place)
+                is_two_way = locate(entry.place) in map(locate, _used_in_reverse(relay, usage, number))
+                is_harmless = is_two_way and not first.deny and (first.strip, first.add) == (entry.strip, entry.add)
+                remedy = "limit it to the other direction" if is_two_way else "remove it"
                 yield Draft(
                     "MOM805",
                     entry.place,
                     f"filter `{entry.given.filter}` is never used: an earlier entry for {takes} matches first",
-                    help="move this filter above the earlier entry, or remove it",
+                    help=f"move this filter above the earlier entry, or {remedy}",
                     related=(RelatedDraft(first.place, "this entry matches first"),),
-                    label="never used",
+                    label="used only in the other direction" if is_two_way else "never used",
+                    noted=is_harmless,
                     data={"filter": entry.given.filter},
                 )
             elif arc.tail in standing_by or (relay.language.syntax == "amqp" and not usage.has_messages(arc.tail)):
@@ -66,6 +70,16 @@ def dead_filters(outcomes: Outcomes, locate: Callable[[Place], object] = lambda 
                     label="never used",
                     data={"filter": entry.given.filter},
                 )
+
+
+def _used_in_reverse(relay: Relay, usage: Usage, number: int) -> Iterator[Place]:
+    """Yield the places of the unshadowed filters in the opposite direction of an arc's connection."""
+    arc = relay.arcs[number]
+    for other in relay.outs[arc.head]:
+        back = relay.arcs[other]
+        if (back.head, back.connection) == (arc.tail, arc.connection):
+            shadowed = usage.shadows(other)
+            yield from (entry.place for position, entry in enumerate(back.entries) if position not in shadowed)
 
 
 def _standing_by(relay: Relay) -> set[int]:

@@ -10,6 +10,7 @@ from momlint.native.executable_launch import Program, Startup, options, start
 from momlint.native.form import Address, At, Broker, NativeFile, Token
 from momlint.native.mqtt import MOSQUITTO
 from momlint.native.mqtt.bridges import Connection, add_connection
+from momlint.native.mqtt.mosquitto_examples import report_examples
 from momlint.native.mqtt.mosquitto_listeners import Listeners
 from momlint.native.mqtt.mosquitto_refusals import Refusals
 from momlint.native.mqtt.mosquitto_syntax import Line, is_bridge_setting, is_known, lines_of, section_of
@@ -296,6 +297,8 @@ class _Reader:
             return
         try:
             files = self.context.files.folder(self.native.file, line.value, ".conf")
+            if not files:
+                report_examples(self.native, line, self.context.files)
         except (OSError, ValueError) as error:
             report_unread(self.native, line.at, line.value, error)
             return

@@ -133,7 +133,9 @@ class Refusals:
                 yield Refusal(at, f"`{key}` comes after a security setting", "move it to the top of the file")
         elif key.startswith(("plugin_opt_", "auth_opt_")) and (text, "plugin") not in self.open:
             self.open[text, "plugin"] = at  # One move fixes all the options, so only the first is reported.
-            yield Refusal(at, "this option comes before any `plugin` in its file", "move the `plugin` line above it")
+            if self.version.at_least(1, 5):
+                help_ = "move the `plugin` line above it; only releases before 1.5 accept this order"
+                yield Refusal(at, "this option comes before any `plugin` in its file", help_)
         elif key == "mount_point" or key in _NEED_LISTENER or (is_security and self.per_listener):
             releases = () if (text, "any listener") in self.open else SINCE_2_1
             older = RELEASES[:2] if key == "mount_point" and all(one.key == "port" for one in self.listeners) else ()
