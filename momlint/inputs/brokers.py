@@ -87,6 +87,7 @@ def read_service(project: Project, service: Service, workspace: Workspace, *, wi
         native.problems += service.problems
         native.has_config = all(native.file not in one for one in (project.texts, project.origins, native.origins))
         native.ports_known &= not service.unmanaged
+        native.has_own_network = not (service.shares_network or service.unmanaged or service.container.config)
         if project.examples:
             mark_examples(native, project.examples, service.extra_hosts)
     return native

@@ -188,6 +188,8 @@ class NativeFile:
     unknown_counts: list[Problem] = field(default_factory=list)
     #: Whether `file` is a configuration file, and not the packaging file of a broker without one.
     has_config: bool = True
+    #: Whether the broker is known to have its own network stack. Other services may join that stack.
+    has_own_network: bool = False
     #: Other files that reading depended on, such as ACLs, property files and ``.env``.
     consulted: list[str] = field(default_factory=list)
     #: The real locations of the `texts` that the reader generated.

@@ -6,7 +6,8 @@ since: "0.2.0"
 file: mosquitto.conf
 why: >-
   An MQTT broker allows one connection per client id. The second connection disconnects the first, which reconnects and
-  disconnects the second. Neither bridge stays up.
+  disconnects the second. Neither bridge stays up. This rule also warns about Strimzi MirrorMaker resources that share a
+  Kafka Connect group id.
 remedy: >-
   Give each connection a unique client id.
 mend: >-

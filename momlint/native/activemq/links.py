@@ -8,6 +8,7 @@ from dataclasses import replace
 from momlint.native.activemq.connectors import DECLARE_PEERS
 from momlint.native.activemq.default_ttl import check_default_ttl
 from momlint.native.activemq.duplicates import check_duplicates
+from momlint.native.activemq.logins import check_logins
 from momlint.native.activemq.model import Bridge, Connector, settings_of
 from momlint.native.activemq.permissions import allows
 from momlint.native.activemq.topic_links import ALSO_QUEUES, topic_links
@@ -31,6 +32,7 @@ def connect(files: Sequence[NativeFile], network: Network) -> None:
         for connector in settings_of(native).connectors
         for one in brokers.bridges(native, connector)
     ]
+    check_logins(brokers.files, bridges, network)
     brokers.settle_permissions(bridges)
     for native in files:
         native.links[:] = [link for link in native.links if brokers.keep(native, link)]

@@ -129,6 +129,8 @@ class Settings(Member):
     no_advisories: dict[str, At] = field(default_factory=dict)
     #: The plugin of each broker key. Linking removes those that allow everything to every connector.
     authorisation: dict[str, Authorisation] = field(default_factory=dict)
+    #: The location and users of the ``simpleAuthenticationPlugin``, by broker key.
+    logins: dict[str, tuple[At, set[str]]] = field(default_factory=dict)
     #: The location and message of each setting that is not modelled and matters only in a network, by broker key.
     unmodelled: dict[str, list[tuple[At, str]]] = field(default_factory=dict)
 

@@ -8,6 +8,7 @@ from typing import Final
 from momlint.native.activemq.config import Config, attribute
 from momlint.native.activemq.connectors import DECLARE_PEERS, read_connector
 from momlint.native.activemq.forwards import read_forwards
+from momlint.native.activemq.logins import read_logins
 from momlint.native.activemq.model import Connector
 from momlint.native.activemq.multicast import group_of
 from momlint.native.activemq.permissions import read_authorisation
@@ -59,6 +60,8 @@ def _read_broker(config: Config, element: Element, key: str, name: str) -> None:
         settings.no_advisories[key] = element.attributes["advisorySupport"].at
     if authorisation := read_authorisation(element):
         settings.authorisation[key] = authorisation
+    if logins := read_logins(element):
+        settings.logins[key] = logins
     settings.unmodelled[key] = list(unmodelled(element))
     settings.forwards += read_forwards(config, element, key)
     uris = element.attributes.get("networkConnectorURIs") or element.child("networkConnectorURIs")

@@ -42,9 +42,9 @@ def expand_uris(config: Config, core: Element) -> None:
 def read_cluster(config: Config, element: Element) -> None:
     """Record a cluster connection."""
     config.check(element, "cluster-connection", "a cluster connection")
-    config.advertise(element.child("connector-ref"))
     name, limit = element.attributes.get("name", Token("cluster", element.at)), element.value("max-hops")
     cluster = Cluster(name.text, (limit or name).at, hops=config.whole("max-hops", limit, 1))
+    cluster.announced = config.advertise(element.child("connector-ref"))
     static = element.child("static-connectors")
     only = None if static is None else static.attributes.get("allow-direct-connections-only")
     cluster.direct = config.truth("allow-direct-connections-only", only, default=False, unknown=True)

@@ -10,11 +10,13 @@ from __future__ import annotations
 
 from typing import TypeAlias
 
+from momlint.native.addresses import is_loopback
 from momlint.native.artemis.ends import Brokers, is_match
 from momlint.native.artemis.model import BY_CLUSTER, DISCOVERY, STOCK_QUEUES, Cluster, Server, server_of
 from momlint.native.artemis.prefixes import EVERYTHING, NOTHING, AddressSet
 from momlint.native.discovery import Discovery
 from momlint.native.form import Address, Broker, Link, NativeFile
+from momlint.native.refused_links import is_fully_read, report_refused
 
 #: The addresses that travel from one broker to another, by sender and receiver.
 Carried: TypeAlias = dict[tuple[str, str], AddressSet]
@@ -29,6 +31,7 @@ def link_clusters(brokers: Brokers, discovery: Discovery) -> Carried:
         clusters.find_seeds(node, discovery)
     for node, known in clusters.known().items():
         clusters.add(node, known)
+        clusters.check_announced(node)
     return clusters.carried
 
 
@@ -72,6 +75,16 @@ class _Clusters:
             for seed in found:
                 self.named[node].append(self.counterpart(cluster, seed))
                 self.join(node, self.named[node][-1])
+
+    def check_announced(self, node: _Node) -> None:
+        """Report a member that announces a loopback address to members outside its container or machine."""
+        address, native = self.clusters[node].announced, self.brokers.files[node[0]]
+        if address is None or not is_loopback(address.host) or not native.has_own_network or not is_fully_read(native):
+            return
+        members = (self.brokers.files[one[0]] for one in self.clusters if self.group[one] == self.group[node])
+        if any(one is not native and one.has_own_network for one in members):
+            message = f"this broker announces `{address.text}` to its cluster, so the other members cannot reach it"
+            report_refused(native, address.at, message, "use a host name that the other members can resolve")
 
     def join_through(self, node: _Node, seed: Address) -> None:
         """Join the members that list the same external seed, because they belong to its cluster."""

@@ -78,15 +78,17 @@ class Config(XmlConfig):
         if given := element.value("routing-type"):
             self.server.routing_types.append((link, given))
 
-    def advertise(self, ref: Element | None) -> None:
-        """Record the connector that this broker gives to its peers."""
+    def advertise(self, ref: Element | None) -> Address | None:
+        """Record the connector that this broker gives to its peers, and return its first address."""
         uri = None if ref is None else self._connector(ref)
-        for address in () if uri is None else parse_uri(uri):
+        addresses = [] if uri is None else list(parse_uri(uri))
+        for address in addresses:
             if address.unknown or re.search(r"[{}]|__", address.host):
                 self.server.is_template = True
             elif address.host not in ANY_HOST:
                 self.server.advertised.add((address.host, address.port))
             self.add_host(address)
+        return addresses[0] if addresses else None
 
     def add_host(self, address: Address) -> None:
         """Record a host name of this broker, if other brokers could use it."""

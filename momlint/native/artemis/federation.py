@@ -39,6 +39,7 @@ def read_federation(config: Config, element: Element) -> None:
         config.native.peers += addresses[:1]
         key = child.attributes.get("name")
         stream = f"{called}.{child.name if key is None else key.text}"
+        _check_has_policy(config, child)
         taken: list[Filters] = []
         policies, outward = list(_policies(config, child, known)), child.name == "downstream"
         last = next((one for one in reversed(policies) if one.name == "address-policy"), None)
@@ -49,6 +50,12 @@ def read_federation(config: Config, element: Element) -> None:
                 config.server.queue_policies.append(
                     read_queue_policy(config, policy, stream, addresses, outward=outward)
                 )
+
+
+def _check_has_policy(config: Config, stream: Element) -> None:
+    if stream.child("policy") is None and not config.partial and not config.lacks_xml:
+        message = f"this {stream.name} names no policy, so it federates nothing"
+        config.native.report("MOM805", stream.at, message, 'add `<policy ref="NAME"/>`', label="never used")
 
 
 def _policies(config: Config, stream: Element, known: dict[str, Element]) -> Iterator[Element]:

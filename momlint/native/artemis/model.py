@@ -41,6 +41,8 @@ class Cluster:
     carries: AddressSet = EVERYTHING
     carries_at: At | None = None
     balancing: str = "ON_DEMAND"
+    #: The address at which the other members connect to this one.
+    announced: Address | None = None
 
 
 class QueuePolicy(NamedTuple):

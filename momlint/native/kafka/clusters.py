@@ -4,11 +4,12 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Iterator, Sequence
+from itertools import product
 
-from momlint.native.form import NativeFile, Pass
+from momlint.native.form import Link, NativeFile, Pass
 from momlint.native.kafka.flows import Flow
 from momlint.native.kafka.globs import covers
-from momlint.native.kafka.hosts import SITE, is_local
+from momlint.native.kafka.hosts import SITE, is_local, is_route_to
 from momlint.native.network import Network
 
 
@@ -149,8 +150,37 @@ def _skip_local_copies(files: Sequence[NativeFile], names: dict[tuple[str, str],
             is_local_copy = link.other is not None and names[link.other] == names[native.id, link.broker]
             if is_local_copy and any(one.add for one in link.passes):
                 native.links.remove(link)
+                if _copies_its_output(link):
+                    message = "both aliases of this flow are one cluster, so it copies its own topics to longer names"
+                    help_ = "correct the bootstrap servers, or exclude the renamed topics"
+                    native.report("MOM807", link.at, message, help_, label="replicates its own output")
+                    continue
                 message = "momlint does not check a flow whose source and target are the same cluster"
                 native.incomplete(link.at, message, "make sure that `topics` does not match the renamed topics")
+
+
+def _copies_its_output(link: Link) -> bool:
+    """Return whether a flow within one cluster passes every topic, and has no exclusions besides the defaults."""
+    add = next((one.add for one in link.passes if one.filter == "*" and not one.denied), "")
+    if not add or link.other is None or link.other[1] == link.broker:
+        return False
+    return all(one.at == link.at and not covers(one.filter, f"{add}{add}x") for one in link.passes if one.denied)
+
+
+def _report_twin_sites(files: Sequence[NativeFile]) -> None:
+    """Report flows with equal aliases whose sources are routes to different copies of their local Strimzi cluster."""
+    sites: dict[tuple[str, str, str], dict[str, tuple[NativeFile, Link]]] = defaultdict(dict)
+    for native in files:
+        hosts = {one.key: sorted(one.hosts) for one in native.brokers}
+        for link in native.links:
+            target = link.other[1] if link.other else ""
+            for route, own in product(hosts.get(link.broker, ()), hosts.get(target, ())):
+                if is_route_to(route, own):
+                    sites[link.broker, target, own][route] = native, link
+    for native, link in (one for routes in sites.values() if len(routes) > 1 for one in routes.values()):
+        message = "another site uses the same aliases; if the sites mirror each other, their topics loop"
+        help_ = "name each alias after its site; a new alias renames the replicated topics"
+        native.incomplete(link.at, message, help_)
 
 
 def connect(files: Sequence[NativeFile], network: Network) -> None:
@@ -162,3 +192,4 @@ def connect(files: Sequence[NativeFile], network: Network) -> None:
         _report_merged_connectors(files, names)
     network.set_guard("kafka", {"once": once, **_guard(files, names)})
     _skip_local_copies(files, names)
+    _report_twin_sites(files)

@@ -36,6 +36,14 @@ def is_local(hosts: Collection[str]) -> bool:
     return all("." not in name or name.endswith(".svc") for name in names)
 
 
+def is_route_to(external: str, local: str) -> bool:
+    """Return whether an external address is named after the Strimzi Service in a `canonical` local one."""
+    service = re.split("[. ]", local)[0]
+    if not service.endswith("-kafka-bootstrap") or not is_local([local]) or is_local([external]):
+        return False
+    return re.match(rf"{re.escape(service.removesuffix('bootstrap'))}(?:\w+-)?bootstrap\b", external) is not None
+
+
 def canonical(server: str, namespace: str) -> str:
     """Write the name of a Kubernetes Service in one way. All listeners of a Strimzi cluster get the same name."""
     match = _SERVICE.fullmatch(server)

@@ -9,6 +9,7 @@ from momlint.inputs.formats.kubernetes.cluster import Cluster, Pod
 from momlint.inputs.formats.kubernetes.objects import Resource, tables
 from momlint.inputs.formats.kubernetes.operators.mirror_drafts import draft_problems
 from momlint.inputs.formats.kubernetes.operators.mirror_procedures import replacement_problem
+from momlint.inputs.formats.kubernetes.operators.mirror_workers import Workers
 from momlint.native.context import Request
 from momlint.native.kafka.connect_api import merged
 from momlint.native.kafka.hosts import NAMESPACE
@@ -36,6 +37,10 @@ def read(cluster: Cluster) -> None:
             _add(cluster, pod)
     for pod, problem in draft_problems([one for one in cluster.pods if one.owner.kind == "KafkaMirrorMaker2"], cluster):
         pod.requests, pod.problems = [], [problem]
+    workers = Workers()
+    for pod in [one for one in cluster.pods if one.owner.kind == "KafkaMirrorMaker2"]:
+        with cluster.reading(pod.owner):
+            workers.check(pod)
     for resource in cluster.of_kind("KafkaConnector"):
         with cluster.reading(resource):
             _add(cluster, _connector(resource, cluster))

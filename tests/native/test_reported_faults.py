@@ -1,0 +1,123 @@
+"""Tests faults from public bug reports and their corrected twins. Each test names the source of its expected result."""
+
+import json
+
+import pytest
+
+from tests.brokers.activemq import broker, connector
+from tests.inputs.formats.test_strimzi import resource
+from tests.inputs.support import check, codes, write
+
+REFUSED = ["MOM808 warning"]
+
+
+@pytest.fixture(autouse=True)
+def _folder(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+
+
+def found(files):
+    write(files)
+    return codes(check())
+
+
+def compose(image, path, configs, **more):
+    services = {name: {"image": image, "volumes": [f"./{name}.cfg:{path}"], **more} for name in configs}
+    files = {f"{name}.cfg": text for name, text in configs.items()}
+    return {"compose.yaml": f"services: {json.dumps(services, indent=1)}\n", **files}
+
+
+def mirror(name, source, target, worker=None, config=None, servers=None, override=None):
+    hosts = servers or [f"{one}.example:9092" for one in (source, target)]
+    clusters = [{"alias": source, "bootstrapServers": hosts[0]}]
+    clusters.append({"alias": target, "bootstrapServers": hosts[1], "config": config or {}})
+    mirrors = [{"sourceCluster": source, "targetCluster": target, "sourceConnector": {"config": override or {}}}]
+    spec = {"connectCluster": worker or target, "clusters": clusters, "mirrors": mirrors}
+    return {f"{name}.yaml": resource("KafkaMirrorMaker2", name, spec)}
+
+
+def test_strimzi_writes_to_the_connect_cluster():
+    """Source: `KafkaMirrorMaker2Connectors` in Strimzi 0.41."""
+    assert found(mirror("one", "east", "hub", worker="east")) == ["MOM813 error"]
+    assert found(mirror("one", "east", "hub")) == []
+    override = {"producer.override.bootstrap.servers": "hub.example:9092"}
+    assert found(mirror("one", "east", "hub", worker="east", override=override)) == []
+
+
+def test_strimzi_resources_need_their_own_groups():
+    """Source: `KafkaMirrorMaker2AssemblyOperator` deletes the connectors that its resource does not list."""
+    write(mirror("one", "east", "hub"))
+    assert found(mirror("two", "west", "hub")) == ["MOM809 warning"]
+    assert found(mirror("two", "west", "hub", config={"group.id": "two"})) == []
+    assert found(mirror("two", "west", "north")) == []
+    assert found(mirror("two", "east", "hub")) == []
+
+
+@pytest.mark.parametrize(("cluster", "expected"), [("main", ["MOM816 note"] * 2), ("other", [])])
+def test_sites_with_role_aliases_are_not_proved(cluster, expected):
+    """Source: `MirrorSourceConnector.isCycle` looks only for the target's alias."""
+    for site, peer in (("east", "west"), ("west", "east")):
+        servers = f"{cluster}-kafka-bootstrap-data.apps.{peer}.example:443", "main-kafka-bootstrap:9092"
+        write(mirror("mirror", "remote", "local", servers=servers), site)
+    assert codes(check()) == expected
+
+
+@pytest.mark.parametrize(
+    ("more", "expected"),
+    [("", "MOM807 error"), ("topics=orders", "MOM816 note"), ("topics.exclude=a.*", "MOM816 note")],
+)
+def test_mirror_within_one_cluster(more, expected):
+    """Source: `MirrorSourceConnector.shouldReplicateTopic`."""
+    text = f"clusters=a,b\na.bootstrap.servers=k:9092\nb.bootstrap.servers=k:9092\na->b.enabled=true\n{more}\n"
+    assert found({"mm2.properties": text}) == [expected]
+
+
+@pytest.mark.parametrize("secured", ["east", "hub"])
+@pytest.mark.parametrize(
+    ("login", "anonymous", "expected"),
+    [
+        ("", "false", REFUSED),
+        ('userName="other"', "false", REFUSED),
+        ('userName="link"', "false", []),
+        ('userName="${user}"', "false", []),
+        ("", "true", []),
+    ],
+)
+def test_activemq_connector_logs_in_at_both_ends(secured, login, anonymous, expected):
+    """The refusals were seen on ActiveMQ 5.17.2."""
+    plugins = {"east": "", "hub": ""}
+    plugins[secured] = (
+        f'<plugins><simpleAuthenticationPlugin anonymousAccessAllowed="{anonymous}"><users>'
+        '<authenticationUser username="link" password="p" groups="g"/></users></simpleAuthenticationPlugin></plugins>'
+    )
+    east = broker("east", connector("hub", login), more=plugins["east"])
+    assert found({"east.xml": east, "hub.xml": broker("hub", more=plugins["hub"])}) == expected
+
+
+def artemis(own, peer, body):
+    return f"""<configuration xmlns="urn:activemq"><core xmlns="urn:activemq:core">
+<connectors><connector name="own">tcp://{own}</connector><connector name="peer">tcp://{peer}</connector></connectors>
+<acceptors><acceptor name="all">tcp://0.0.0.0:{own[-5:]}</acceptor></acceptors>
+{body.format("<static-connectors><connector-ref>peer</connector-ref></static-connectors>")}</core></configuration>"""
+
+
+@pytest.mark.parametrize(
+    ("announced", "on_host", "expected"),
+    [("localhost", False, REFUSED), ("0.0.0.0", False, REFUSED), ("east", False, []), ("localhost", True, [])],
+)
+def test_artemis_container_announces_loopback(announced, on_host, expected):
+    """Source: `ClusterConnectionImpl.nodeUP` connects to the announced connector."""
+    body = '<cluster-connections><cluster-connection name="c"><connector-ref>own</connector-ref>{}'
+    body += "</cluster-connection></cluster-connections>"
+    east, west = ("localhost:61616", "localhost:61617") if on_host else ("east:61616", "west:61617")
+    configs = {"east": artemis(f"{announced}:61616", west, body), "west": artemis(west, east, body)}
+    path, more = "/var/lib/artemis-instance/etc-override/broker.xml", {"network_mode": "host"} if on_host else {}
+    assert found(compose("apache/activemq-artemis", path, configs, **more)) == expected
+
+
+@pytest.mark.parametrize(("reference", "expected"), [("", ["MOM805 warning"]), ('<policy ref="p"/>', [])])
+def test_artemis_upstream_needs_a_policy(reference, expected):
+    """Source: `FederationUpstream.deployPolicyRefs`."""
+    body = f'<federations><federation name="f"><upstream name="u">{{}}{reference}</upstream>'
+    body += '<address-policy name="p"><include address-match="a"/></address-policy></federation></federations>'
+    assert found({"broker.xml": artemis("east:61616", "hub.example:61616", body)}) == expected
