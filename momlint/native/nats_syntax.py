@@ -25,6 +25,10 @@ _BLANK: Final = re.compile(r"(?:[ \t\r\n,;]|#[^\n]*|//[^\n]*)+")
 _SPACE: Final = re.compile(r"(?:[ \t\r\n]|#[^\n]*|//[^\n]*)+")
 _KEY: Final = re.compile(r"\"([^\"\n]*)\"|'([^'\n]*)'|([^\s=:{}\[\],#;\"']+)")
 _TO_VALUE: Final = re.compile(r"[ \t]*(?:[:=][ \t]*)?(?:(?:\r?\n[ \t]*)+(?=[{\[]))?")
+#: Line breaks before a separator, or before a value that is alone on its line.
+_TO_NEXT_LINE: Final = re.compile(
+    r"""\s*+(?:[:=][ \t]*|(?=(?:"[^"\n]*"|'[^'\n]*'|[\w$.]++(?::[/0-9]\S*)?)[ \t\r,]*(?:[\n#}]|\Z)))"""
+)
 _QUOTED: Final = re.compile(r"\"((?:[^\"\\]|\\.)*)\"|'([^']*)'", re.DOTALL)
 _BARE: Final = re.compile(r"[^\s,;\]}#]+(?:(?<!//)#[^\s,;\]}]*)?")
 _ESCAPE: Final = re.compile(r"\\(?:x([0-9A-Fa-f]{2})|(.))", re.DOTALL)
@@ -92,9 +96,20 @@ class _Parser(Parser):
             if has_value:
                 self.value()
             return
-        if not has_value:
-            raise BadSyntax(f"the key `{name[:60]}` has no value", at)
+        self.find_value(name, at, gap[0], has_value=has_value)
         into.entries.append(Entry(name, at, self.value()))
+
+    def find_value(self, name: str, at: At, gap: str, *, has_value: bool) -> None:
+        """Check the `gap` after a key, and move to a value on a later line."""
+        # Only inside a map may a line break follow the separator.
+        needs_same_line = self.depth == 0 and bool(gap.strip())
+        if needs_same_line and "\n" in gap and not re.match(r"\s*\{", self.source):
+            refuse(self.native, at, "a line break follows the separator of this key", "start the value on this line")
+        if not has_value:
+            later = None if needs_same_line else _TO_NEXT_LINE.match(self.source, self.at)
+            if later is None or later.end() == len(self.source):
+                raise BadSyntax(f"the key `{name[:60]}` has no value", at)
+            self.at = later.end()
 
     def value(self) -> Value:
         start = self.at

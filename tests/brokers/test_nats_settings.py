@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import subprocess
+
 import pytest
 
 from momlint.access import Access
@@ -9,6 +11,7 @@ from momlint.inputs.opening import open_bytes
 from momlint.relayed.form import relay_of
 from tests.brokers.nats import on_loopback
 from tests.brokers.nats_accounts import deliveries
+from tests.brokers.processes import program
 from tests.budget import ALL
 from tests.inputs.support import check, codes, write
 from tests.native.judging import copies
@@ -129,3 +132,11 @@ def test_findings_without_a_manifest(case, tmp_path):
         tmp_path,
     )
     assert {one.code for one in check(tmp_path).findings} == ({"MOM804"} if case.startswith("two hub") else set())
+
+
+@pytest.mark.parametrize("gap", ["\n", ":\n ", "\n= "])
+@pytest.mark.parametrize("text", ["port%s4222", 'cluster { listen%s"localhost:1"\n}', "cluster%s{ port: 1 }"])
+def test_line_breaks_between_a_key_and_its_value(text, gap, tmp_path):
+    write({"nats.conf": text % gap + "\n"}, tmp_path)
+    server = subprocess.run([program("nats-server"), "-t", "-c", tmp_path / "nats.conf"], check=False)
+    assert bool(check(tmp_path).findings) == bool(server.returncode)

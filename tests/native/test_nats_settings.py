@@ -203,3 +203,21 @@ def test_the_advice_renames_the_one_gateway_that_differs():
     blocks = {"a": f"east, {entry}", "b": "west", "c": "wets"}
     write({f"{name}.conf": f"gateway {{ port: 7222, name: {text} }}" for name, text in blocks.items()})
     assert ["name that server's gateway `west`" in one.help for one in check().findings] == [True]
+
+
+def test_a_service_name_wins_over_the_name_of_a_shared_file():
+    service = {"image": "nats", "command": "-c /hub.conf", "volumes": ["./hub.conf:/hub.conf"]}
+    write({"compose.yaml": f"services: {dict.fromkeys(('hub', 'spare'), service)}", "hub.conf": HUB, "edge.conf": LEAF})
+    assert verdict(check()).startswith("Proved")
+
+
+@pytest.mark.parametrize(("name", "code"), [("gnatsd.conf", "MOM814 note"), ("nats.conf", "MOM813 error")])
+def test_version_1_ignores_unknown_settings(name, code):
+    write({name: "port: 4222\nauthorization { users: [{user: a, password: b, timeout: 1}] }"})
+    assert codes(check()) == [code]
+
+
+def test_a_server_with_an_unknown_image_and_a_missing_file():
+    service = {"image": "${IMAGE}", "command": "-js -c /etc/nats/nats.conf", "volumes": ["/etc/nats:/etc/nats"]}
+    write({"compose.yaml": f"services: {{bus: {service}}}", "edge.conf": LEAF})
+    assert codes(check()) == INCOMPLETE

@@ -52,6 +52,8 @@ def launch(container: Container, context: Context) -> NativeFile | None:
     given = {flag for flag, _ in options([*container.entrypoint, *container.command])}
     if given.intersection(_STREAMING_FLAGS) and given.isdisjoint(program.flags):
         program = program._replace(flags=_STREAMING_FLAGS)
+    if _has_only_server_flags(container):
+        container = container._replace(entrypoint=[container.service._replace(value="nats-server")])
     startup = start(program, container, context)
     if startup is None:
         return None
@@ -73,6 +75,16 @@ def launch(container: Container, context: Context) -> NativeFile | None:
         if flag in _FLAGS:
             _override(root, _FLAGS[flag], value.value, native.at(value))
     return read_server(startup, root, used, context)
+
+
+def _has_only_server_flags(container: Container) -> bool:
+    """Return whether the image is an unset variable, and the arguments load a server's configuration."""
+    if container.image_name or container.entrypoint or "${" not in container.image:
+        return False
+    flags = {flag: value.value for flag, value in options(container.command)}
+    name = (flags.get("c") or flags.get("config", "")).rpartition("/")[2]
+    # The configuration reloader takes the same file, and `-pid`.
+    return name in NATS.names and container.command[0].value.startswith("-") and "pid" not in flags
 
 
 def _bitnami_flags(native: NativeFile, container: Container, *, built_in: bool) -> Iterator[tuple[str, Sourced]]:

@@ -40,6 +40,8 @@ def validate(native: NativeFile, root: Map, used: set[str], version: Version, *,
     """Check a parsed file. Unless it `is_whole`, an unknown key may be a variable for another file."""
     # NATS Streaming embeds a server that accepts unknown settings.
     is_strict = is_whole and not native.problems and root.get("streaming", "stan") is None
+    # So does version 1, which was called gnatsd.
+    is_strict &= version.at_least(2) if version.numbers else not native.file.endswith("gnatsd.conf")
     _Validator(native, root, used, version, is_strict=is_strict).section(root, "server")
 
 

@@ -203,3 +203,12 @@ def test_malformed_and_oversized_files_are_reported(monkeypatch):
     first, second = (one.message for one in check().findings)
     assert "not valid JSON" in first
     assert "more than 2 containers" in second
+
+
+@pytest.mark.parametrize(("prefix", "expected"), [("", "Proved"), ("if ((; ", "Incomplete")])
+def test_a_sidecar_sets_up_rabbitmq(prefix, expected):
+    shovel = {"value": {"src-uri": "amqp://", "src-queue": "a", "dest-uri": "amqp://far.example", "dest-queue": "a"}}
+    script = f"{prefix}curl -X PUT localhost:15672/api/parameters/shovel/%2f/s -d '{json.dumps(shovel)}'"
+    sidecar = {"name": "c", "image": "alpine", "command": ["sh", "-c", script]}
+    write(task("bus", {"name": "r", "image": "rabbitmq:4-management"}, sidecar, networkMode="awsvpc"))
+    assert verdict(check()).startswith(expected)

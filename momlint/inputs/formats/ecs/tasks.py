@@ -185,6 +185,8 @@ def _unread_links(service: Service) -> list[Problem]:
     """Search a container that no product reads for signs of links."""
     container, at = service.container, service.container.service
     command = " ".join(word.value for word in (*container.entrypoint, *container.command))
+    if re.match(r"\S*\b(?:ba)?sh -\w*c ", command):
+        command = ""  # The shell evaluator reads it, and reports what it cannot follow.
     variables = (f"{name}={one.value}\n{one.value}" for name, one in container.environment.items())
     text = "\n".join([f"image: {container.image}", command, *variables]).encode(errors="replace")
     message = f"momlint does not read the container `{service.name}`, which may define links"
