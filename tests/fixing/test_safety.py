@@ -97,7 +97,7 @@ def test_the_weaker_bridge_is_removed(weak: str, strong: str, run: Run) -> None:
     ("north", "south", "reason"),
     [
         ("topic # both 2", "topic # both 0\nbridge_cafile ca.pem", "would lose TLS"),
-        ("topic a/# both", "topic a/# both\ntopic ${EXTRA}/# out", "does not model"),
+        ("topic a/# both", "topic a/# both\ntopic ${EXTRA}/# out", "placeholder `EXTRA`"),
         ("topic a/# both", "topic ${SITE:-a}/# both", "placeholder `SITE`"),
         ("topic a/# out", "topic a/# out", "`north` would no longer receive `a` from `south`"),
     ],

@@ -78,8 +78,6 @@ def separate_samples(files: Sequence[NativeFile]) -> None:
             taken.add(names[old])
         for link in native.links:
             link.passes = [_renamed(one, names) for one in link.passes]
-            if any(map(has_sample, link.passes)):
-                link.unmodelled = "has a topic with an unknown value"
 
 
 def _renamed(one: Pass, names: dict[str, str]) -> Pass:
