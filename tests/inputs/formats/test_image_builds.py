@@ -25,6 +25,7 @@ def step(text):
     return f"jobs:\n  one:\n    steps:\n    - {text}\n"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("file", "text"),
     [
@@ -104,6 +105,7 @@ ENABLE = (
 COPY = f"COPY baked.conf {CONFIG}"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("tag", "steps", "expected"),
     [
@@ -138,6 +140,7 @@ def test_a_run_instruction_edits_the_config(tag, steps, expected):
         assert "Sup3rSecret" not in run("check", ".", "--engine", "graph")[1]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("edit", ["", " && echo 'allow_anonymous true' >> /etc/mosquitto/mosquitto.conf"])
 @pytest.mark.parametrize(("copy", "expected"), [("COPY baked.conf /etc/mosquitto/conf.d/", LOOP), ("", [])])
 def test_the_debian_package_includes_its_fragments(edit, copy, expected):

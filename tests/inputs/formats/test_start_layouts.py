@@ -80,3 +80,11 @@ def test_a_blank_address_is_unknown(value, expected):
     script = f'echo "{mosquitto(value)}" > /m.conf; mosquitto -c /m.conf'
     report = checked(edge={"image": "eclipse-mosquitto", "environment": ["HUB_HOST="], "command": ["sh", "-c", script]})
     assert verdict(report).startswith(expected)
+
+
+def test_projects_that_share_only_a_helper_service_run_together():
+    for name, own, other in (("hub", 1884, 1885), ("edge", 1885, 1884)):
+        broker = {"image": "eclipse-mosquitto", "ports": [f"{own}:1883"], "volumes": [f"./{name}.conf:{CONFIG}"]}
+        write({f"compose.{name}.yaml": yaml.safe_dump({"services": {name: broker, "metrics": {"image": "agent"}}})})
+        write({f"{name}.conf": mosquitto(f"host.docker.internal:{other}")})
+    assert codes(check()) == ["MOM801 error"]

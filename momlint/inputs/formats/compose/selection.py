@@ -14,6 +14,7 @@ from momlint.inputs.formats.compose.loading import Model
 from momlint.inputs.formats.compose.sources import Sources
 from momlint.inputs.formats.filesystem import exists
 from momlint.native.labels import VARIANT_WORDS
+from momlint.native.registry import PRODUCTS
 from momlint.source.values import Invalid, Scalar, Table, folder_of, join
 
 #: The names that Compose looks for, in its order of preference.
@@ -146,15 +147,31 @@ class _Selector:
 
 
 def _are_alternatives(one: Model, other: Model) -> bool:
-    """Return whether two projects have a service in common, unless a shared network shows that both run."""
+    """Return whether two projects have a service in common, unless their networks or brokers show that both run."""
     networks = [_keys(model.root, "networks") for model in (one, other)]
     is_joined = any(
         "external" in _keys(own, key) for key in networks[0].keys() & networks[1].keys() for own in networks
     )
-    if one.services.keys().isdisjoint(other.services):
+    if one.services.keys().isdisjoint(other.services) or _have_different_brokers(one, other):
         return False
     differing = _identity(one, other) ^ _identity(other, one)
     return not (is_joined and differing and differing.isdisjoint(VARIANT_WORDS))
+
+
+def _have_different_brokers(one: Model, other: Model) -> bool:
+    """Return whether both projects run brokers, and these share no service name or port mapping."""
+    first, second = set(_broker_claims(one)), set(_broker_claims(other))
+    is_shared = first & {*second, *other.services} or second & {*one.services}
+    return bool(first and second) and not is_shared
+
+
+def _broker_claims(model: Model) -> Iterator[str]:
+    for name in model.services:
+        service = _keys(model.services, name)
+        image, ports = service.get("image"), service.get("ports")
+        if any(word in f"{name} {image.value if isinstance(image, Scalar) else ''}" for word in PRODUCTS):
+            yield name
+            yield from (one.value for one in ports if isinstance(one, Scalar)) if isinstance(ports, list) else ()
 
 
 def _identity(model: Model, other: Model) -> set[str]:
