@@ -49,6 +49,7 @@ def stem_of(file: str) -> str:
 
 def host_names_of(file: str) -> frozenset[str]:
     """Return the host names that a path suggests: ``north/mqtt/mosquitto.conf`` gives ``mqtt`` and ``north``."""
+    file = file.replace("/gnatsd.conf", "/nats.conf")  # `stem_of` keeps this name, because baselines record it.
     stem, folders = stem_of(file).lower(), file.lower().replace("\\", "/").split("/")[:-1]
     if stem in _LAYOUT_WORDS and stem in folders:
         return frozenset({stem, next((one for one in reversed(folders) if one not in _LAYOUT_WORDS), stem)})
