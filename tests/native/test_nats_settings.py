@@ -221,3 +221,8 @@ def test_a_server_with_an_unknown_image_and_a_missing_file():
     service = {"image": "${IMAGE}", "command": "-js -c /etc/nats/nats.conf", "volumes": ["/etc/nats:/etc/nats"]}
     write({"compose.yaml": f"services: {{bus: {service}}}", "edge.conf": LEAF})
     assert codes(check()) == INCOMPLETE
+
+
+def test_gnatsd_answers_to_the_name_of_its_folder():
+    write({"hub/gnatsd.conf": HUB, "edge/gnatsd.conf": LEAF})
+    assert check().summary.deployments == 1
