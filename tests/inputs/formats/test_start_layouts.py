@@ -75,7 +75,16 @@ def test_a_windows_path_leads_into_the_project(folder, expected):
     assert verdict(check()).startswith(expected)
 
 
-@pytest.mark.parametrize(("value", "expected"), [("$$HUB_HOST", "Incomplete"), ("$${HUB_HOST:-x.example}", "Proved")])
+@pytest.mark.parametrize(
+    ("value", "expected"),
+    [
+        ("$$HUB_HOST", "Incomplete"),
+        ("$$(echo $$OTHER)", "Incomplete"),
+        ("x.example$$(for p in $$(echo $$OTHER | tr , ' '); do echo $$p; done)", "Proved"),
+        ("x.example$$(for p in $$(echo $$OTHER | sed 's/,/ /g'); do echo $$p; done)", "Proved"),
+        ("$${HUB_HOST:-x.example}", "Proved"),
+    ],
+)
 def test_a_blank_address_is_unknown(value, expected):
     script = f'echo "{mosquitto(value)}" > /m.conf; mosquitto -c /m.conf'
     report = checked(edge={"image": "eclipse-mosquitto", "environment": ["HUB_HOST="], "command": ["sh", "-c", script]})

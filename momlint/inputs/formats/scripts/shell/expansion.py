@@ -41,7 +41,7 @@ def expand_pattern(shell: Shell, word: Word) -> str:
 
 def expand_fields(shell: Shell, words: Iterable[Word]) -> list[Str]:
     """Expand the words of a command."""
-    fields = []
+    fields: list[Str] = []
     for word in words:
         for parts in _braces(shell, word.parts):
             for chunks in _split(shell, _chunks(shell, parts)):
@@ -49,7 +49,9 @@ def expand_fields(shell: Shell, words: Iterable[Word]) -> list[Str]:
                 field = chunks[0].text.join(chunk.text for chunk in chunks)
                 is_pattern = any(not one.quoted and re.search(r"[*?]|\[.+\]", one.text.value) for one in chunks)
                 names = _glob(shell, _pattern(chunks)) if is_pattern and "://" not in field.value else []
-                if names or field.settled != "" or not field.value or any(chunk.quoted for chunk in chunks):
+                # An unset variable gives no argument, but `echo` may write it to a config, where it is unknown.
+                is_kept = any(chunk.quoted for chunk in chunks) or (fields and fields[0].value == "echo")
+                if names or field.settled != "" or not field.value or is_kept:
                     fields += [field.with_value(name) for name in names] or [field]
     return fields
 

@@ -163,6 +163,8 @@ class Interpreter(Shell):
         outer = self.stdin
         for stage in stages:
             self.stdin = self.capture(partial(self.run, stage))
+            if self.stdin.settled == "\n" and not any('"' in self._written(word) for word in stage.words):
+                self.stdin = self.stdin.with_value("\n")  # `echo $PEERS | tr , ' '` splits an optional list.
         self.stdout.append(self.read("-"))
         self.stdin = outer
         return self.status
