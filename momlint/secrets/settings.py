@@ -63,6 +63,11 @@ _ELEMENT_TEXT = re.compile(
 )
 _NAMED_BY = re.compile(r"""\b(?:[Nn]ame|[Kk]ey)["']?\s*[:=]\s*["']?$""")
 _VALUE_KEY = re.compile(r"""["']?[\s,]*+["']?([Vv]alue)(?=["']?\s*[:=])""")
+#: A value that directly precedes its name in the same object.
+_VALUE_BEFORE = re.compile(
+    r"""\b([Vv]alue)["']? *+[:=] *+(?:"(?:[^"\\]|\\.)*+"|'(?:[^']|'')*+'|[^\n]*+(?=\n)|[^\n,{}]*+)"""
+    r"""[\s,]*+["']?\w++["']?\s*+[:=]\s*+["']?\Z"""
+)
 _VALUE_ATTRIBUTE = re.compile(r"\svalue\s*=\s*")
 _PROPERTY_TAG = re.compile(r"<(?:\w+:)?(?:property|prop|entry|param|constructor-arg|set)\s")
 _TOPOLOGY = re.compile(r"""^[{ ]*+"?momlint"?:""", re.MULTILINE)
@@ -253,7 +258,7 @@ class Settings:
             if attribute := _VALUE_ATTRIBUTE.search(text, tag, close if close >= 0 else end + _CONTEXT):
                 return self._value(attribute.start() + 1, attribute.start() + len(" value"))
             return _group(_ELEMENT_TEXT.match(text, end + 1))
-        key = _VALUE_KEY.match(text, end)
+        key = _VALUE_KEY.match(text, end) or _VALUE_BEFORE.search(text, max(0, start - 10 * _CONTEXT), start)
         return self._value(*key.span(1)) if key else None
 
 
