@@ -11,6 +11,7 @@ from momlint.native.addresses import read_address
 from momlint.native.form import Address, NativeFile, Token
 from momlint.native.placeholders import unknown_names
 from momlint.native.rabbitmq.model import rabbit
+from momlint.native.refused_links import report_refused
 
 _PORTS: Final = {"amqp": 5672, "amqps": 5671}
 #: AMQP 1.0 names the virtual host in the query.
@@ -29,6 +30,13 @@ def first_address(native: NativeFile, uris: Sequence[Token]) -> Address | None:
         if len(remote) > 1:
             rabbit(native).alternatives.append(remote)
     return addresses[0]
+
+
+def check_empty_vhost(native: NativeFile, address: Address) -> None:
+    """Report an AMQP 0-9-1 URI whose path is a single slash. It names the empty virtual host, not ``/``."""
+    if address.host and not address.path and address.text.endswith("/"):
+        message = f"`{address.text}` ends with a slash, so it names an empty virtual host and the link cannot connect"
+        report_refused(native, address.at, message, "add the virtual host after the slash; write `%2f` for `/`")
 
 
 def _address(native: NativeFile, uri: Token) -> Address | None:
