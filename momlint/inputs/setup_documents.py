@@ -31,10 +31,14 @@ def instructions(
     found = Instructions({}, set())
     for file in documents:
         brokers = [one for one in endpoints if one.native.kind == "rabbitmq" and _is_near(file, one)]
-        if not brokers or any(one.native.links or one.native.peers for one in brokers):
+        if not brokers:
             continue
         text = _text(file, workspace)
         several = [one for one in brokers if any(one.slot == it.slot and one.name != it.name for it in brokers)]
+        if any(one.native.links or one.native.peers for one in brokers):
+            if _adds_federation(text, several):
+                found.unread.add(file)
+            continue
         if not several and "federation-upstream" not in text:
             continue  # A shovel within one broker is usually a maintenance step.
         for package, project in read_packages({file: DOCUMENT}, workspace).items():
@@ -45,6 +49,16 @@ def instructions(
             if uri_hosts(text) & _host_names(several):
                 found.unread.add(file)
     return found
+
+
+def _adds_federation(text: str, brokers: Sequence[Endpoint]) -> bool:
+    """Return whether a document federates brokers that other files link only with shovels."""
+    if "federation-upstream" not in text or not uri_hosts(text) & _host_names(brokers):
+        return False
+    from momlint.native.rabbitmq.model import Rabbit
+
+    servers = [one.native.server for one in brokers if isinstance(one.native.server, Rabbit)]
+    return any(one.shovels for one in servers) and not any(one.federations for one in servers)
 
 
 def _text(file: str, workspace: Workspace) -> str:

@@ -80,3 +80,7 @@ def test_a_document_without_brokers_is_incomplete():
     report = check()
     assert (codes(report), report.failures) == (["MOM816 note"], [])
     assert "hunter2" not in run("check", ".")[1]
+
+
+def test_federation_beside_a_scripted_shovel_is_incomplete():
+    assert outcome(upstream("south") + POLICY, **{"link.sh": HEAD + OUT}) == (["MOM816 note"], 1)
