@@ -41,6 +41,7 @@ def _former_names(opened: Opened, deployment: Deployment) -> Iterator[tuple[str,
     for joined in opened.joined.values():
         wiring = joined.wiring
         yield from ((name, wiring.names[id_]) for id_, name in deployment.former_names if id_ in wiring.names)
+        yield from wiring.spellings.items()
         for native in wiring.files.values():
             for address in native.addresses():
                 if name := wiring.name_at(native, address):

@@ -38,7 +38,8 @@ def merge(results: Iterable[FileResult], options: Options) -> Report:
             report.failures.append(result.failure)
             continue
         inputs.update(result.inputs)
-        renamed.update(dict.fromkeys(result.inputs, result.renamed))
+        for file in result.inputs if options.baseline.known else ():  # A file may belong to several deployments.
+            renamed[file] = renamed[file] | result.renamed if file in renamed else result.renamed
         report.summary.complete &= result.summary.complete
         matched_rules.update(result.matched_rules)
         findings.update(result.findings)

@@ -6,6 +6,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import NamedTuple
 
+from momlint.native.addresses import is_loopback
 from momlint.native.endpoints import EXTERNAL, PeerKey, Resolution
 from momlint.native.families import SEPARATORS, common_syntax, cross, default_prefix, translated
 from momlint.native.form import Address, At, Link, NativeFile, Pass
@@ -14,6 +15,9 @@ from momlint.native.naming import unique_names
 from momlint.native.network import MqttBridge, Queue
 from momlint.native.product import Syntax, load
 from momlint.native.queues import report_unchecked
+
+#: The usual ports of one MQTT broker: plain, TLS, and TLS for clients behind a firewall.
+_MQTT_PORTS = (1883, 8883, 443)
 
 
 @dataclass(slots=True)
@@ -84,6 +88,8 @@ class Wiring:
         self.guards = {name: family.guard for name, family in families.items()}
         self.implied: dict[str, list[Implied]] = {native.id: [] for native in files}
         self.blockable: list[tuple[Link, Sequence[Pass]]] = []
+        #: The name of the external broker that each spelling of an address reaches.
+        self.spellings: dict[str, str] = {}
         self._peers = peers
         self._subscriptions: dict[str, list[tuple[str, Syntax | None]]] = {}
         for name, filter_, syntax in manifest.subscriptions:
@@ -219,11 +225,13 @@ class Wiring:
             return None
         # The same placeholder or ambiguous name may stand for a different broker in each file.
         owner = native.id if self.resolution(native, address).kind in ("private", "ambiguous") else None
-        key = owner, *(link.external_id or (address.host, address.port, address.path, link.far_key))
+        key = owner, *(link.external_id or _external_id(native, address, link.far_key))
+        spelling = f"{address.text}/{link.far_key}" if link.far_key else address.text
         if key not in self._external:
-            name = reserve(f"{address.text}/{link.far_key}" if link.far_key else address.text, self._taken)
+            name = reserve(spelling, self._taken)
             self._external[key] = name
             self.implied[native.id].append(Implied(name, address.at, external=True))
+        self.spellings.setdefault(spelling, self._external[key])
         return self._external[key]
 
     def _standby(self, native: NativeFile, link: Link) -> Iterator[str]:
@@ -239,3 +247,10 @@ class Wiring:
                 )
             elif (name := self.name_at(native, address, link.far_key)) is not None and name in self._taken:
                 yield name
+
+
+def _external_id(native: NativeFile, address: Address, key: str) -> tuple[object, ...]:
+    """Identify the external broker at an address. Local ports stay separate, because they are often tunnels."""
+    if native.family.name == "mqtt" and address.port in _MQTT_PORTS and not is_loopback(address.host):
+        return "mqtt", address.host
+    return address.host, address.port, address.path, key

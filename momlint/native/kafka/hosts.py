@@ -13,6 +13,7 @@ SITE: Final = "alias "
 #: Aliases that name a role, and so mean a different cluster at each site.
 _ROLE: Final = re.compile(r"(?i)source|src|target|dest|dst|local|remote|upstream|downstream|^$")
 _SERVICE: Final = re.compile(r"([\w-]+)(?:\.([\w-]+)(\.svc(?:\.cluster\.local)?\.?)?)?(:\d+)?")
+_LOOPBACK: Final = re.compile(r"^(?:127\.0\.0\.1|0\.0\.0\.0|\[::1\])(?=:|$)")
 _STRIMZI: Final = re.compile(r"-kafka-(?:brokers|(?:\w+-)?bootstrap)$")
 
 
@@ -45,8 +46,8 @@ def is_route_to(external: str, local: str) -> bool:
 
 
 def canonical(server: str, namespace: str) -> str:
-    """Write the name of a Kubernetes Service in one way. All listeners of a Strimzi cluster get the same name."""
-    match = _SERVICE.fullmatch(server)
+    """Write localhost or a Kubernetes Service in one way. All listeners of a Strimzi cluster get the same name."""
+    match = _SERVICE.fullmatch(_LOOPBACK.sub("localhost", server))
     if match is None:
         return server
     name, stated, suffix, port = match.groups("")
