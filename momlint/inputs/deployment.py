@@ -39,7 +39,14 @@ def open_deployment(deployment: Deployment, workspace: Workspace, assumption: As
     natives.sort(key=lambda one: (not one.has_config, one.file, one.id))
     peers = dict(deployment.peers)
     parts = [
-        join(part, peers, names, join_similar=assumption == "similar-names", blocked=assumption == "blocked-links")
+        join(
+            part,
+            peers,
+            names,
+            join_similar=assumption == "similar-names",
+            blocked=assumption == "blocked-links",
+            check_external=assumption == "external-subscribers",
+        )
         for part in _parts(natives, peers)
     ]
     origins = {name: origin for project in projects for name, origin in project.origins.items()}

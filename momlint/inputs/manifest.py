@@ -68,6 +68,7 @@ def join_manifest(
         {file: one.name or "" for file, one in endpoints.items()},
         _settings(loaded, tuple(others), prefixes),
         join_similar=assumption == "similar-names",
+        check_external=assumption == "external-subscribers",
         blocked=assumption == "blocked-links",
     )
 

@@ -17,8 +17,8 @@ if TYPE_CHECKING:
     from momlint.source.origin import Origin
 
 #: A hypothesis about incomplete input: unknown filters pass everything, unevaluated access control blocks all that it
-#: can, or similar names are the same broker.
-Assumption: TypeAlias = Literal["open-filters", "blocked-links", "similar-names"]
+#: can, similar names are the same broker, or external brokers have subscribers like the checked ones.
+Assumption: TypeAlias = Literal["open-filters", "blocked-links", "similar-names", "external-subscribers"]
 
 
 @dataclass(slots=True)

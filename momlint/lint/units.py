@@ -17,6 +17,7 @@ from momlint.inputs.overview import deployment_count
 from momlint.inputs.units import units_of
 from momlint.lint.checks import run_checks
 from momlint.lint.deployments import finish_deployment
+from momlint.lint.external_copies import add_external_copies
 from momlint.lint.failures import guarded, undecided_file
 from momlint.lint.incomplete import account_for_gaps
 from momlint.lint.merging import merge
@@ -114,6 +115,7 @@ def lint_opened(opened: Opened, options: Options, services: FleetServices = _ALO
     result = run_checks(opened, options, services)
     result.summary.deployments = deployment_count(opened)
     account_for_gaps(result, opened, options, services)
+    add_external_copies(result, opened, options, services)
     checked = [one for part in opened.joined.values() for one in part.wiring.checked_queues]
     if queues := sum(bool(one.producers and one.consumers) for one in checked):
         result.proof.claims[Claim("queue reaches its consumers", "queues reach their consumers")] = queues

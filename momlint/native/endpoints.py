@@ -102,7 +102,7 @@ class Resolution(NamedTuple):
         "found", "closed", "declared", "claimed", "ignored", "ambiguous", "similar", "service", "private", "external"
     ]
     targets: tuple[str, ...] = ()
-    #: The ports of the Kubernetes Service in between, each with its container port if that is known.
+    #: The published port or the Kubernetes Service's ports, each with its container port if that is known.
     forwarded: tuple[tuple[int, int | None], ...] = ()
 
 

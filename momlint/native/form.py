@@ -176,6 +176,8 @@ class NativeFile:
     peers: list[Address] = field(default_factory=list)
     #: Whether `Broker.ports` lists every listener. If not, any port is accepted.
     ports_known: bool = True
+    #: The ports that accept only connections from the broker's own machine, with the location of the bind address.
+    loopback_ports: dict[int | None, At] = field(default_factory=dict)
     #: Whether the file can only be part of another broker's configuration.
     fragment: bool = False
     #: Whether the brokers run elsewhere, and are the same as those of other files that have a host in common.

@@ -58,12 +58,13 @@ def join(
     *,
     join_similar: bool = False,
     blocked: bool = False,
+    check_external: bool = False,
 ) -> Joined:
     """Join brokers into one topology. This modifies `files`, so each can be joined only once.
 
     `peers` holds the resolved addresses; by default they are resolved among `files`. `names` holds preferred names by
     broker id. `join_similar` links each address to the only broker that it resembles. `blocked` removes the topics
-    that unevaluated access control may block.
+    that unevaluated access control may block. `check_external` declares external brokers as ordinary ones.
     """
     if peers is None:
         peers = resolve_among([endpoint_of(native) for native in files])
@@ -74,6 +75,8 @@ def join(
             for key, one in peers.items()
         }
     wiring = Wiring(files, peers, names or {}, manifest or Manifest(), blocked=blocked)
+    for group in wiring.implied.values() if check_external else ():
+        group[:] = [one._replace(external=False) for one in group]
     problems = [problem for native in files for problem in native.problems]
     problems += [*address_problems(wiring), *client_id_clashes(wiring)]
     sources = (RoutedDocuments if wiring.routed else Documents)(wiring, in_manifest=manifest is not None).sources()

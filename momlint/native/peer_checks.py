@@ -5,11 +5,13 @@ from __future__ import annotations
 import json
 import re
 from collections.abc import Iterator
+from dataclasses import replace
 
 from momlint.findings import Problem, Severity
 from momlint.native import example_values
 from momlint.native.addresses import is_loopback
 from momlint.native.form import Address, Client, NativeFile
+from momlint.native.refused_links import is_fully_read
 from momlint.native.wiring import Wiring
 from momlint.words import listed
 
@@ -50,6 +52,8 @@ def _unresolved(wiring: Wiring, native: NativeFile, address: Address) -> Iterato
         help_ = f"correct the port; if a proxy forwards it, {_manifest(wiring, native, present[0], address)}"
         label = f"the broker listens on {listed(ports, plain=True) or 'no port'}"
         yield _problem("MOM808", native, address, message, help_, label, Severity.WARNING)
+    elif kind == "found" and present:
+        yield from _loopback_listener(wiring, native, address, present[0])
     elif kind == "ambiguous":
         message = f"the address `{address.text}` matches several brokers: {listed(targets, 10)}"
         yield _problem("MOM815", native, address, message, choose, "ambiguous address")
@@ -73,6 +77,17 @@ def _unresolved(wiring: Wiring, native: NativeFile, address: Address) -> Iterato
     elif kind == "service":
         message = f"the address `{address.text}` leads to a service that momlint does not recognise as a broker"
         yield _problem("MOM815", native, address, message, choose, "treated as external", Severity.NOTE)
+
+
+def _loopback_listener(wiring: Wiring, native: NativeFile, address: Address, target: NativeFile) -> Iterator[Problem]:
+    """Yield a problem if an address in another container leads to a listener that is bound to loopback."""
+    port = wiring.port_at(native, address)
+    are_apart = target is not native and native.has_own_network and target.has_own_network
+    if are_apart and port in target.loopback_ports and not is_loopback(address.host) and is_fully_read(target):
+        message = f"`{wiring.name_of(target)}` accepts only local connections on port {port}"
+        help_ = "bind the listener to an address that this broker can reach, and require a login there"
+        problem = _problem("MOM808", native, address, message, help_, "connection fails", Severity.WARNING)
+        yield replace(problem, related=(target.related(target.loopback_ports[port], "bound to loopback"),))
 
 
 def _manifest(wiring: Wiring, source: NativeFile, target: NativeFile, address: Address) -> str:

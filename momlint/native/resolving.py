@@ -163,7 +163,7 @@ class AddressIndex:
             found = [one for one in found if _series(one) == _series(source)] or found
             if source.native.family.routed:
                 found = [one for one in found if one.folders == source.folders] or found
-        return _decide(found, lambda _: True) if found else None
+        return _through_published(found, port) if found else None
 
     def _connects_back(self, other: Endpoint, source: Endpoint) -> bool:
         """Return whether brokers in the folder around `other` connect back to those around `source` over localhost.
@@ -185,7 +185,7 @@ class AddressIndex:
         if len(ports) > 1:
             # If every port used with this host belongs to a different neighbour, the host is their shared machine.
             found = {port: self._on_machine(source, port) or EXTERNAL for port in ports}
-            if len(set(found.values())) == len(ports) and all(one.kind == "found" for one in found.values()):
+            if len({one.targets for one in found.values() if one.kind in ("found", "closed")}) == len(ports):
                 resolution = found[address.port]
                 if source.native.id not in resolution.targets or address in source.native.peers:
                     return resolution
@@ -332,6 +332,16 @@ def _through_service(
     resolution = _decide(candidates, is_open)
     target = next(one for one in candidates if one.native.id in resolution.targets)
     return resolution._replace(forwarded=tuple(target.forwarded(host).items()))
+
+
+def _through_published(candidates: Sequence[Endpoint], port: int | None) -> Resolution:
+    """Choose among the brokers that have a port of the machine, and follow it into the container."""
+    resolution = _decide(candidates, lambda _: True)
+    placements = (one.placement for one in candidates)
+    inner, *others = {one.published.get(port or 0) if one and one.stack != "host" else None for one in placements}
+    if resolution.kind != "found" or port is None or inner is None or others:
+        return resolution
+    return _decide(candidates, lambda one: one.listens(inner))._replace(forwarded=((port, inner),))
 
 
 def _decide(candidates: Sequence[Endpoint], is_open: Callable[[Endpoint], bool]) -> Resolution:

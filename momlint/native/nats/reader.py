@@ -8,7 +8,7 @@ from __future__ import annotations
 from typing import Final
 from urllib.parse import unquote
 
-from momlint.native.addresses import ANY_HOST, read_address, read_port
+from momlint.native.addresses import ANY_HOST, is_loopback, read_address, read_port
 from momlint.native.config_tree import Entry, Map
 from momlint.native.context import Context
 from momlint.native.executable_launch import Startup
@@ -113,6 +113,7 @@ class _Reader:
         port = None if kind == "leafnodes" else PORTS.get(kind)
         if kind in ("cluster", "gateway") and not (block.get("listen", "port") or block.partial or self.root.partial):
             self.server.portless.add(kind)
+        bound: list[Address] = []
         for entry in block.entries:
             key, value = entry.key.lower(), text_of(entry)
             if value is None or not (key in ("listen", "port", "net", "host", "addr") or key.endswith("advertise")):
@@ -120,6 +121,8 @@ class _Reader:
             address = read_address(f":{value.text}" if key == "port" or read_port(value.text) else value.text, value.at)
             if address.host not in ANY_HOST and not unknown_names(address.host):
                 self.hosts.add(address.host)
+            if key != "port" and not key.endswith("advertise"):
+                bound.append(address)
             if key in ("listen", "port"):
                 port = address.port
                 self.native.ports_known &= port is not None
@@ -127,6 +130,8 @@ class _Reader:
                 self.server.ports[f"{kind} advertised"] = address.port
         if port is not None:
             self.server.ports[kind] = port
+            if bound and all(is_loopback(one.host) and one.host not in ANY_HOST for one in bound):
+                self.native.loopback_ports[port] = bound[0].at
 
     def name(self, block: Map, what: str) -> Token | None:
         """Return the name of a cluster or gateway if it is known. Servers with different names do not connect."""
