@@ -85,14 +85,15 @@ class Driver:
             time.sleep(0.02)
         self._ask("settle")
 
-    def observe(self, files, sent, subscribed):
+    def observe(self, files, sent, subscribed, late=()):
         """Count the deliveries by (producer's broker, destination, consumer's broker, subscription).
 
         `sent` and `subscribed` hold pairs of a broker and a destination. Raise `Refused` if a broker does not start.
+        The `late` subscriptions start after the messages were sent.
         """
         try:
             self._start(files)
-            for command, pairs in (("subscribe", subscribed), ("send", sent)):
+            for command, pairs in (("subscribe", subscribed), ("send", sent), *[("subscribe", late)] * bool(late)):
                 for pair in pairs:
                     self._ask(command, *pair)
                 self._ask("settle")

@@ -170,6 +170,34 @@ def test_copies_from_virtual_destinations(virtual, source, target, lists, copies
     assert [one.code for one in findings(files)] == ["MOM804"] * (copies - 1)
 
 
+@pytest.mark.parametrize("consumers", ["a", "b", "c", "abc"])
+@pytest.mark.parametrize("forwards_queues", [True, False])
+def test_local_virtual_topics_lose_nothing_if_the_queues_are_forwarded(consumers, forwards_queues, activemq):
+    attributes, excluded = 'duplex="true" networkTTL="2"', [] if forwards_queues else ["queue://>"]
+    links = {"c": [], **{name: [connector(peer, attributes, excluded=excluded)] for name, peer in ("bc", "ab")}}
+    files = {name: broker(name, *some, virtual=virtual_topic('local="true"')) for name, some in links.items()}
+    topics = [(name, "t") for name in files]
+    delivered = activemq.observe(files, topics, [*topics, *((name, "queue://Consumer.A.t") for name in consumers)])
+    assert [delivered[one, "t", other, "t"] for one in files for other in files] == [1] * 9
+    queued = Counter(sender for sender, _, _, destination in delivered.elements() if destination != "t")
+    assert queued == Counter("abc" if forwards_queues else consumers)
+
+
+@pytest.mark.parametrize(("local", "declared", "copies"), [("false", "b", 1), ("true", "b", 0), ("true", "ab", 1)])
+def test_a_late_consumer_of_a_local_virtual_topic_needs_its_queue_everywhere(local, declared, copies, activemq):
+    queue, virtual = (
+        '<destinations><queue physicalName="Consumer.A.t"/></destinations>',
+        virtual_topic(f'local="{local}"'),
+    )
+    links = {"b": [], "a": [connector("b")]}
+    files = {
+        name: broker(name, *some, virtual=virtual, more=queue * (name in declared)) for name, some in links.items()
+    }
+    delivered = activemq.observe(files, [("a", "t")], [("b", "t")], late=[("b", "queue://Consumer.A.t")])
+    assert delivered["a", "t", "b", "t"] == 1
+    assert delivered.total() == 1 + copies
+
+
 @pytest.mark.parametrize("seed", range(examples(60)))
 def test_random_composite_topics(seed, activemq, findings):
     draw, files = random.Random(seed), {}

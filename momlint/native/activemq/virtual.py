@@ -97,7 +97,8 @@ class _Checker:
         elif forward.affixes:
             help_ = (
                 "the connectors forward both the virtual topic and its queues, so a remote subscriber to the topic "
-                'causes a second copy; forward all of its queues and set `local="true"` on each `virtualTopic`'
+                'causes a second copy; declare all of its queues on every broker, forward them, and set `local="true"` '
+                "on each `virtualTopic`"
             )
         else:
             help_ = "let the connectors forward either the composite destination or its targets, but not both"
