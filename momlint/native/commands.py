@@ -12,6 +12,7 @@ from momlint.source.origin import Sourced
 
 _SERVER: Final = re.compile(
     r"(?:\S*/)?(?:mosquitto|nats-(?:streaming-)?server|gnatsd|rabbitmq-server|start_vernemq|artemis run"
+    r"|artemis-service (?:re)?start"
     r"|(?:emqx|nanomq|vernemq|activemq) (?:start|foreground|console)|bitnami/scripts/\w+/run\.sh|confluent/docker/run"
     r"|kafka-mirror-maker(?:\.sh)?|(?:kafka-run-class(?:\.sh)?|java) (?:.* )?kafka\.tools\.MirrorMaker"
     r"|(?:qd|sk)routerd|connect-(?:mirror-maker|distributed|standalone)(?:\.sh)?|java .*activemq.* start)(?!\S)"
@@ -38,6 +39,12 @@ def program_of(command: Sequence[Sourced]) -> str:
 def starts_broker(words: Sequence[str]) -> bool:
     """Return whether a command starts a supported product."""
     return _SERVER.match(" ".join(words)) is not None and _QUERY_FLAGS.isdisjoint(words)
+
+
+def artemis_instance(words: Sequence[str]) -> str | None:
+    """Return the folder of the Artemis instance that a command starts, if its path shows it."""
+    found = re.fullmatch(r"(.*)/artemis(?: run|-service (?:re)?start)", " ".join(words[:2]))
+    return posixpath.normpath(f"{found[1]}/..") if found else None
 
 
 def is_harmless(program: str) -> bool:

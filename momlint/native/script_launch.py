@@ -33,7 +33,7 @@ _OTHER_IMAGE: Final = re.compile(
 #: Images whose built-in configuration has no links, on any registry.
 _STOCK_IMAGE: Final = re.compile(
     r"(?:[^/]*[.:][^/]*)?/?rabbitmq|(?:.*/)?(?:(?:library|bitnami|bitnamilegacy|amd64|arm\d+v\d)/rabbitmq"
-    r"|(?:amq7|amq-broker-7)/amq-broker(?:-rhel\d+|-7\d-openshift)?"
+    r"|(?:amq7|amq-broker-7)/amq-broker(?:(?:-lts)?-rhel\d+)?|amq-broker-7\d-openshift"
     r"|(?:apache|rmohr|webcenter|symptoma|vromero|artemiscloud|arkmq-org)/(?:activemq|artemis|arkmq)[\w-]*)"
 )
 #: Start-up scripts that ship with the images.

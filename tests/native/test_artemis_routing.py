@@ -222,10 +222,14 @@ def test_multicast_bridge_to_an_anycast_address():
     [("--clustered", 0), ("--clustered --max-hops 1", 2), ("--static-cluster tcp://a:61616 --max-hops=1", 2)],
 )
 def test_cluster_that_the_image_creates(options, links):
-    service = f"{{image: apache/artemis:2.43.0, environment: {{EXTRA_ARGS: '{options}'}}}}"
-    write({"compose.yaml": f"services:\n  a: {service}\n  b: {service}\n"})
+    service = f"{{image: apache/artemis:2.43.0, environment: {{EXTRA_ARGS: '{options} %s'}}}}"
+    text = f"services:\n  a: {service}\n  b: {service}\n"
+    write({"compose.yaml": text % ("--host a", "--host b")})
     found = check()
     assert (codes(found), found.summary.links) == ([], links)
+    # Without `--host`, each member announces `localhost`.
+    write({"compose.yaml": text % ("", "")})
+    assert codes(check()) == ["MOM808 warning"] * 2
 
 
 @pytest.mark.parametrize("image", ["artemiscloud/activemq-artemis-broker", "amq7/amq-broker-rhel8"])

@@ -1,62 +1,63 @@
-"""Translates the cluster options of ``artemis create``, which the images run on their first start, to properties."""
+"""Parses the arguments of ``artemis create``."""
 
 from __future__ import annotations
 
 import re
+from collections.abc import Sequence
 from typing import Final
 
-from momlint.native.script_launch import ScriptLaunch
-from momlint.native.versions import Version
-from momlint.source.origin import Sourced
+from momlint.native.placeholders import PLACEHOLDER
 
 #: The options that add a cluster connection.
 CLUSTERED: Final = re.compile(r"--(?:clustered|static-?[cC]luster|replicated|shared-store)\b")
-_CLUSTER: Final = "clusterConfigurations.my-cluster"
-_GROUPS: Final = ("broadcastGroupConfigurations.bg-group1", "discoveryGroupConfigurations.dg-group1")
-#: The images whose start script reads ``AMQ_CLUSTERED``, and those of them that replace UDP discovery with JGroups.
-_AMQ_IMAGE: Final = re.compile("amq-broker|artemis-broker|arkmq-org-broker")
-_JGROUPS_IMAGE: Final = re.compile("amq-broker|-kubernetes")
+#: The options without a value.
+_SWITCH: Final = re.compile(
+    r"no-.*|clustered|replicated|shared-store|backup|failover-on-shutdown|force|silent|verbose|help|allow-anonymous"
+    r"|require-login|relax-jolokia|use-client-auth|paging|blocking|auto(?:create|delete)|[an]io|mapped|jdbc|windows"
+    r"|cygwin|linux|disable-persistence|purge-page-folders|support-advisory|suppress-internal-management-objects"
+)
+_ALIASES: Final = {"staticCluster": "static-cluster", "slave": "backup"}
 
 
-def created_properties(startup: ScriptLaunch) -> dict[str, Sourced]:
-    """Return the properties for the cluster that a container without a ``broker.xml`` creates, if any."""
-    options, switch = startup.variable("EXTRA_ARGS", "AMQ_EXTRA_ARGS"), startup.variable("AMQ_CLUSTERED")
-    version = startup.context.version
-    if switch is None or switch.value != "true" or not _AMQ_IMAGE.search(startup.image):
-        return _cluster_properties(options, version) if options and CLUSTERED.search(options.value) else {}
-    # Each instance announces its own address.
-    values = {"connectorConfigurations.artemis.params.host": "${BROKER_IP}", f"{_CLUSTER}.connectorName": "artemis"}
-    if _JGROUPS_IMAGE.search(startup.image):
-        names = map(startup.variable, ("APPLICATION_NAME", "PING_SVC_NAME", "OPENSHIFT_DNS_PING_SERVICE_NAME"))
-        service = "-".join(one.value for one in names if one) or "ping"
-        values |= {f"{group}.channelName": service for group in _GROUPS}
-        options = switch._replace(value="--max-hops 1")
-    own = {key: switch._replace(value=value) for key, value in values.items()}
-    return _cluster_properties(options or switch, version) | own
+class CreateOptions:
+    """The words after ``create``, in which an unknown value is ``${NAME}``. Option names have no leading dashes."""
 
+    def __init__(self, words: Sequence[str]) -> None:
+        #: The last value of each option, and the index of its word. The value of a switch is empty.
+        self.values: dict[str, str] = {}
+        self.positions: dict[str, int] = {}
+        #: The indices of the words that are neither options nor their values.
+        self.operands: list[int] = []
+        waiting = ""
+        for index, word in enumerate(words):
+            if word.startswith("--"):
+                name, equals, value = word[2:].partition("=")
+                name = _ALIASES.get(name, name)
+                self.values[name], self.positions[name] = value, index
+                waiting = "" if equals or _SWITCH.fullmatch(name) else name
+            elif waiting:
+                self.values[waiting], self.positions[waiting], waiting = word, index, ""
+            else:
+                self.operands.append(index)
+        #: Whether an option has an unknown name, or makes the broker read other settings.
+        self.is_unsupported = (
+            any(map(PLACEHOLDER.search, self.values))
+            or any(word.startswith("@") for word in (words[index] for index in self.operands))
+            or self.values.get("etc", "etc") != "etc"
+        )
 
-def _cluster_properties(arguments: Sourced, version: Version) -> dict[str, Sourced]:
-    """Return the properties for the cluster that the arguments create."""
+    @property
+    def cluster_option(self) -> str:
+        """Return the first option that adds a cluster connection, or an empty string."""
+        return next((name for name in self.values if CLUSTERED.fullmatch(f"--{name}")), "")
 
-    def option(name: str, default: str) -> str:
-        found = re.search(rf"""--{name}[ =]+["']?([^\s"']+)""", arguments.value)
-        return found[1] if found else default
+    def items(self, name: str) -> list[str]:
+        """Return the items of a comma-separated value."""
+        return [one.strip() for one in self.values.get(name, "").split(",") if one.strip()]
 
-    values = {
-        f"{_CLUSTER}.maxHops": option("max-hops", "1" if version.at_least(2, 44) else "0"),
-        f"{_CLUSTER}.messageLoadBalancingType": option("message-load-balancing", "ON_DEMAND"),
-    }
-    if static := option("static-?[cC]luster", ""):
-        nodes = {f"node{number}": uri for number, uri in enumerate(static.split(","))}
-        values[f"{_CLUSTER}.staticConnectors"] = ",".join(nodes)
-        for name, uri in nodes.items():
-            host, _, port = uri.partition("?")[0].rpartition("//")[2].partition(":")
-            values[f"connectorConfigurations.{name}.params.host"] = host
-            values[f"connectorConfigurations.{name}.params.port"] = port or "61616"
-    else:
-        values[f"{_CLUSTER}.discoveryGroupName"] = "dg-group1"
-        for group in _GROUPS:
-            values |= {f"{group}.groupAddress": "231.7.7.7", f"{group}.groupPort": "9876"}
-    if re.search(r"--(?:backup|slave)\b", arguments.value):
-        values["HAPolicyConfiguration"] = "BACKUP"
-    return {key: arguments._replace(value=value) for key, value in values.items()}
+    def port(self, base: str) -> str:
+        """Return a port with ``--port-offset`` added, or a placeholder if either number is unknown."""
+        numbers = (base, self.values.get("port-offset", "0"))
+        if all(re.fullmatch(r"-?[0-9]{1,9}", one) for one in numbers):
+            return str(sum(map(int, numbers)))
+        return found[0] if (found := PLACEHOLDER.search(" ".join(numbers))) else "${PORT}"

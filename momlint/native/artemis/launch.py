@@ -7,19 +7,22 @@ import re
 from typing import Final
 
 from momlint.native.artemis import ARTEMIS, is_properties
-from momlint.native.artemis.create_options import CLUSTERED, created_properties
+from momlint.native.artemis.create_options import CLUSTERED
+from momlint.native.artemis.created import OUTLINE
+from momlint.native.artemis.image_cluster import created_config
+from momlint.native.artemis.instance import instance_configs, report_replacements
 from momlint.native.artemis.reader import read_layers
 from momlint.native.context import Container, Context
 from momlint.native.form import NativeFile
 from momlint.native.script_launch import ScriptLaunch, Signature
 from momlint.source.files import File
-from momlint.source.generated import embedded
+from momlint.source.generated import TextBuilder, embedded
 from momlint.source.values import Scalar
 
 _SIGNATURE: Final = Signature(
     # Other projects also publish an image named `artemis`, so `launch` checks the publisher of that name.
     image=r"activemq-artemis|artemis-(?:broker|adoptopenjdk|centos|debian|ubuntu|alpine)|amq-broker|arkmq-org-broker",
-    server=r"""\bartemis["']?\s+run\b""",
+    server=r"""\bartemis(?:["']?\s+run|-service (?:re)?start)\b""",
     client=r"(?:^|\bartemis\s+)(?:producer|consumer|browser|queue|address|check|perf|transfer|shell)\b",
     config=r"broker\.xml",
     folder=r"(?:/(?:opt|usr|var|home)(?:/[^/\s]+)*)?/[\w.-]*(?:artemis|broker|amq)[\w.-]*/(?:etc(?:-override)?|conf)",
@@ -47,21 +50,30 @@ def launch(container: Container, context: Context) -> NativeFile | None:
         return None
     named = startup.search(r"""--broker[ =](?:file:)?([^\s"';]+)""")
     # The images copy `etc-override` over `etc` when they create the broker.
-    file = startup.config(named, sorted(startup.standard_paths(), key=lambda path: "etc-override" not in path))
+    standard = sorted(startup.standard_paths(), key=lambda path: "etc-override" not in path)
+    file = startup.config(named, [*instance_configs(startup), *standard])
+    if file is not None and OUTLINE.encode() in file.data:
+        report_replacements(startup)
     origins = {}
     if (inline := startup.variable("BROKER_XML")) and _is_inline_config(inline.value, container):
         name = f"{context.id}/BROKER_XML"
         file, origins[name] = embedded(name, Scalar.of(inline))
     files = _property_files(startup)
     system = {key.removeprefix(_SYSTEM): one for key, one in startup.properties.items() if key.startswith(_SYSTEM)}
-    created = created_properties(startup) if file is None else {}
-    if file is not None or files or system or created:
-        native = read_layers(file, files or (None if file else []), system, startup.context, created)
+    has_config = file is not None or bool(files)
+    if created := created_config(startup) if file is None else None:
+        builder = TextBuilder(Scalar.of(created))
+        builder.add(created.value, Scalar.of(created))
+        name = f"{context.id}/broker.xml"
+        file, origins[name] = builder.build(name)
+    if file is not None or files or system:
+        native = read_layers(file, files or (None if has_config else []), system, startup.context)
+        native.ports_known &= not created  # An image's start script may add acceptors.
     else:
         native = startup.stock()
     native.origins.update(origins)
-    _report_unread(startup, native, has_cluster=file is not None or bool(created))
-    return startup.finish(native, has_config=file is not None or bool(files))
+    _report_unread(startup, native, has_cluster=file is not None)
+    return startup.finish(native, has_config=has_config)
 
 
 def _is_inline_config(text: str, container: Container) -> bool:

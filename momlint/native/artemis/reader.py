@@ -24,7 +24,7 @@ from momlint.source.files import File
 from momlint.source.origin import Sourced
 
 #: The default names from `artemis create`, which do not identify a broker.
-_DEFAULT_NAMES: Final = frozenset(("0.0.0.0", "localhost", ""))
+_DEFAULT_NAMES: Final = frozenset(("0.0.0.0", "localhost", "127.0.0.1", ""))
 _SECTIONS: Final = frozenset(
     (
         *("configuration", "core", "connectors", "acceptors", "static-connectors", "diverts", "bridges", "bridge"),
@@ -37,21 +37,16 @@ _SECTIONS: Final = frozenset(
 def read(file: File, context: Context) -> NativeFile:
     """Read a ``broker.xml`` or a file of broker properties. Bad content becomes a problem, never an exception."""
     if file.name.lower().endswith((".properties", ".json")) or is_properties(file.data):
-        return read_layers(None, [file], {}, context, {})
-    return read_layers(file, None, {}, context, {})
+        return read_layers(None, [file], {}, context)
+    return read_layers(file, None, {}, context)
 
 
 def read_layers(
-    xml: File | None,
-    files: Sequence[File] | None,
-    system: Mapping[str, Sourced],
-    context: Context,
-    created: Mapping[str, Sourced],
+    xml: File | None, files: Sequence[File] | None, system: Mapping[str, Sourced], context: Context
 ) -> NativeFile:
     """Read `xml`, then apply the property `files` and the `system` properties. There must be at least one of them.
 
-    If `files` is None, the ``broker.properties`` next to `xml` applies. The properties in `created` stand for
-    the ``broker.xml`` that an image generates.
+    If `files` is None, the ``broker.properties`` next to `xml` applies.
     """
     native = NativeFile("artemis", [], brokers=[Broker("", TOP)], id=context.id, ports_known=False)
     config = Config(native, context)
@@ -62,7 +57,6 @@ def read_layers(
     remove_misplaced(config, core)
     expand_uris(config, core)
     properties = Properties(config, core)
-    properties.update(created)
     for file in [config.resource(Token("broker.properties", TOP))] if files is None else files:
         if file is not None:
             properties.load(file)

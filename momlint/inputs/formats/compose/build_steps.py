@@ -10,11 +10,14 @@ from momlint.findings import Problem
 from momlint.inputs.formats.compose.build_commands import substitute
 from momlint.inputs.formats.compose.dockerfile import Instruction, exec_form
 from momlint.inputs.formats.filesystem import Mount
+from momlint.inputs.formats.model import BuildStep
 from momlint.source.values import Scalar, join
 
 CONFIG_NAME = re.compile(r"(?<![\w.-])[\w.-]+\.(?:conf|cfg|config|hocon|json|properties|xml)\b")
 _WRITES = re.compile(r"\b(?:sed|awk|perl|envsubst|cp|mv|rm|ln|tee|patch|xmlstarlet|jq)\s|>")
 _GENERATES = re.compile(r"\b(?:curl|wget|python[\d.]*|ruby|node|j2|envtpl|gomplate|dockerize)\s")
+_CREATES_ARTEMIS = re.compile(r"""\bartemis["',\s]+create\b""")
+_CHANGES_INSTANCE = re.compile(r"\.(?:xml|py)\b|[\w}]/etc\b|\b(?:sed|perl) ")
 _INSTALLS_MOSQUITTO = re.compile(r"\bapt(?:-get)? [^;&|]{0,100}install [^;&|]{0,1000}(?<!\S)mosquitto(?![\w-])")
 #: The effect of a link or an API call depends on the running container. `find` and `xargs` hide the edited file.
 _UNSUPPORTED = re.compile(r"\b(?:ln|find|xargs)\s|rabbitmq(?:ctl|admin)|/api/")
@@ -26,12 +29,21 @@ def command_of(arguments: Scalar) -> list[Scalar]:
     return [arguments.with_value("/bin/sh"), arguments.with_value("-c"), arguments] if words is None else words
 
 
-def edit_command(instruction: Instruction, copies: Sequence[Mount], variables: Mapping[str, str]) -> list[Scalar]:
+def creates_instance(steps: Sequence[BuildStep]) -> bool:
+    """Return whether a step runs ``artemis create``. Any later step may change the generated ``broker.xml``."""
+    return any(_CREATES_ARTEMIS.search(" ".join(word.value for word in one.command)) for one in steps)
+
+
+def edit_command(
+    instruction: Instruction, copies: Sequence[Mount], variables: Mapping[str, str], *, has_instance: bool
+) -> list[Scalar]:
     """Return the command of a ``RUN`` that may write a config file and can be evaluated, or else no words."""
     at, script = instruction.arguments, _script(instruction)
     called = re.findall(r"""(?:^|&&|[;\n]|\b(?:ba)?sh )[ "\[]*+(?:[\w./${}-]*/)?([\w.-]+\.sh)\b""", script)
     may_write = _written_names(script, variables) or any(_is_copied(name, copies) for name in called)
-    if not may_write or _UNSUPPORTED.search(script) or "mount" in instruction.flags:
+    if not (may_write or has_instance or _CREATES_ARTEMIS.search(script)):
+        return []
+    if _UNSUPPORTED.search(script) or "mount" in instruction.flags:
         return []
     if not instruction.heredocs:
         return command_of(at)
@@ -41,13 +53,16 @@ def edit_command(instruction: Instruction, copies: Sequence[Mount], variables: M
     return command_of(Scalar(script, at.source, at.start, last.end))
 
 
-def unread_edit(instruction: Instruction, copies: Sequence[Mount], variables: Mapping[str, str]) -> tuple[Problem, ...]:
+def unread_edit(
+    instruction: Instruction, copies: Sequence[Mount], variables: Mapping[str, str], *, has_instance: bool
+) -> tuple[Problem, ...]:
     """Return the problem to report if a ``RUN`` that may change or move a copied config file is not evaluated."""
-    for name in _written_names(_script(instruction), variables):
-        if _is_copied(name, copies):
-            message = f"this `RUN` instruction may change or move `{name}`, and momlint does not run it"
-            return (instruction.arguments.problem(message, "copy or mount the finished file at its final path"),)
-    return ()
+    script = _script(instruction)
+    name = next((one for one in _written_names(script, variables) if _is_copied(one, copies)), None)
+    if name is None and not (has_instance and _CHANGES_INSTANCE.search(script)):
+        return ()
+    message = f"this `RUN` instruction may change or move `{name or 'broker.xml'}`, and momlint does not run it"
+    return (instruction.arguments.problem(message, "copy or mount the finished file at its final path"),)
 
 
 def installed_files(instruction: Instruction) -> Iterator[Mount]:

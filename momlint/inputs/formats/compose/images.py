@@ -13,6 +13,7 @@ from momlint.inputs.formats.compose.build_index import PRODUCT_WORD
 from momlint.inputs.formats.compose.build_steps import (
     CONFIG_NAME,
     command_of,
+    creates_instance,
     edit_command,
     installed_files,
     unread_edit,
@@ -288,8 +289,9 @@ class _Builder:
         copied = ContainerFiles(image.copies, "/", self._sources.access)
         image.copies += tuple(one for one in installed_files(instruction) if not copied.hides(one.target))
         variables = image.arguments | {name: value.value for name, value in image.environment.items()}
-        problems = unread_edit(instruction, image.copies, variables)
-        command = [word.sourced() for word in edit_command(instruction, image.copies, variables)]
+        created = creates_instance(image.steps)
+        problems = unread_edit(instruction, image.copies, variables, has_instance=created)
+        command = [word.sourced() for word in edit_command(instruction, image.copies, variables, has_instance=created)]
         if not command or not PRODUCT_WORD.search(f"{image.base} {self._content.value}".lower()):
             image.problems += problems
             return

@@ -14,6 +14,7 @@ _RELEVANT = (
     (b"mosquitto", rb"\b.{0,200} --?c"),
     (b"connect", rb"-mirror-maker|ors\b(?<=/connectors)"),
     (b"kafka", rb"(?:-mirror-maker|\.tools\.MirrorMaker)(?s:.{0,1000}?)-consumer\.config"),
+    (b"artemis", rb"[\"']?[\s\\]+create\b"),
     (b"1567", rb"[1-9]\b"),
     (b"/api/", rb"parameters|policies|definitions|bindings|exchanges|queues"),
     (b"federation-upstream", b""),

@@ -22,6 +22,7 @@ def overlay(
     container = service.container
     written = {visible(path): one for path, one in written.items()}
     mounts = [_mount(project, service, base, path, content) for path, content in written.items()]
+    mounts.sort(key=lambda one: written[one.target] is None)  # A removed folder does not hide a file written later.
     service.files = ContainerFiles([*mounts, *base.mounts], folder, base.access)
     if not written:
         return

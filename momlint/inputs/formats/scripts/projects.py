@@ -15,11 +15,13 @@ from momlint.inputs.formats import unread
 from momlint.inputs.formats.filesystem import ContainerFiles, Mount, container_path
 from momlint.inputs.formats.model import Project
 from momlint.inputs.formats.scripts import SUFFIXES, api_calls, detect
+from momlint.inputs.formats.scripts.artemis_instances import instances
 from momlint.inputs.formats.scripts.certainty import for_one_machine, open_guards, shared_subcommand, undecided
 from momlint.inputs.formats.scripts.folders import affects_routing, assumed_folders
 from momlint.inputs.formats.scripts.launches import Launch, launches
 from momlint.inputs.formats.scripts.leftovers import is_copied_config, unread_calls, unread_files
 from momlint.inputs.formats.scripts.runs import Run, record_inputs, run_command, unfinished
+from momlint.inputs.formats.scripts.shell.artemis import creation
 from momlint.inputs.formats.scripts.shell.disk import Disk
 from momlint.inputs.formats.scripts.shell.parameters import ARGUMENT
 from momlint.inputs.formats.scripts.shell.state import Call, State, Variable
@@ -131,6 +133,7 @@ def _with_results(project: Project, run: Run) -> Project | None:
     shell, text = run.shell, project.texts[project.file]
     found = api_calls.translate(shell)
     started = [*launches(project, shell.calls, shell.disk)]
+    started += instances(project, shell, {one.service.name for one in started})
     if not any(one.needed for one in started):
         if not found.setups and not project.problems and not _is_self_contained(run, text.text):
             return None
@@ -138,7 +141,7 @@ def _with_results(project: Project, run: Run) -> Project | None:
     _add_services(project, started)
     is_list = not text.text.startswith("#!") and not project.file.endswith(SUFFIXES)
     project.setups = [*for_one_machine(found.setups)] if is_list else found.setups
-    handled = found.done | {id(one.call) for one in started}
+    handled = found.done | {id(one.call) for one in started} | {id(one) for one in shell.calls if creation(one)}
     used = [*found.inputs, *(one for launch in started for one in launch.written if not is_copied_config(one))]
     project.problems += unread_calls(call for call in shell.calls if id(call) not in handled)
     project.problems += unfinished(run)

@@ -17,6 +17,7 @@ from momlint.inputs.formats.scripts.leftovers import is_copied_config, unread_ca
 from momlint.inputs.formats.scripts.overlay import moved, overlay
 from momlint.inputs.formats.scripts.reduction import broker_starts, reduce_command, words_of
 from momlint.inputs.formats.scripts.runs import Run, record_inputs, run_command, unfinished
+from momlint.inputs.formats.scripts.shell.artemis import CONFIG, creation
 from momlint.inputs.formats.scripts.shell.disk import Disk
 from momlint.inputs.formats.scripts.shell.state import Call, State, Variable
 from momlint.inputs.formats.scripts.shell.strings import MARKER, UNSET, Str, with_unknowns
@@ -121,6 +122,7 @@ class Startups:
         is_closed = "*" not in values and service.environment_known
         state = State(variables, files.working_dir, written, (), closed=is_closed, user="0")
         disk = Disk(files)
+        disk.image = container.image
         disk.stock = {path: one for path, one in stock_files(container.image, at).items() if not files.hides(path)}
         disk.extended = {path for one in earlier for path in one.shell.extended if path in written}
         run = run_command(words, state, disk, at, self._variables)
@@ -145,7 +147,7 @@ class Startups:
         project, shell = self._project, run.shell
         found = api_calls.translate(shell, service.name)
         project.setups += found.setups
-        handled = found.done | {id(call) for call in broker_starts(run)}
+        handled = found.done | {id(call) for call in (*broker_starts(run), *_creations(service, run))}
         problems = [*unread_calls(call for call in shell.calls if id(call) not in handled)]
         if not keeps_files:
             problems += unread_files(shell, {one.value for one in found.inputs})
@@ -168,6 +170,13 @@ def _files(service: Service) -> ContainerFiles:
     if not isinstance(service.files, ContainerFiles):
         raise TypeError(f"{service.name} is not a container")
     return service.files
+
+
+def _creations(service: Service, run: Run) -> list[Call]:
+    """Return the ``artemis create`` calls, except those of a build step whose result a volume hides."""
+    mounted, own = Disk(_files(service)), run.shell.disk
+    paths = ((one.call, one.folder + CONFIG) for one in map(creation, run.shell.calls) if one)
+    return [call for call, path in paths if own.is_opaque(path) or mounted.has(path) or not mounted.is_opaque(path)]
 
 
 def _may_write(call: Call, service: Service) -> bool:

@@ -25,7 +25,8 @@ def fork(shell: Shell, branches: Sequence[Callable[[], Status]], since: int) -> 
     for branch in branches:
         shell.state, shell.stdout, calls = before, [], len(shell.calls)
         outcome = _attempt(shell, branch, Guard(at, evidence))
-        if _handles_error(outcome):
+        is_idle = len(shell.calls) == calls and outcome.state.files is before.files
+        if _handles_error(outcome) or (is_idle and _lacks_installer(outcome)):
             del shell.calls[calls:]
         else:
             outcomes.append(outcome)
@@ -125,6 +126,13 @@ def _handles_error(outcome: Outcome) -> bool:
     return (
         outcome.jump.kind == "exit" or re.search(r"(?m)^curl .*\bX?(?:PUT|POST)\b", outcome.guard.evidence) is not None
     )
+
+
+def _lacks_installer(outcome: Outcome) -> bool:
+    """Return whether a branch exits after a test for an archive, which the user has to download."""
+    test = r"(?:! )?-[efrsL] \S+\.(?:zip|tgz|tar\.gz)"
+    is_exit = outcome.jump is not None and outcome.jump.kind == "exit"
+    return is_exit and re.fullmatch(rf"test {test}(?: \S+ {test})?", outcome.guard.evidence) is not None
 
 
 def _matches(subject: str | None, pattern: str) -> Status:

@@ -28,6 +28,7 @@ class Disk:
         self.files = files
         self.texts: dict[str, Text] = {}
         self.search = search
+        self.image = ""
         #: The image's own files, and the paths of its unseen files to which an earlier command has appended.
         self.stock: dict[str, Str] = {}
         self.extended: set[str] = set()

@@ -11,11 +11,13 @@ from momlint.inputs.formats.filesystem import container_path
 from momlint.inputs.formats.scripts.shell.arithmetic import calculate, integer
 from momlint.inputs.formats.scripts.shell.jq import jq
 from momlint.inputs.formats.scripts.shell.options import Options
+from momlint.inputs.formats.scripts.shell.outline_edits import ROUTING
 from momlint.inputs.formats.scripts.shell.patterns import expand_classes, regex
 from momlint.inputs.formats.scripts.shell.perl import perl
 from momlint.inputs.formats.scripts.shell.state import Shell
 from momlint.inputs.formats.scripts.shell.strings import Str
 from momlint.inputs.formats.scripts.shell.words import ESCAPE, unescape
+from momlint.native.artemis.created import OUTLINE
 
 _REFERENCE = re.compile(r"\$(\{)?([A-Za-z_]\w*)(?(1)\})", re.ASCII)
 
@@ -114,6 +116,8 @@ def _grep(shell: Shell, words: Sequence[Str]) -> Str | None:
         return None
     search = pattern.fullmatch if options.get("x") else pattern.search
     found = [line.plus("\n") for line in lines if bool(search(line.value)) != bool(options.get("v"))]
+    if not found and not ROUTING.search(text) and any(line.value == OUTLINE for line in lines):
+        return None
     shell.status = bool(found)
     return shell.at.join([] if options.get("q") else found)
 

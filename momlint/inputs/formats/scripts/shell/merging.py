@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 from collections.abc import Sequence
 
+from momlint.inputs.formats.scripts.shell.artemis import is_first_start
 from momlint.inputs.formats.scripts.shell.state import Guard, Shell, State, Variable
 from momlint.inputs.formats.scripts.shell.strings import Str
 
@@ -26,11 +27,13 @@ def merge_states(shell: Shell, states: Sequence[State], guard: Guard) -> State:
     variables = {name: _variable(name, [one.variables.get(name) for one in states], guard) for name in names}
     files = {}
     switched = _switched_fragment(shell, states, guard)
+    instances = tuple(f"{one}/" for one in shell.instances if is_first_start(guard, first, one))
     for path in dict.fromkeys(path for one in states for path in one.files):
         versions = [one.files[path] if path in one.files else shell.disk.read(path) for one in states]
         # After `[ -f FILE ] || create FILE`, the file has the created content.
         tested = re.findall(r"(?m)^test (?:! )?-[efds] (\S+)$", guard.evidence)
         is_created = path == switched or any(f"{path}/".startswith(first.path(name) + "/") for name in tested)
+        is_created |= path.startswith(instances)
         texts = [one or at.with_value("") for one in versions if one or not is_created]
         files[path] = merge_texts(shell, texts, at) if any(versions) else None
     return first._replace(

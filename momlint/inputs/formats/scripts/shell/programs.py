@@ -6,6 +6,7 @@ import re
 from collections.abc import Sequence
 from itertools import pairwise
 
+from momlint.inputs.formats.scripts.shell import artemis
 from momlint.inputs.formats.scripts.shell.state import Call, Shell
 from momlint.inputs.formats.scripts.shell.strings import Str
 from momlint.inputs.formats.scripts.shell.syntax import Status
@@ -33,6 +34,7 @@ def call(shell: Shell, words: Sequence[Str]) -> Status:
     line = " ".join([record.program, *(word.text for word in words[1:])])
     shell.calls.append(record)
     shell.trace.append(line)
+    artemis.apply(shell, record)
     for name in _changed_files(record):
         shell.write(name, shell.unknown_output())
     if record.program not in ("sleep", "mkdir", "chmod", "chown"):

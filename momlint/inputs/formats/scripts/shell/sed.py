@@ -8,10 +8,12 @@ from dataclasses import dataclass
 from typing import TypeAlias
 
 from momlint.inputs.formats.scripts.shell.options import Options
+from momlint.inputs.formats.scripts.shell.outline_edits import is_exact
 from momlint.inputs.formats.scripts.shell.patterns import regex
 from momlint.inputs.formats.scripts.shell.state import Shell
 from momlint.inputs.formats.scripts.shell.strings import MARKER, Str
 from momlint.inputs.formats.scripts.shell.syntax import Status
+from momlint.native.artemis.created import OUTLINE
 
 _ADDRESS = r"[1-9][0-9]{0,8}|\$|/(?:[^/\\]|\\.)++/"
 _FIELD = r"(?:\\.|(?!(?P=mark))[^\\])"
@@ -64,6 +66,8 @@ def sed(shell: Shell, words: Sequence[Str]) -> Status:
         is_unseen = shell.state.read(name, shell.disk) is None
         try:
             commands = [*_commands(shell, script, options)]
+            if is_unseen and shell.instances and name.endswith("broker.xml"):
+                raise _Unsupported  # This may be another path to a created file.
             if in_place and is_unseen and shell.state.closed and not _may_add_links(script, commands):
                 continue
             if in_place and is_unseen and all(map(_appends, commands)):
@@ -72,6 +76,8 @@ def sed(shell: Shell, words: Sequence[Str]) -> Status:
             if shell.is_partial(name) and not all(_is_decided(one, content) for one in commands):
                 raise _Unsupported
             result = Str(content.join(_edit(shell, commands, content, bool(options.get("n")))).pieces, content.doubt)
+            if OUTLINE in content.value and OUTLINE not in result.value:
+                raise _Unsupported
         except _Unsupported:
             result = shell.unknown_output()
         if in_place:
@@ -97,6 +103,8 @@ def _is_decided(command: _Command, content: Str) -> bool:
         return True
     if len(patterns) < len(command.addresses) + bool(command.pattern) or command.negated:
         return False  # The line numbers are unknown.
+    if OUTLINE in content.value:
+        return is_exact(patterns, command.text, content, is_range=len(command.addresses) == 2)
     if command.text.known and not _ROUTING.search(" ".join([command.text.value, *(one.pattern for one in patterns)])):
         return True
     return bool(patterns) and all(any(map(one.search, content.value.splitlines())) for one in patterns)

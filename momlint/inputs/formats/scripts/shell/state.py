@@ -12,6 +12,7 @@ from momlint.inputs.formats.filesystem import below, container_path
 from momlint.inputs.formats.scripts.shell.disk import ABRIDGED, REMOTE, Disk
 from momlint.inputs.formats.scripts.shell.strings import UNKNOWN, UNSET, Str
 from momlint.inputs.formats.scripts.shell.syntax import Statement, Status
+from momlint.native.artemis.created import OUTLINE
 from momlint.source.values import Invalid
 
 #: The work that one evaluation may do. A statement, a word and a processed line each take about one step.
@@ -153,6 +154,10 @@ class Shell(ABC):
         self.extended = set(disk.extended)
         #: The variables and commands that have switched a config fragment on or off.
         self.switches: set[str] = set()
+        #: The folders of the Artemis instances that were created.
+        self.instances = {
+            path.removesuffix("/etc/broker.xml") for path, one in state.files.items() if one and OUTLINE in one.value
+        }
         #: The last command that wrote each file.
         self.writers: dict[str, Str] = {}
         #: Whether an option or a switch variable kept its default, and whether to treat those as unknown instead.
@@ -227,7 +232,8 @@ class Shell(ABC):
 
     def is_partial(self, name: str) -> bool:
         """Return whether a file of the image has more lines than the known ones."""
-        return self.state.path(name) in self.extended or ABRIDGED in self.read(name).value
+        text = self.read(name).value
+        return self.state.path(name) in self.extended or ABRIDGED in text or OUTLINE in text
 
     def write(self, name: str, content: Str | None, *, append: bool = False) -> None:
         """Write a file, or remove it if `content` is None."""
