@@ -21,6 +21,11 @@ def _nanomq(name, peers):
     return "".join(f'bridges.mqtt.{p} {{\nserver = "mqtt-tcp://{p}:1883"\n{forwards}\n}}\n' for p in peers)
 
 
+def _rsmb(name, peers):
+    bridges = (f"connection {name}-{p}\naddress {p}:1883\ntopic t/# out\n" for p in peers)
+    return "listener 1883 INADDR_ANY\n" + "".join(bridges)
+
+
 def _nats(name, peers):
     remotes = ",\n".join(f'{{url: "nats-leaf://{p}:7422"}}' for p in peers)
     return f"server_name: {name}\nleafnodes {{\nport: 7422\nremotes: [{remotes}]\n}}\n"
@@ -81,12 +86,13 @@ def _qpid(name, peers):
     )
 
 
-#: The generator, the image, the path of the configuration in the container, and the command.
+#: The generator, the image if there is one, the path of the configuration in the container, and the command.
 PRODUCTS = {
     "mosquitto": (lambda _, peers: mosquitto(*peers), "eclipse-mosquitto", "/mosquitto/config/mosquitto.conf", None),
     "vernemq": (_vernemq, "vernemq/vernemq", "/vernemq/etc/vernemq.conf", None),
     "emqx": (_emqx, "emqx/emqx", "/opt/emqx/etc/emqx.conf", None),
     "nanomq": (_nanomq, "emqx/nanomq", "/etc/nanomq.conf", None),
+    "rsmb": (_rsmb, None, "/broker.conf", None),
     "nats": (_nats, "nats", "/nats.conf", "-c /nats.conf"),
     "rabbitmq": (_rabbitmq, "rabbitmq", "/etc/rabbitmq/definitions.json", None),
     "activemq": (_activemq, "apache/activemq-classic", "/opt/apache-activemq/conf/activemq.xml", None),
@@ -107,6 +113,6 @@ def environment(kind, random, prefix="n"):
         file = f"{name}/{target.rpartition('/')[2]}"
         files[file] = generate(name, sorted(peers))
         services[name] = {"image": image, "volumes": [f"./{file}:{target}"], "command": command}
-    if random.random() < 0.5:
+    if image and random.random() < 0.5:
         files["compose.yaml"] = yaml.safe_dump({"services": services})
     return files
