@@ -39,3 +39,21 @@ def test_an_early_nanomq_bridge_has_no_name(mode, expected):
     lines = "address=mqtt-tcp://hub:1883", f"bridge_mode={mode}", "forwards=t/#"
     write({"edge/nanomq.conf": "".join(f"bridge.mqtt.{one}\n" for one in lines), "hub.conf": mosquitto("edge")})
     assert codes(check()) == expected
+
+
+@pytest.mark.parametrize(
+    ("source", "target", "prefix", "expected"),
+    [
+        ("t/#", "#", "t/", ["MOM801 error"]),
+        ("t/#", "#", "up/", []),
+        ("t/a/+", "a/+", "", []),
+        ("+/a/#", "#", "", ["MOM816 note"]),
+        ("t/+/a", "+", "", ["MOM816 note"]),
+        ("t/#", "up/#", "", ["MOM816 note"]),
+    ],
+)
+def test_a_nanomq_wildcard_target_removes_levels(source, target, prefix, expected):
+    entry = f'{{local_topic = "{source}", remote_topic = "{target}", prefix = "{prefix}"}}'
+    write({"edge/nanomq.conf": f'bridges.mqtt.b {{ server = "mqtt-tcp://hub", forwards = [{entry}] }}'})
+    write({"hub.conf": mosquitto("edge")})
+    assert codes(check()) == expected

@@ -119,7 +119,12 @@ class TopicReader:
             return
         prefix += "" if before is None else before.text
         renamed = "" if other is None or other.text == given.text else other.text
-        yield from self.renamed(given, renamed, value.at, prefix)
+        if self.native.kind == "nanomq" and (strip := _dropped_levels(given.text, renamed)):
+            yield from self.passing(f"{strip}+/#" if renamed == "#" else given.text, value.at, strip, prefix)
+            if renamed == "#" and prefix and (parent := strip[:-1]):  # Only the prefix remains of the parent topic.
+                yield from self.passing(parent, value.at, parent, prefix)
+        else:
+            yield from self.renamed(given, renamed, value.at, prefix)
 
     def mapped(self, source: Entry | None, target: Entry | None) -> Iterator[Pass]:
         """Read a source filter and the template for the topic at the other end."""
@@ -166,3 +171,11 @@ class TopicReader:
             record_topic(self.native, at, topic, [""])
             before_level = not strip and not topic.startswith("/")
             yield Pass(filter_, strip, with_samples(self.native, add, at, before_level=before_level), at)
+
+
+def _dropped_levels(source: str, target: str) -> str:
+    """Return the literal prefix that NanoMQ removes if a wildcard target is the end of the source filter."""
+    if not re.search("[+#]", target) or unknown_names(source) or _SHARED.match(source):
+        return ""
+    head, found, tail = source.partition(target)
+    return head if found and not tail and head.endswith("/") and "+" not in head else ""
