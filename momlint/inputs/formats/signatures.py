@@ -309,6 +309,14 @@ SIGNATURES = (
         r"""apiVersion"? *: *["']?kafka\.strimzi\.io/""",
     ),
     Signature(
+        "the patch that starts a MirrorMaker flow",
+        "check the manifests with the connector states that apply after this command" + _EXCLUDE,
+        ("script",),
+        (b"sourceconnector&patch",),
+        r"\bpatch\s.{0,300}?sourceConnector.{0,5}state.{0,30}running",
+        is_command=True,
+    ),
+    Signature(
         "the Kafka Connect replication connector",
         _MIRROR,
         _ALL,

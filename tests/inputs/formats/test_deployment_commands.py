@@ -171,3 +171,44 @@ def test_broker_xml_variable():
         }
         write({"x.yaml": dump(workload("a", container=container))})
         assert verdict(check()).startswith(expected)
+
+
+HERE_DOCUMENT = f"cat > mosquitto.conf <<EOF\n{mosquitto('$PEER')}remote_username u\nremote_password hunter2x\nEOF\n"
+CREATE = "kubectl create configmap edge-config --from-file=mosquitto.conf\n"
+
+
+def with_script(script):
+    write({"deploy.sh": script, "all.yaml": dump(workload("edge"), service("edge"), *broker("hub", "edge"))})
+
+
+@pytest.mark.parametrize("start", ["", "PEER=$(kubectl get cm site -o name)\n", "PEER=$(echo $PEER)\n"])
+@pytest.mark.parametrize("tool", ["", "microk8s "])
+def test_a_here_document_becomes_a_config_map(start, tool):
+    with_script(start + HERE_DOCUMENT + tool + CREATE)
+    for value, expected in (("A=1", "--var PEER="), ("PEER=hub", "MOM801"), ("PEER=cloud.example", "Proved")):
+        output = run("check", ".", "--engine=graph", "--var", value)[1]
+        assert expected in output
+        assert "hunter2x" not in output
+
+
+@pytest.mark.parametrize(
+    "script",
+    [
+        HERE_DOCUMENT + "edit-config >> mosquitto.conf\n" + CREATE,
+        HERE_DOCUMENT + CREATE + HERE_DOCUMENT.replace("$PEER", "hub"),
+        f"put() {{\n{HERE_DOCUMENT}}}\nput\n{CREATE}PEER=hub\nput\n",
+        f"put() {{\n{HERE_DOCUMENT}}}\nput\n{CREATE}PEER=hub\nput\n{CREATE.replace('edge', 'other')}",
+        f'if [ -n "$(site)" ]; then PEER=hub; fi\n{HERE_DOCUMENT}{CREATE}',
+        HERE_DOCUMENT + "mv mosquitto.conf x\necho listener 1883 > mosquitto.conf\n" + CREATE[:-1] + " --from-file=x",
+    ],
+)
+def test_an_unread_here_document_is_reported(script):
+    with_script(f"PEER=cloud.example\n{script}")
+    assert verdict(check()).startswith("Incomplete")
+
+
+@pytest.mark.parametrize(("state", "expected"), [("running", GAP), ("stopped", [])])
+def test_a_patch_that_starts_a_mirror_is_reported(state, expected):
+    patch = f'[{{"op": "replace", "path": "/spec/mirrors/0/sourceConnector/state", "value": "{state}"}}]'
+    write({"b.yaml": dump(*broker("edge", "cloud.example")), "back.sh": f"kubectl patch kmm2 m \\\n -p '{patch}'"})
+    assert codes(check()) == expected

@@ -17,6 +17,7 @@ from momlint.inputs.formats.kubernetes.relevance import RELEASES, mentions_broke
 from momlint.inputs.formats.kubernetes.workloads import is_stopped
 from momlint.inputs.formats.leftovers import leftovers
 from momlint.inputs.formats.model import Project, Service
+from momlint.inputs.formats.scripts import SUFFIXES
 from momlint.inputs.formats.scripts.containers import evaluate_containers
 from momlint.native.context import Context
 from momlint.native.reading import read_container
@@ -88,7 +89,8 @@ class Coverage:
         for store in self._cluster.of_kind(*STORES):
             for value in () if store.key in self._objects else store.data.values():
                 file, text = value.source.file, value.source.text
-                if value.value == text.text and value not in self._read and file in self._cluster.project.covers:
+                is_generated = value.value == text.text or file.endswith(SUFFIXES)
+                if is_generated and value not in self._read and file in self._cluster.project.covers:
                     yield from leftovers(file, text, ())
 
     def gaps(self, manifest: Manifest) -> list[Problem]:

@@ -106,8 +106,13 @@ def created_stores(project: Project, resources: Sequence[Resource], nearby: Sequ
         for store in commands.stores:
             if (store.kind, store.name.value) in missing:
                 creators[store.key].append((store, commands))
+    supplied: set[Scalar] = set()
     for found in creators.values():
         (store, commands), *others = [one for one in found if not is_document(one[1].source)] or found
         if all(other.digest == store.digest for other, _ in others):
             project.texts.update((one.file, one.text) for one in commands.inputs)
+            supplied.update(store.data.values())
             yield store
+    for commands in nearby:
+        if commands.written and not commands.unread and all(one.scalar() in supplied for one in commands.written):
+            project.covers.add(commands.source.file)

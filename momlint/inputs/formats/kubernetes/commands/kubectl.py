@@ -8,8 +8,12 @@ from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field
 from typing import NamedTuple
 
+from momlint.findings import Problem
 from momlint.inputs.formats.kubernetes.commands.replacements import replacements
 from momlint.inputs.formats.kubernetes.objects import Exposure, Resource, store_of
+from momlint.inputs.formats.leftovers import leftovers
+from momlint.inputs.formats.scripts import SUFFIXES
+from momlint.inputs.formats.scripts.leftovers import copied_file, unread_files
 from momlint.inputs.formats.scripts.shell.options import Options
 from momlint.inputs.formats.scripts.shell.state import Call, Shell
 from momlint.inputs.formats.scripts.shell.strings import Str
@@ -44,6 +48,9 @@ class Commands:
     applications: list[Application] = field(default_factory=list)
     stores: list[Resource] = field(default_factory=list)
     exposures: list[Exposure] = field(default_factory=list)
+    #: The values of `stores` that the script itself writes, and the script's other link definitions.
+    written: list[Str] = field(default_factory=list)
+    unread: list[Problem] = field(default_factory=list)
 
 
 def is_document(source: Source) -> bool:
@@ -61,6 +68,11 @@ def read_commands(source: Source, shell: Shell) -> Commands:
     commands = reader.commands
     missed = set(_missed(source, reader.understood))
     commands.applications = [one for one in commands.applications if os.path.basename(one.file) not in missed]
+    if commands.written:
+        pieces = (piece for one in commands.written for piece in one.pieces)
+        used = [(one.start, one.end) for one in pieces if one.text == source.text.text[one.start : one.end]]
+        commands.unread += leftovers(source.file, source.text, used)
+        commands.unread += unread_files(shell, {one.value for one in commands.written})
     return commands
 
 
@@ -147,17 +159,27 @@ class _Reader:
             yield from (one._replace(parameters=parameters) for one in self._manifests(call, name.value))
 
     def _store(self, call: Call, options: Options) -> Iterator[Resource]:
-        """Yield the ConfigMap or Secret of a command whose sources are all unchanged files."""
+        """Yield the ConfigMap or Secret of a command whose sources are unchanged files or text from the script."""
         values: dict[str, Scalar] = {}
         for argument in options.all("from-file"):
             key, _, path = argument.value.rpartition("=")
             files = self._files(call, path)
-            if not files or any(one.doubt or one.value != one.pieces[0].source.text.text for one in files.values()):
+            known = {key or name: value for name, one in files.items() if (value := self._value(one))}
+            if not files or len(known) < len(files):
                 return
-            values |= {key or name: one.pieces[0].source.whole() for name, one in files.items()}
+            values |= known
         if values and not options.get("from-literal from-env-file"):
             kind = "Secret" if options.operands[1].value == "secret" else "ConfigMap"
             yield store_of(kind, options.operands[-1].scalar(), _literal(options.text("n namespace")), values)
+
+    def _value(self, content: Str) -> Scalar | None:
+        if copied_file(content):
+            return content.pieces[0].source.whole()
+        file = self.commands.source.file
+        if content.doubt or not file.endswith(SUFFIXES) or any(one.source.file != file for one in content.pieces):
+            return None
+        self.commands.written.append(content)
+        return content.scalar()
 
     def _expose(self, call: Call, options: Options, operands: str, namespace: str) -> None:
         target = re.match(r"(service|svc|deployment|statefulset)s?[ /]([\w-]+)(?!\S)", operands)

@@ -60,6 +60,8 @@ def unwrap(shell: Shell, words: Sequence[Str]) -> Sequence[Str] | None:
         return words[values.index("--") + 1 :]
     if program == "su" and (script := Options(words[1:], "c s").get("c")):
         return _inline(script)
+    if program in ("microk8s", "k3s", "k0s") and values[1:2] == ["kubectl"]:
+        return words[1:]
     if program == "ssh":
         return _ssh(shell, words)
     if program == "scp":
