@@ -19,7 +19,7 @@ def write(files, folder="."):
 
 def mosquitto(*addresses, port=1883, topic="t/# out", more=""):
     bridges = (f"connection c{n}\naddress {address}\ntopic {topic}\n{more}" for n, address in enumerate(addresses))
-    return f"listener {port}\n" + "".join(bridges)
+    return f"listener {port}\n{''.join(bridges)}".rstrip("\n") + "\nallow_anonymous true\n"
 
 
 def check(paths=".", **options):

@@ -121,3 +121,31 @@ def test_artemis_upstream_needs_a_policy(reference, expected):
     body = f'<federations><federation name="f"><upstream name="u">{{}}{reference}</upstream>'
     body += '<address-policy name="p"><include address-match="a"/></address-policy></federation></federations>'
     assert found({"broker.xml": artemis("east:61616", "hub.example:61616", body)}) == expected
+
+
+def mosquittos(version="2.0", **configs):
+    return compose(f"eclipse-mosquitto:{version}", "/mosquitto/config/mosquitto.conf", configs)
+
+
+@pytest.mark.parametrize(
+    ("version", "listener", "expected"),
+    [
+        ("2.0", "", REFUSED),
+        ("1.6", "", []),
+        ("2.0", "listener 1883 127.0.0.1", REFUSED),
+        ("2.0", "listener 1883 0.0.0.0", []),
+        ("2.0", "listener 1883 127.0.0.1\nlistener 1883 hub", []),
+    ],
+)
+def test_mosquitto_listens_on_loopback(version, listener, expected):
+    """Source: `listeners__start_local_only`."""
+    edge = "connection up\naddress hub\ntopic a out\n"
+    assert found(mosquittos(version, edge=edge, hub=f"{listener}\nallow_anonymous true\n")) == expected
+
+
+@pytest.mark.parametrize(("user", "client", "expected"), [("one", "b", ["MOM809 error"]), ("two", "a", [])])
+def test_mosquitto_user_name_replaces_the_client_id(user, client, expected):
+    """Source: `handle_connect.c`."""
+    edge = "connection up\naddress hub\ntopic a out\nremote_username {}\nremote_clientid {}\n"
+    hub = "listener 1883\nallow_anonymous true\nuse_username_as_clientid true\n"
+    assert found(mosquittos(east=edge.format("one", "a"), west=edge.format(user, client), hub=hub)) == expected

@@ -10,6 +10,7 @@ from momlint.native.mqtt.acl import permissions, restrict
 from momlint.native.mqtt.bridge_flag import apply_flags
 from momlint.native.mqtt.copies import split_copies
 from momlint.native.mqtt.filters import covers, overlap, published
+from momlint.native.mqtt.handshakes import check_handshakes
 from momlint.native.mqtt.samples import has_sample, mark_uncertain, may_overlap, separate_samples
 from momlint.native.mqtt.server import Access, server_of
 from momlint.native.network import Network
@@ -20,6 +21,8 @@ from momlint.native.support import support_of
 def connect(files: Sequence[NativeFile], network: Network) -> None:
     """Adjust the bridges of `files` to the brokers that they connect to."""
     separate_samples(files)
+    for native in files:
+        check_handshakes(native, network)
     for native in files:
         native.links[:] = [
             copy

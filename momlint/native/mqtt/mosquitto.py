@@ -90,6 +90,8 @@ class _Reader:
             self.current = one
             self.finish(one)
         self.listeners.finish()
+        if self.startup.has_config and not self.refusals.templates:
+            self.listeners.record_admissions()
         self.refusals.finish()
         return self.native
 
@@ -242,6 +244,9 @@ class _Reader:
             self.server.users[one.name] = user.text if user else ""
         if one.client_id is not None and not unknown_names(one.client_id.text):
             self.server.client_ids[one.name] = one.client_id.text
+        if not one.faulty and one.at.text not in self.refusals.templates:
+            settings = {key.removeprefix("remote_"): value.partition(" #")[0] for key, value in one.settings}
+            self.server.handshakes.append((one.addresses, settings))
         add_connection(self.native, one, widen=self.context.widen)
 
     def decide_echo(self, one: Connection) -> None:

@@ -6,12 +6,12 @@ import re
 from dataclasses import dataclass, field
 from typing import Final
 
-from momlint.native.addresses import ANY_HOST, read_port
+from momlint.native.addresses import ANY_HOST, is_loopback, read_port
 from momlint.native.context import Context
 from momlint.native.form import NativeFile, Token
 from momlint.native.mqtt.acl import Rule, read_acl
 from momlint.native.mqtt.mosquitto_syntax import Line, section_of
-from momlint.native.mqtt.server import Access, server_of
+from momlint.native.mqtt.server import Access, Admission, server_of
 from momlint.native.placeholders import unknown_names
 from momlint.native.support import support_of
 
@@ -25,6 +25,7 @@ _ACCESS_PLUGIN: Final = re.compile(r"auth|security|acl|jwt")
 class _Listener:
     port: int | None
     settings: dict[str, Line] = field(default_factory=dict)
+    host: str = ""
 
 
 class Listeners:
@@ -59,11 +60,13 @@ class Listeners:
             return
         if key == "listener":
             self.listen(line.words[0].text)
+            self.current.host = line.words[1].text if line.words[1:] else ""
             self._add_hosts(line.words[1:2])
         elif key == "port":
             self.default.port = read_port(line.words[0].text)
             self.declared.append(self.default)
         elif key == "bind_address":
+            self.default.host = line.words[0].text
             self._add_hosts(line.words[:1])
         elif key in _PLUGINS:
             self.plugins.append(line)
@@ -80,8 +83,7 @@ class Listeners:
 
     def finish(self) -> None:
         """Record the listeners, after the bridges have been added."""
-        uses_default = not self.declared or "bind_address" in self.general
-        for listener in [*([self.default] if uses_default else []), *self.declared]:
+        for listener in self._active():
             self._add(listener)
         first, *others = every = [*self.server.access.values()]
         unknown = Access(next((one.at for one in every if one.at), None))
@@ -94,6 +96,21 @@ class Listeners:
             # Access control does not apply to the broker's own bridges.
             if not _ACCESS_PLUGIN.search(line.raw):
                 support_of("mosquitto").check(self.native, "general", line.key, line.at)
+
+    def record_admissions(self) -> None:
+        """Record who may connect. Mosquitto 2 is local only without a listener, and needs a login with one."""
+        is_2 = bool(self.context.version.numbers) and self.context.version.at_least(2)
+        has_listener = not self.general.keys().isdisjoint(("listener", "port", "bind_address"))
+        for listener in self._active():
+            settings = {"allow_anonymous": "false"} if is_2 and has_listener else {}
+            settings |= {key: line.words[0].text for key, line in (self.general | listener.settings).items()}
+            is_local = (is_2 and not has_listener) or (is_loopback(listener.host) and listener.host not in ANY_HOST)
+            if listener.port not in self.server.websockets:
+                self.server.admissions.setdefault(listener.port, []).append(Admission(settings, is_local))
+
+    def _active(self) -> list[_Listener]:
+        uses_default = not self.declared or "bind_address" in self.general
+        return [self.default, *self.declared] if uses_default and self.default not in self.declared else self.declared
 
     def _add(self, listener: _Listener) -> None:
         port, settings = listener.port, self.general | listener.settings

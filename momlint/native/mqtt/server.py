@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass, field
 
-from momlint.native.form import At, NativeFile, Token
+from momlint.native.form import Address, At, NativeFile, Token
 from momlint.native.mqtt.acl import Rule
 
 
@@ -15,6 +15,14 @@ class Access:
     at: At | None = None
     rules: list[Rule] | None = None
     user_is_client_id: bool = False
+
+
+@dataclass(slots=True)
+class Admission:
+    """The settings of a Mosquitto listener that decide who may connect. Each key has the first word of its value."""
+
+    settings: dict[str, str]
+    is_local_only: bool
 
 
 @dataclass(slots=True)
@@ -35,6 +43,9 @@ class Server:
     mounts: dict[int | None, Token] = field(default_factory=dict)
     #: The ports of Mosquitto's WebSocket listeners, which a bridge cannot use.
     websockets: set[int] = field(default_factory=set)
+    #: Mosquitto's listeners by port, and the addresses and settings of its bridges. Templates have neither.
+    admissions: dict[int | None, list[Admission]] = field(default_factory=dict)
+    handshakes: list[tuple[list[Address], dict[str, str]]] = field(default_factory=list)
     #: The access control by listener port. None stands for any other port.
     access: dict[int | None, Access] = field(default_factory=dict)
     #: The section, name and location of each unmodelled setting that affects only incoming bridges.

@@ -54,7 +54,8 @@ def test_a_finding_points_into_the_template(end):
         {TASKS: "- include_tasks: more.yml\n", "roles/r/tasks/more.yml": INSTALL},
         {
             TEMPLATE: "",
-            TASKS: "- copy:\n    dest: /etc/mosquitto/mosquitto.conf\n    content: " + repr(BRIDGE).replace("'", '"'),
+            TASKS: "- copy:\n    dest: /etc/mosquitto/mosquitto.conf\n    content: "
+            + repr(f"listener 1883\nallow_anonymous true\n{BRIDGE}").replace("'", '"'),
         },
         {
             TEMPLATE: "",

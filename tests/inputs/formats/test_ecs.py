@@ -147,7 +147,7 @@ def test_containers_of_one_task(mode, address):
 def test_a_container_writes_the_configuration_of_another():
     def site(name, peer, topic):
         shared = {"mountPoints": [{"sourceVolume": "v", "containerPath": "/mosquitto/config"}]}
-        text = f"listener 1883\nconnection c\naddress {peer}.bus.local\ntopic {topic} out"
+        text = f"listener 1883\nallow_anonymous true\nconnection c\naddress {peer}.bus.local\ntopic {topic} out"
         init = {
             "name": "i",
             "image": "busybox",

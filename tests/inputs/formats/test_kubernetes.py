@@ -257,7 +257,7 @@ def test_json_list():
     )
     report = check()
     assert codes(report) == LOOP
-    assert marked(report) == {("all.json", 'topic t/# out\\n"')}
+    assert marked(report) == {("all.json", 'topic t/# out\\nallow_anonymous true\\n"')}
 
 
 def test_openshift_template():

@@ -237,7 +237,7 @@ def test_a_kubernetes_init_container_writes_the_config():
     for name, peer in ("ab", "ba"):
         write({f"{name}.yaml": POD.replace("NAME", name).replace("PEER", peer)})
     assert found() == {"MOM801"}
-    assert "a.yaml:16:11" in run("check", ".", "--engine", "graph")[1]
+    assert "a.yaml:17:11" in run("check", ".", "--engine", "graph")[1]
 
 
 POD = """apiVersion: v1
@@ -253,6 +253,7 @@ spec:
         - |
           cat > /out/mosquitto.conf <<END
           listener 1883
+          allow_anonymous true
           connection up
           address PEER:1883
           topic t/# out

@@ -14,12 +14,14 @@ topic ${2%:*}/# ${2#*:}
 EOF
 }
 echo "listener 1883" > "$config"
+echo "allow_anonymous true" >> "$config"
 for link in $LINKS; do
   add_bridge "${link%%:*}" "${link#*:}"
 done
 exec mosquitto -c "$config"
 """
 JINJA = """listener {{ port }}
+allow_anonymous true
 {% for link in links %}
 connection {{ inventory_hostname }}-{{ link.peer }}
 address {{ link.peer }}:{{ port }}
@@ -36,7 +38,7 @@ def packagings(network):
     configs, started, substituted, templates, hosts = {}, {}, {}, {}, {}
     for name, links in network.items():
         bridges = (f"connection {x.name}\naddress {x.peer}:1883\ntopic {x.topic}/# {_direction(x)}\n" for x in links)
-        configs[name] = "listener 1883\n" + "".join(bridges)
+        configs[name] = "listener 1883\nallow_anonymous true\n" + "".join(bridges)
         started[name] = {
             "image": "eclipse-mosquitto",
             "entrypoint": "/start.sh",
