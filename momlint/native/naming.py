@@ -91,7 +91,9 @@ def unique_names(files: Sequence[NativeFile], preferred: Mapping[str, str]) -> d
     taken: set[str] = set()
     for native in sorted(files, key=lambda one: one.id not in preferred):
         name = preferred.get(native.id) or native.called or stem_of(native.file)
-        folders = [part for part in native.file.replace("\\", "/").split("/")[:-1] if part not in ("", ".", "..")]
+        # The name of an embedded text continues after "#" with a path that the repository does not have.
+        file = native.file.partition("#")[0] if native.id != native.file else native.file
+        folders = [part for part in file.replace("\\", "/").split("/")[:-1] if part not in ("", ".", "..")]
         while name in taken and folders:
             name = f"{folders.pop()}/{name}"
         names[native.id] = reserve(name, taken)

@@ -128,6 +128,8 @@ class AddressIndex:
             return not (own_name and (host, address.port) in one.addresses and not _is_self(one, address))
 
         if found := self._nearest(source, keys, accept):
+            if _is_variant_of(source, address) and not any(one.accepts(address.port) for one in found):
+                found = [source]
             if source.placement is None:  # A pod with the same name as a file probably runs an image built from it.
                 found = [one for one in found if not (one.placement and one.placement.namespaces)] or found
             if len({one.slot for one in found}) == 1:  # Other services may mount a file that is named like this one.
@@ -299,6 +301,16 @@ def _is_self(source: Endpoint, address: Address) -> bool:
     is_member = native.ports_known and any(one.host == address.host for one in native.peers)
     is_whole_name = label == address.host and source.placement is None and (native.ports_known or bool(native.peers))
     return label not in COMMON_WORDS and (is_member or is_whole_name)
+
+
+def _is_variant_of(source: Endpoint, address: Address) -> bool:
+    """Return whether a standalone broker such as ``hub-dev`` may run as the host ``hub`` and listen on that port.
+
+    Only products that connect to themselves count, as a shovel or a cluster route does.
+    """
+    names = ([word for word in _words(name) if word not in VARIANT_WORDS] for name in source.file_names)
+    is_own_port = source.listens(address.port) and address in source.native.peers
+    return source.placement is None and is_own_port and _words(address.host) in names
 
 
 def _first_label(host: str) -> str:

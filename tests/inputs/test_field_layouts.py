@@ -1,9 +1,11 @@
 """Small repositories with the layouts and habits of public ones."""
 
+import json
+
 import pytest
 import yaml
 
-from tests.inputs.support import check, codes, mosquitto, verdict, write
+from tests.inputs.support import check, codes, inspect, mosquitto, verdict, write
 
 pytestmark = pytest.mark.usefixtures("repository")
 
@@ -218,3 +220,23 @@ def test_artemis_brokers_with_the_same_external_seeds_form_one_cluster():
     )
     report = checked({"east.xml": config, "west.xml": config})
     assert (codes(report), report.summary.deployments) == ([], 1)
+
+
+@pytest.mark.parametrize(("folder", "expected"), [("orders-dev", []), ("billing", ["MOM808 warning"])])
+def test_a_development_variant_reaches_itself_under_the_name_of_the_original(folder, expected):
+    value = {"src-uri": "amqp://orders:5682", "src-queue": "q", "dest-uri": "amqp://far.example", "dest-queue": "q"}
+    shovel = {"component": "shovel", "vhost": "/", "name": "out", "value": value}
+    for name, parameters in (("orders", []), (folder, [shovel])):
+        definitions = {"vhosts": [{"name": "/"}], "queues": [{"name": "q", "vhost": "/"}], "parameters": parameters}
+        write({f"{name}/definitions.json": json.dumps(definitions)})
+    write({"orders/rabbitmq.conf": "load_definitions = /etc/rabbitmq/definitions.json\n"})
+    write({"compose.yaml": compose(orders={"image": "rabbitmq:4", "volumes": ["./orders:/etc/rabbitmq"]})})
+    assert codes(check()) == expected
+
+
+def test_embedded_brokers_with_one_name_are_told_apart_by_their_folders():
+    for site, peer in (("east", "west"), ("west", "east")):
+        service = {"image": "eclipse-mosquitto", "container_name": site, "configs": [{"source": "c", "target": CONFIG}]}
+        shared = {"configs": {"c": {"content": mosquitto(peer)}}, "networks": {"default": {"name": "wan"}}}
+        write({f"{site}/compose.yaml": compose(mq=service) + yaml.safe_dump(shared)})
+    assert [one["name"] for one in inspect()[0]["brokers"]] == ["mq", "west/mq"]
