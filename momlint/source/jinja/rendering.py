@@ -143,6 +143,8 @@ class Renderer(Evaluator):
 
     def _loop(self, node: nodes.For, template: Template, scope: Scope) -> Iterator[Piece]:
         items = self.evaluate(node.iter, scope)
+        if isinstance(node.iter, nodes.Name) and isinstance(items, str) and items and not unknown_name(items):
+            items = Unknown(node.iter.name)  # The template expects a list, and its characters would give false errors.
         is_known = not unknown_name(items) and isinstance(items, list | tuple | str | Mapping)
         rounds = []
         for item in list(items) if is_known else [Unknown(unknown_name(items) or "an invalid loop")]:

@@ -13,7 +13,7 @@ from momlint.inputs.formats.ansible.inventory import Inventory
 from momlint.inputs.formats.ansible.model import Host, Task
 from momlint.inputs.formats.ansible.repository import BROKER_WORD, Repository, as_list, tables
 from momlint.inputs.formats.ansible.task_syntax import FREE_FORM, arguments_of, loop_items
-from momlint.inputs.formats.ansible.variables import Fixed, HostVariables, Layer, Variables, fixed
+from momlint.inputs.formats.ansible.variables import Fixed, HostVariables, Layer, Variables, extra_value, fixed
 from momlint.source.jinja.limits import MAX_DEPTH, TooLarge
 from momlint.source.jinja.sandbox import Sandbox
 from momlint.source.jinja.unknown import Unknown, unknown_name
@@ -49,7 +49,7 @@ class Run:
         self._repository = repository
         self._inventory = inventory
         self._sandbox = sandbox
-        self._extra = fixed(**extra)
+        self._extra = {name: Fixed(extra_value(text)) for name, text in extra.items()}
         self._folder = ""
         self._inventory_layers: dict[tuple[str, str], list[Layer]] = {}
         self._included: dict[str, dict[str, Value | Fixed]] = defaultdict(dict)

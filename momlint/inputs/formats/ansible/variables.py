@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 import re
 from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from typing import Any, NamedTuple
@@ -21,6 +22,14 @@ class Fixed(NamedTuple):
 
 Layer = Mapping[str, Value | Fixed]
 _FACT = re.compile(r"ansible_(?!(?:ssh_)?(?:host|port|user)$)|facter_|ohai_")
+
+
+def extra_value(text: str) -> object:
+    """Return the value of a ``--var`` option: a list or mapping if it is written in JSON, and otherwise a string."""
+    try:
+        return json.loads(text) if text.lstrip().startswith(("[", "{")) else text
+    except (ValueError, RecursionError):  # Strings such as "[::1]:1883" also start with a bracket.
+        return text
 
 
 def fixed(**values: Any) -> dict[str, Fixed]:
