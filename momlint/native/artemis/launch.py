@@ -29,6 +29,9 @@ _SIGNATURE: Final = Signature(
 )
 #: Files that some images merge into ``broker.xml`` or apply to it.
 _PATCH: Final = re.compile(r"/etc-override/(?:broker-[^/]*\.xml|[^/]*\.xslt)$")
+#: The images that read ``BROKER_XML``, and the comment that makes them skip it.
+_INLINE_IMAGE: Final = re.compile("amq|artemis-broker|arkmq")
+_DISABLED: Final = "<!-- Remove this tag to enable custom configuration -->"
 #: Starts the Java system properties that are broker properties.
 _SYSTEM: Final = "brokerconfig."
 #: Finds a routing property that is not a system property.
@@ -78,8 +81,13 @@ def launch(container: Container, context: Context) -> NativeFile | None:
 
 def _is_inline_config(text: str, container: Container) -> bool:
     """Return whether the start script of an AMQ Broker or ArkMQ image writes this ``BROKER_XML`` to ``broker.xml``."""
-    is_enabled = "<core" in text and "Remove this tag to enable custom configuration" not in text
-    return is_enabled and re.search("amq|artemis-broker|arkmq", container.image) is not None
+    return "<core" in text and _DISABLED not in text and _INLINE_IMAGE.search(container.image) is not None
+
+
+def _is_unread_inline(text: str, container: Container) -> bool:
+    """Return whether the effect of ``BROKER_XML`` is unknown. The start script skips a blank or disabled value."""
+    is_skipped = not text.strip() or (_DISABLED in text and _INLINE_IMAGE.search(container.image))
+    return not is_skipped and not _is_inline_config(text, container)
 
 
 def _property_files(startup: ScriptLaunch) -> list[File]:
@@ -106,6 +114,6 @@ def _report_unread(startup: ScriptLaunch, native: NativeFile, *, has_cluster: bo
             startup.gap(container.service, f"momlint does not apply `{path}` to the broker's configuration")
     for name, value in (*container.environment.items(), *(("", one) for one in startup.commands)):
         is_clustered = CLUSTERED.search(value.value) or (name.endswith("_CLUSTERED") and value.value != "false")
-        is_unread = name == "BROKER_XML" and not _is_inline_config(value.value, container)
+        is_unread = name == "BROKER_XML" and _is_unread_inline(value.value, container)
         if is_unread or _ROUTING.search(value.value) or (not has_cluster and is_clustered):
             startup.gap(value, "momlint does not read the connections that this setting generates")

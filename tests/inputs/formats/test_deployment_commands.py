@@ -163,7 +163,7 @@ def test_broker_xml_variable():
     mirror = '<amqp-connection name="m" uri="tcp://far.example:5672"><mirror/></amqp-connection>'
     connections = f"<broker-connections>{mirror}</broker-connections>"
     xml = f'<configuration><core xmlns="urn:activemq:core">{connections}</core></configuration>'
-    for tag, expected in (("", "Proved"), ("<!-- Remove this tag to enable custom configuration -->", "Incomplete")):
+    for tag, expected in (("", "Proved"), ("<!-- Remove this tag to enable custom configuration -->", "Nothing")):
         container = {
             "image": "amq7/amq-broker",
             "env": [{"name": "BROKER_XML", "value": xml + tag}],
