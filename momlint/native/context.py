@@ -72,6 +72,10 @@ class Container(NamedTuple):
     config: str = ""
     steps: Sequence[Sequence[Sourced]] = ()
     edited: Mapping[str, Sourced] = {}
+    #: Whether the repository builds the image, so that build steps may have changed the copied files.
+    is_built: bool = False
+    #: Whether the container stands for several replicas that form one cluster.
+    is_replicated: bool = False
 
     @property
     def repository(self) -> str:

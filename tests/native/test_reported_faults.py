@@ -149,3 +149,71 @@ def test_mosquitto_user_name_replaces_the_client_id(user, client, expected):
     edge = "connection up\naddress hub\ntopic a out\nremote_username {}\nremote_clientid {}\n"
     hub = "listener 1883\nallow_anonymous true\nuse_username_as_clientid true\n"
     assert found(mosquittos(east=edge.format("one", "a"), west=edge.format(user, client), hub=hub)) == expected
+
+
+@pytest.mark.parametrize(
+    ("replicas", "client", "expected"), [(2, "a", ["MOM809 error"]), (1, "a", []), (2, "${node}", [])]
+)
+def test_emqx_4_replicas_share_a_client_id(replicas, client, expected):
+    """Source: `emqx_bridge_mqtt:feedvar`."""
+    settings = "address = hub.example:1883", "start_type = auto", f"clientid = {client}", "forwards = a/#"
+    data = {"emqx_bridge_mqtt.conf": "".join(f"bridge.mqtt.up.{one}\n" for one in settings)}
+    mount = {"name": "c", "mountPath": "/opt/emqx/etc/plugins"}
+    pod = {"containers": [{"name": "e", "image": "emqx/emqx:4.3", "volumeMounts": [mount]}]}
+    pod["volumes"] = [{"name": "c", "configMap": {"name": "c"}}]
+    write({"config.yaml": resource("ConfigMap", "c", data, "v1").replace("spec:", "data:")})
+    spec = {"replicas": replicas, "template": {"spec": pod}}
+    assert found({"edge.yaml": resource("StatefulSet", "edge", spec, "apps/v1")}) == expected
+
+
+def definitions(component, uri):
+    value = {"src-uri": "amqp://", "src-queue": "q", "dest-uri": uri, "dest-queue": "q"}
+    result = {"vhosts": [{"name": "/"}], "exchanges": [{"vhost": "/", "name": "x", "type": "topic"}]}
+    if component == "federation-upstream":
+        value = {"uri": uri}
+        result["policies"] = [{"vhost": "/", "name": "p", "pattern": "^x$", "definition": {component: "up"}}]
+    if component:
+        result["parameters"] = [{"vhost": "/", "component": component, "name": "up", "value": value}]
+    return json.dumps(result)
+
+
+@pytest.mark.parametrize("component", ["shovel", "federation-upstream"])
+@pytest.mark.parametrize(
+    ("path", "expected"), [("", []), ("/%2F", []), ("/", REFUSED), ("/?heartbeat=5", REFUSED), ("//", ["MOM813 error"])]
+)
+def test_rabbitmq_uri_path(component, path, expected):
+    """Seen on RabbitMQ 4.2.5."""
+    assert found({"definitions.json": definitions(component, f"amqp://u:p@hub.example{path}")}) == expected
+
+
+@pytest.mark.parametrize(
+    ("component", "near", "far", "image", "expected"),
+    [
+        ("shovel", "mqtt", "mqtt", "image: rabbitmq", REFUSED),
+        ("shovel", "mqtt", "mqtt", "build: .", []),
+        ("shovel", "shovel_management", "mqtt", "image: rabbitmq", []),
+        ("federation-upstream", "mqtt", "federation", "image: rabbitmq", REFUSED),
+        ("federation-upstream", "federation", "mqtt", "image: rabbitmq:4.0", REFUSED),
+        ("federation-upstream", "federation", "mqtt", "image: rabbitmq:3.12", []),
+    ],
+)
+def test_rabbitmq_link_needs_its_plugin(component, near, far, image, expected):
+    """Source: `rabbit_runtime_parameters` and `rabbit_federation_exchange_link`."""
+    text = "services:\n"
+    for name, plugin, link in (("east", near, component), ("hub", far, "")):
+        write(
+            {"enabled_plugins": f"[rabbitmq_{plugin}].", "definitions.json": definitions(link, "amqp://u:p@hub")}, name
+        )
+        text += f"  {name}:\n    {image}\n    volumes: ['./{name}:/etc/rabbitmq']\n"
+    assert found({"compose.yaml": text, "Dockerfile": "FROM rabbitmq\n"}) == expected
+
+
+@pytest.mark.parametrize(
+    ("mode", "expected"), [("any", ["MOM805 warning"]), ("all", ["MOM805 warning"]), ("any-with-x", [])]
+)
+def test_rabbitmq_ignores_x_headers(mode, expected):
+    """Seen on RabbitMQ 4.2.5."""
+    binding = {"vhost": "/", "source": "amq.headers", "destination": "q", "destination_type": "queue"}
+    binding["arguments"] = {"x-match": mode, "x-reason": "late"}
+    objects = {"exchanges": [], "queues": [{"vhost": "/", "name": "q"}], "bindings": [binding]}
+    assert found({"definitions.json": json.dumps(objects)}) == expected

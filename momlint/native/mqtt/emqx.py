@@ -66,6 +66,10 @@ def launch(container: Container, context: Context) -> NativeFile | None:
     layers = [path for layer in _LAYERS for path in container.paths if path.endswith("/" + layer.removeprefix("../"))]
     native = _read(startup, context, "", layers, add_environment(startup.native, container.environment))
     report_environment(native, container, f"(?!{SUPPORTED}){_EMQX_ROUTING}")
+    if container.is_replicated:
+        # Every node runs each bridge. An id with a zero may come from the name of the first pod.
+        shared = [one for one in native.clients if "0" not in one.name]
+        native.clients += [one._replace(advice="add `${node}` to the `clientid` of the replicas") for one in shared]
     for name, value in container.environment.items():
         if name.startswith("EMQX_LISTENER"):
             native.ports_known = False

@@ -138,7 +138,9 @@ class _Reader(RuleReader):
         if user is not None and not unknown_names(user.text):
             server_of(self.native).users.update(dict.fromkeys((name, f"{name} out", f"{name} in"), user.text))
         client = text_of(block.get("clientid"))
-        if client and self.native.kind == "nanomq" and not address.unknown and not unknown_names(client.text):
+        # EMQX 5 adds a suffix to the id. An EMQX 4 bridge connects only if it starts automatically.
+        uses_id = self.native.kind == "nanomq" or (self.flat and value_of(block.get("start_type")) == "auto")
+        if client and uses_id and not address.unknown and not unknown_names(client.text):
             help_ = "give each bridge a unique `clientid`"
             self.native.clients.append(Client(client.text, True, address, client.at, advice=help_))
 

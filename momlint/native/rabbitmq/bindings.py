@@ -1,4 +1,4 @@
-"""Reports RabbitMQ bindings to undeclared objects (MOM808), and wildcards that have no effect (MOM806)."""
+"""Reports RabbitMQ bindings to undeclared objects (MOM808), and matches that have no effect (MOM805, MOM806)."""
 
 from __future__ import annotations
 
@@ -11,7 +11,9 @@ from momlint.findings import Severity
 from momlint.native.form import NativeFile, Token
 from momlint.native.placeholders import unknown_names
 from momlint.native.rabbitmq.declarations import Vhost
+from momlint.native.rabbitmq.json_objects import JsonObject
 from momlint.native.rabbitmq.model import rabbit, set_severity
+from momlint.source.values import Table
 from momlint.words import listed
 
 #: The largest number of name pairs that the search for misspellings compares.
@@ -34,11 +36,24 @@ def check_bindings(native: NativeFile, vhost: Vhost) -> None:
             continue
         if source.kind == "topic":
             _check_topic_key(native, binding.key)
+        elif source.kind == "headers" and (header := binding.ignored_header):
+            message = f"a headers exchange ignores `{header.text[:80]}`, because its name starts with `x-`"
+            help_ = "set `x-match` to `all-with-x` or `any-with-x`, which need RabbitMQ 3.10"
+            native.report("MOM805", header.at, message, help_, label="never used")
         elif source.kind == "direct" and binding.key.text not in fixed:
             policy = vhost.policy(source.name, "exchanges")
             # A federated exchange passes its binding keys to the upstream, which may be a topic exchange.
             if not (policy and policy.federates):
                 check_direct_key(native, binding.key, source.name)
+
+
+def ignored_header(binding: JsonObject) -> Token | None:
+    """Return the first argument that starts with ``x-``, unless ``x-match`` includes such headers."""
+    arguments = binding.child("arguments") if isinstance(binding.table.get("arguments"), Table) else None
+    if arguments is None or arguments.string("x-match") not in ("", "all", "any"):
+        return None
+    own = ("x-match", "x-bound-from")  # Federation adds the second.
+    return next((arguments.key(key) for key in arguments.table if key.startswith("x-") and key not in own), None)
 
 
 def report_undeclared(native: NativeFile, token: Token, message: str, what: str) -> bool:

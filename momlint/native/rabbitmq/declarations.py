@@ -63,6 +63,8 @@ class Binding(NamedTuple):
     to_exchange: bool
     key: Token
     at: At
+    #: The first argument that a headers exchange would ignore.
+    ignored_header: Token | None = None
 
 
 @dataclass(eq=False)

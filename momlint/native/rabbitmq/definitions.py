@@ -7,6 +7,7 @@ from typing import Final
 from momlint.native.context import Context
 from momlint.native.form import At, NativeFile, Token
 from momlint.native.placeholders import unknown_names
+from momlint.native.rabbitmq.bindings import ignored_header
 from momlint.native.rabbitmq.declarations import (
     EXPORT,
     Binding,
@@ -154,7 +155,9 @@ class _Definitions:
         kind = one.text("destination_type")
         to_exchange = kind is not None and kind.text == "exchange"
         at = (key or destination).at
-        vhost.bindings.append(Binding(source, destination, to_exchange, key or Token("", source.at), at))
+        vhost.bindings.append(
+            Binding(source, destination, to_exchange, key or Token("", source.at), at, ignored_header(one))
+        )
 
     def policy(self, vhost: Vhost, one: JsonObject) -> None:
         if found := self.policy_of(one.text("name"), one):

@@ -164,7 +164,7 @@ def _node(
     files: tuple[str, ...],
 ) -> NodeSettings:
     """Return the settings that decide which cluster the node joins and where its MQTT clients publish."""
-    node = NodeSettings(files, has_start_command=bool(startup.commands))
+    node = NodeSettings(files, has_start_command=bool(startup.commands), plugins=_fixed_plugins(startup))
     formation = {key: value for key, value in settings.items() if key.startswith("cluster_formation.")}
     names = [value for key, value in formation.items() if ".classic_config.nodes." in key]
     joins = startup.variable(*_JOIN_VARIABLES) or startup.search(r"""join_cluster\s+(?:--\w+\s+)*["']?([^\s"';&]+)""")
@@ -192,6 +192,17 @@ def _node(
         if key in settings and settings[key].value != default:
             node.mqtt_override = native.at(settings[key])
     return node
+
+
+def _fixed_plugins(startup: ScriptLaunch) -> str | None:
+    """Return the plugin list that an official image mounts, unless a build, script or variable may extend it."""
+    container, file = startup.container, startup.optional("/etc/rabbitmq/enabled_plugins")
+    is_official = re.fullmatch(r"(?:docker\.io/)?(?:library/)?rabbitmq", container.repository)
+    may_change = container.is_built or container.requests or container.edited or startup.commands
+    if file is None or not is_official or may_change or any("PLUGINS" in name for name in container.environment):
+        return None
+    text = _erlang_text(file).value
+    return text if re.fullmatch(r"\s*\[[\w\s,']*\]\s*\.\s*", text) else None
 
 
 def _link_plugin(startup: ScriptLaunch) -> Sourced | None:

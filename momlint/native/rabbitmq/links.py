@@ -17,6 +17,7 @@ from momlint.native.rabbitmq.losses import find_losses
 from momlint.native.rabbitmq.model import rabbit
 from momlint.native.rabbitmq.peers import Peers, VhostId
 from momlint.native.rabbitmq.permissions import check_permissions
+from momlint.native.rabbitmq.plugins import check_plugins
 from momlint.native.rabbitmq.policies import check_policies
 from momlint.native.rabbitmq.queue_delivery import check_queue_delivery
 from momlint.native.rabbitmq.queues import check_federated_queues, merge_competing_shovels
@@ -51,6 +52,7 @@ def connect(files: Sequence[NativeFile], network: Network) -> None:
         _check_vhosts(native, forwarding, has_links=bool(peers.pulls or peers.shovels or bridges))
     for native in files:
         check_permissions(native, network)
+        check_plugins(native, network)
     names = ClusterNames(forwarding)
     names.check_names()
     names.check_paths()

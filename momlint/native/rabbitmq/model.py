@@ -99,6 +99,8 @@ class NodeSettings:
     plugin_note: Problem | None = None
     #: Whether the repository holds the command that starts the node.
     has_start_command: bool = False
+    #: The text of ``enabled_plugins``, or None if other plugins may be enabled.
+    plugins: str | None = None
 
 
 @dataclass(slots=True)

@@ -25,6 +25,7 @@ def add_image(project: Project, service: Service, files: ContainerFiles, name: S
     unknown = (one for one in image.copies if one.unknown and not files.find(one.target))
     service.container = container._replace(
         image=image.base,
+        is_built=True,
         entrypoint=container.entrypoint or [word.sourced() for word in image.entrypoint],
         command=container.command or [word.sourced() for word in image.command if not container.entrypoint],
         environment={**{key: value.sourced() for key, value in image.environment.items()}, **container.environment},

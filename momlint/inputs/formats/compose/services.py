@@ -66,6 +66,7 @@ def _service(model: Model, name: str, builder: Table, origins: dict[str, Origin]
     container = Container(
         service=model.services.at[name].sourced(),
         image=image.base,
+        is_built=bool(builder.get("build")) or image != Image(image.base),
         entrypoint=[word.sourced() for word in _words(definition, "entrypoint", image.entrypoint)],
         command=[word.sourced() for word in _words(definition, "command", default_command)],
         environment={
@@ -78,9 +79,8 @@ def _service(model: Model, name: str, builder: Table, origins: dict[str, Origin]
             if mount.unknown and not files.find(mount.target)
         ],
     )
-    is_built = builder.get("build") or image != Image(image.base)
     # One of several files could also override a value that another file sets.
-    if env_problems and (len(definition.table("env_file")) > 1 or is_built or _uses_environment(container)):
+    if env_problems and (len(definition.table("env_file")) > 1 or container.is_built or _uses_environment(container)):
         problems += env_problems
     service = Service(name, container, files, problems=problems, environment_known=not env_problems, build=image.steps)
     volumes = definition.table("volumes")

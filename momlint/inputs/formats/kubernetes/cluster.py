@@ -49,6 +49,8 @@ class Pod:
     annotations: dict[str, str] = field(default_factory=dict)
     main: Pod | None = None
     unmanaged: bool = False
+    #: Whether the pod stands for several replicas.
+    is_replicated: bool = False
     #: The hosts of the Routes and Ingresses that an operator creates for the pod.
     routes: Sequence[str] = ()
 

@@ -57,6 +57,7 @@ def pods_of(workload: Resource) -> Iterator[Pod]:
             pod = Pod(workload, f"{own}-{container.string('name')}" if main else own, container=container, spec=spec)
             pod.image, pod.main, pod.subdomain = _image(workload, container), main, subdomain
             pod.labels = pod_labels(workload)
+            pod.is_replicated = not are_separate and len(ordinals) > 1
             pod.annotations = labels(template.table("metadata").table("annotations"))
             pod.problems = [*problems] if are_separate else []
             pod.hostname = f"{name}-{ordinal}" if is_stateful else spec.string("hostname")
