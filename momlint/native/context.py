@@ -74,6 +74,8 @@ class Container(NamedTuple):
     edited: Mapping[str, Sourced] = {}
     #: Whether the repository builds the image, so that build steps may have changed the copied files.
     is_built: bool = False
+    #: Whether a script prepares its files. Conditional settings for logins and TLS are then only guessed.
+    is_scripted: bool = False
     #: Whether the container stands for several replicas that form one cluster.
     is_replicated: bool = False
 

@@ -217,3 +217,31 @@ def test_rabbitmq_ignores_x_headers(mode, expected):
     binding["arguments"] = {"x-match": mode, "x-reason": "late"}
     objects = {"exchanges": [], "queues": [{"vhost": "/", "name": "q"}], "bindings": [binding]}
     assert found({"definitions.json": json.dumps(objects)}) == expected
+
+
+def test_mosquitto_tls_that_a_script_may_add_is_not_reported():
+    path = "/mosquitto/config/mosquitto.conf"
+    script = f'if [ "$$(date +%u)" = 1 ]; then echo "bridge_cafile /ca" >> {path}; fi; exec mosquitto -c {path}'
+    hub = "listener 1883\nallow_anonymous true\nconnection cloud\naddress cloud.example\ntopic a out\n"
+    configs = {"edge": "connection up\naddress hub\ntopic a out\n", "hub": hub}
+    assert found(compose("eclipse-mosquitto", path, configs, command=["sh", "-c", script])) == []
+
+
+def nats(version, **configs):
+    return compose(f"nats:{version}", "/n.conf", configs, command="-c /n.conf")
+
+
+@pytest.mark.parametrize(("version", "expected"), [("2.9.10", ["MOM804 warning"]), ("2.15", [])])
+def test_nats_stream_and_service_imports_do_not_loop(version, expected):
+    """Seen on both versions."""
+    imports = ", ".join(f'{{{kind}: {{account: A, subject: "d.>"}}}}' for kind in ("stream", "service"))
+    hub = f'accounts {{A: {{exports: [{{stream: "d.>"}}, {{service: "d.>"}}]}}, B: {{imports: [{imports}]}}}}\n'
+    assert found(nats(version, hub=hub)) == expected
+
+
+@pytest.mark.parametrize(("version", "expected"), [("2.9.10", REFUSED), ("2.15", [])])
+def test_nats_remotes_share_a_hub_account(version, expected):
+    """Seen on both versions."""
+    remotes = ", ".join(f'{{url: "nats://hub:7422", account: {one}}}' for one in "AB")
+    edge = f"accounts {{A: {{}}, B: {{}}}}\nleafnodes {{remotes: [{remotes}]}}\n"
+    assert found(nats(version, edge=edge, hub="leafnodes {port: 7422}\n")) == expected

@@ -57,7 +57,11 @@ def launch(container: Container, context: Context) -> NativeFile | None:
         return None
     if not context.version.numbers and container.image_name == _PROGRAM.stock and _LATEST.search(container.image):
         context = context._replace(version=parse_version(support_of("mosquitto").current, "the image tag"))
-    return _Reader(startup, context).run()
+    native = _Reader(startup, context).run()
+    if container.is_scripted:
+        server_of(native).admissions.clear()
+        server_of(native).handshakes.clear()
+    return native
 
 
 class _Reader:

@@ -165,9 +165,31 @@ class Accounts:
                     self.native.related(one.at, f"`{one.account}` imports from `{one.source}`") for one in others
                 ),
             )
+        returning = self._returning(usable)
         for number, one in enumerate(usable + widened):
             if id(one) not in refused:
-                self._link(one, number)
+                self._link(one, number, chains=one.kind == "service" and one not in returning)
+
+    def _returning(self, imports: list[_Import]) -> list[_Import]:
+        """Return the service imports that overlap a stream import from the same account. Such a pair does not loop."""
+        streams: dict[tuple[str, str], list[str]] = {}
+        for one in imports:
+            if one.kind == "stream":
+                streams.setdefault((one.account, one.source), []).append(one.to)
+        found = [
+            one
+            for one in imports
+            if one.kind == "service" and any(collide(one.to, to) for to in streams.get((one.account, one.source), ()))
+        ]
+        importers = {one.account for one in found}
+        for one in found:
+            if not self.server.version.at_least(2, 10, 4):
+                message = f"before 2.10.4, this import returns the imported stream `{one.to}` to `{one.source}`"
+                help_ = "upgrade the server, or use different subjects for the stream and the service"
+                self.native.report("MOM804", one.at, message, help_, label="sends a second copy")
+            if one.source in importers:
+                self.native.incomplete(one.at, "a chain of two-way imports is not modelled", NOT_MODELLED)
+        return found
 
     def _may_export(self, account: str, subject: str) -> bool:
         streams = (exported for kind, exported, _ in self.exports[account] if kind == "stream")
@@ -220,7 +242,7 @@ class Accounts:
         )
         return False
 
-    def _link(self, one: _Import, number: int) -> None:
+    def _link(self, one: _Import, number: int, *, chains: bool) -> None:
         # Service requests travel from the importer to the exporter.
         source, target = (one.subject, one.to) if one.kind == "stream" else (one.to, one.subject)
         rename = renaming(source, target)
@@ -239,7 +261,7 @@ class Accounts:
                 [Pass(source, *rename, one.at)],
                 other=(self.native.id, receiver),
                 # An account does not export a stream that it imported (confirmed on 2.9.10).
-                connection="stream imports" if one.kind == "stream" else None,
+                connection=None if chains else "stream imports",
             )
         )
 

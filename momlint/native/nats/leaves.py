@@ -32,6 +32,7 @@ from momlint.native.nats.server import Leaf, User, server_of
 from momlint.native.nats.server_names import check_leaf_names, check_mesh_names
 from momlint.native.nats.subjects import covers
 from momlint.native.network import Network
+from momlint.native.refused_links import report_refused
 from momlint.native.settings import NOT_MODELLED
 from momlint.source.link_traits import TLS
 
@@ -53,6 +54,7 @@ def connect(files: Sequence[NativeFile], network: Network) -> None:
     check_mesh_names(meshes)
     uplinks = ((one.native, (one.hub.id, one.leaf.account, one.user.account)) for one in remotes if one.hub)
     check_leaf_names(uplinks, network)
+    _check_shared_accounts(remotes)
     check_resolvers(files)
 
 
@@ -219,6 +221,18 @@ class _Leaves:
             for one in found
             if one is not None and one is not other and far in {broker.key for broker in one.brokers}
         ]
+
+
+def _check_shared_accounts(remotes: Sequence[_Remote]) -> None:
+    """Report two accounts of one server that bind to one account of a hub before 2.10."""
+    seen: dict[tuple[str, str, str], Leaf] = {}
+    for native, leaf, _, hub, user in remotes:
+        if hub is not None and not server_of(hub).version.at_least(2, 10):
+            first = seen.setdefault((native.id, hub.id, user.account), leaf)
+            if first.account != leaf.account:
+                message = "two remotes of this server use one hub account; before 2.10, each disconnects the other"
+                help_ = "upgrade both servers, or use a different hub account for each remote"
+                report_refused(native, leaf.at, message, help_, native.related(first.at, "the other remote"))
 
 
 def _is_wild(subject: str) -> bool:

@@ -12,7 +12,7 @@ from momlint.native.rabbitmq.guarantees import link_guarantees, policy_guarantee
 from momlint.native.rabbitmq.json_objects import JsonObject
 from momlint.native.rabbitmq.model import Federation, What, rabbit
 from momlint.native.rabbitmq.patterns import compile_pattern, example_names
-from momlint.native.rabbitmq.uris import check_empty_vhost, first_address
+from momlint.native.rabbitmq.uris import check_vhost_path, first_address
 
 
 def federate(native: NativeFile, vhost: Vhost) -> None:
@@ -79,7 +79,7 @@ def _link(native: NativeFile, vhost: Vhost, what: What, upstream: Upstream) -> F
     server, address = rabbit(native), first_address(native, upstream.uris)
     if address is None:
         return None
-    check_empty_vhost(native, address)
+    check_vhost_path(native, address)
     link = Link(
         server.unique_id(vhost.name, f"{upstream.name}.queues" if what == "queue" else upstream.name),
         server.keys[vhost.name],

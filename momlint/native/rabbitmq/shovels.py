@@ -11,7 +11,7 @@ from momlint.native.rabbitmq.declarations import EXPORT, Shovel, Vhost
 from momlint.native.rabbitmq.guarantees import link_guarantees
 from momlint.native.rabbitmq.model import DECLARE_LINKS, End, ShovelLink, rabbit
 from momlint.native.rabbitmq.settings import assumption
-from momlint.native.rabbitmq.uris import check_empty_vhost, first_address
+from momlint.native.rabbitmq.uris import check_vhost_path, first_address
 
 #: RabbitMQ's AMQP 1.0 addresses, such as ``/queue/q``, ``/exchanges/x/key`` and ``/topic/key``.
 _ADDRESS: Final = re.compile(r"/(queue|amq/queue|exchange|topic)s?/([^/]*)(?:/(.*))?")
@@ -60,7 +60,7 @@ def _end(native: NativeFile, shovel: Shovel, side: str, source: End | None) -> E
     if protocol is not None and protocol.text not in ("amqp091", "local"):
         native.incomplete(protocol.at, f"momlint does not check shovels over `{protocol.text}`", DECLARE_LINKS)
         return None
-    check_empty_vhost(native, first)
+    check_vhost_path(native, first)
     definitions = rabbit(native).definitions
     # A newer broker can import an old export.
     is_old = definitions.version.source != EXPORT and not definitions.version.at_least(4, 2)

@@ -32,11 +32,14 @@ def first_address(native: NativeFile, uris: Sequence[Token]) -> Address | None:
     return addresses[0]
 
 
-def check_empty_vhost(native: NativeFile, address: Address) -> None:
-    """Report an AMQP 0-9-1 URI whose path is a single slash. It names the empty virtual host, not ``/``."""
+def check_vhost_path(native: NativeFile, address: Address) -> None:
+    """Report an AMQP 0-9-1 URI with a stray slash. A path of one slash names the empty virtual host, not ``/``."""
     if address.host and not address.path and address.text.endswith("/"):
         message = f"`{address.text}` ends with a slash, so it names an empty virtual host and the link cannot connect"
         report_refused(native, address.at, message, "add the virtual host after the slash; write `%2f` for `/`")
+    elif address.text.count("/") > 3 and not address.unknown:
+        message = "the virtual host in this URI has an unescaped slash; the broker refuses it"
+        native.report("MOM813", address.at, message, "write each slash in its name as `%2f`")
 
 
 def _address(native: NativeFile, uri: Token) -> Address | None:

@@ -69,6 +69,7 @@ class Startups:
         overlay(self._project, service, _files(service), _written(service, run, state), state.folder)
         _ignore_system_files(service, built, state)
         _keep_blanks_unknown(service, state)
+        service.container = service.container._replace(is_scripted=bool(state.files or run.shell.scripts or builds))
 
     def cover_packaging(self) -> None:
         """Mark the Compose files and Dockerfiles whose only link definitions were evaluated."""
