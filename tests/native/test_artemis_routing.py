@@ -248,3 +248,9 @@ def test_copies_of_a_discovered_cluster_stay_apart():
         write({f"{name}/broker.xml": broker(name, groups(name) + DISCOVERED, name) for name in "ab"}, folder)
     found = check()
     assert (codes(found), found.summary.deployments, found.summary.links) == ([], 2, 4)
+
+
+def test_a_clustered_custom_amq_image_is_reported():
+    write({"compose.yaml": "services:\n  a: {image: shop/amq7-custom, environment: {AMQ_CLUSTERED: 'true'}}\n"})
+    found = check()
+    assert (codes(found), found.summary.brokers) == (["MOM816 note"], 1)

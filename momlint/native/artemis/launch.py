@@ -47,6 +47,8 @@ def launch(container: Container, context: Context) -> NativeFile | None:
         path.endswith(("/broker.xml", "/broker.properties")) for path in container.paths
     )
     signature = _SIGNATURE._replace(image="artemis") if is_official or has_config else _SIGNATURE
+    if "amq" in container.image_name and "AMQ_CLUSTERED" in container.environment:
+        signature = signature._replace(image="amq")  # A custom build of an AMQ Broker image.
     startup = ScriptLaunch(ARTEMIS._replace(suffixes=(".xml",)), signature, container, context)
     # The scale-down controller only starts temporary pods that drain a removed broker.
     if "scaledown" in container.image_name or not startup.runs_product():

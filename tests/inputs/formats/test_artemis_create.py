@@ -4,6 +4,7 @@ import pytest
 
 from tests.inputs.support import check, codes, inspect, run, verdict, write
 
+pytestmark = pytest.mark.slow
 CREATE = "/opt/artemis/bin/artemis create --silent --user u --password Hunter2x --cluster-password=Hunter3x"
 PAIR = f"{CREATE} --clustered a\n{CREATE} --clustered --port-offset 1 b\n"
 START = "a/bin/artemis-service start\ncd b/bin && ./artemis run\n"
@@ -165,6 +166,12 @@ def test_an_entrypoint_creates_the_instance_once(more):
     ],
 )
 def test_undecided_containers_are_reported(build, start, more):
-    assert set(codes(containers(f"{CREATE} --clustered --host $IP /srv/one\n{build}", start, more=more))) == {
-        "MOM816 note"
-    }
+    assert set(
+        codes(containers(f"{CREATE} --clustered --host $(hostname -i) /srv/one\n{build}", start, more=more))
+    ) == {"MOM816 note"}
+
+
+def test_other_build_steps_keep_the_instance():
+    build = f"{CREATE} --clustered --host $(hostname -i) /srv/one\n"
+    build += "RUN ln -s /srv/one/etc /conf && sed -i s/a/b/ /conf/jolokia.xml"
+    assert (codes(containers(build, "")), links()) == ([], ["ab", "ba"])

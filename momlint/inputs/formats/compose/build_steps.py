@@ -17,7 +17,10 @@ CONFIG_NAME = re.compile(r"(?<![\w.-])[\w.-]+\.(?:conf|cfg|config|hocon|json|pro
 _WRITES = re.compile(r"\b(?:sed|awk|perl|envsubst|cp|mv|rm|ln|tee|patch|xmlstarlet|jq)\s|>")
 _GENERATES = re.compile(r"\b(?:curl|wget|python[\d.]*|ruby|node|j2|envtpl|gomplate|dockerize)\s")
 _CREATES_ARTEMIS = re.compile(r"""\bartemis["',\s]+create\b""")
-_CHANGES_INSTANCE = re.compile(r"\.(?:xml|py)\b|[\w}]/etc\b|\b(?:sed|perl) ")
+_CHANGES_INSTANCE = re.compile(
+    r"(?:broker|\*)\.xml|\.py\b|\b(?:cp|mv) [^;&|]{0,300}[\w}]/etc/?(?![^\s;])"
+    r"|(?:xargs|-exec) [^;&|]{0,50}(?:sed|perl) "
+)
 _INSTALLS_MOSQUITTO = re.compile(r"\bapt(?:-get)? [^;&|]{0,100}install [^;&|]{0,1000}(?<!\S)mosquitto(?![\w-])")
 #: The effect of a link or an API call depends on the running container. `find` and `xargs` hide the edited file.
 _UNSUPPORTED = re.compile(r"\b(?:ln|find|xargs)\s|rabbitmq(?:ctl|admin)|/api/")

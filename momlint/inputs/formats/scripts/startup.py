@@ -190,6 +190,8 @@ def _may_write(call: Call, service: Service) -> bool:
 def _ignore_system_files(service: Service, built: _Files, state: State) -> None:
     """Ignore the build's unknown files that no product is named in. A reader that needs such a file reports it."""
     unrelated = {path for path, one in built.items() if one and not one.value and not _BROKER_IMAGE.search(path)}
+    instances = tuple(path.removesuffix(CONFIG) for path in built if path.endswith(CONFIG))
+    unrelated = {path for path in unrelated if not path.startswith(instances)}
     edited = service.container.edited.items()
     kept = {path: at for path, at in edited if path not in unrelated or state.files.get(path) is not built[path]}
     service.container = service.container._replace(edited=kept)
