@@ -159,6 +159,7 @@ class AddressIndex:
         folders = source.folders[source.folders.index(self._neighbourhood(source)) :]
         found = self._nearest(source, [("port", port)], lambda one: self._are_neighbours(source, one), folders)
         found = found or self._nearest(source, [("port", port)], lambda one: self._connects_back(one, source), folders)
+        found = found or self._in_sibling_folder(source, port)
         if source in found:
             found = [source]  # No other broker on the machine can have the same port.
         elif len(found) > 1 and source.placement is None:
@@ -166,6 +167,14 @@ class AddressIndex:
             if source.native.family.routed:
                 found = [one for one in found if one.folders == source.folders] or found
         return _through_published(found, port) if found else None
+
+    def _in_sibling_folder(self, source: Endpoint, port: int | None) -> list[Endpoint]:
+        """Search the parent folder if the only neighbour of a loose file is probably its own main file."""
+        folder = source.folders[0]
+        mains = {one.identity for one in self._index.get((folder, "main"), ())}
+        if source.placement or self._slots[folder, source.native.family.name] - mains != {source.identity} or not mains:
+            return []
+        return self._nearest(source, [("port", port)], lambda one: not one.placement, source.folders[:2])
 
     def _connects_back(self, other: Endpoint, source: Endpoint) -> bool:
         """Return whether brokers in the folder around `other` connect back to those around `source` over localhost.
@@ -243,6 +252,10 @@ def _keys(endpoint: Endpoint) -> Iterator[Hashable]:
         yield from (("declared", host, port), ("declared", host))
     if endpoint.native.fragment and endpoint.name is None:
         return  # Its main file is missing, so its name and listeners are unknown.
+    if endpoint.native.kind == "mosquitto" and not (
+        endpoint.placement or endpoint.addresses or endpoint.native.ports_known
+    ):
+        yield "main"  # Its listeners and bridges are in other files.
     names = _names(endpoint)
     yield from (("name", name) for name in names)
     yield from (("listener", host) for broker in endpoint.native.brokers for host in broker.hosts)

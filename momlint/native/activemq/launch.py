@@ -32,6 +32,7 @@ def launch(container: Container, context: Context) -> NativeFile | None:
     uri = startup.search(r"\bbroker:\(.*\bnetwork:")
     if uri is not None:
         startup.gap(uri, "momlint does not read the network connectors in a `broker:` URI")
+    _check_unknown_folder(startup)
     file = startup.config(named, startup.standard_paths())
     if file is not None:
         return startup.finish(read(file, startup.context), has_config=True)
@@ -39,3 +40,13 @@ def launch(container: Container, context: Context) -> NativeFile | None:
         if re.search("NETWORK_?(?:CONNECTOR|OF_BROKERS)|MESH_", name) or re.search(r"static:/*\(", value.value):
             startup.gap(value, f"momlint does not know which network connectors the image generates from `{name}`")
     return startup.finish(startup.stock(), has_config=False)
+
+
+def _check_unknown_folder(startup: ScriptLaunch) -> None:
+    """Report a config below a variable of the image if another file or mount may have the same path."""
+    container = startup.container
+    path = next((one for one in container.paths if re.fullmatch(r"/\$\{ACTIVEMQ_.*/activemq\.xml", one)), None)
+    is_mounted = any(re.fullmatch(_SIGNATURE.folder, one.value.rstrip("/")) for one in container.opaque)
+    if path and (is_mounted or startup.standard_paths()):
+        message = f"another file or mount may replace `{path[1:]}`"
+        startup.gap(container.service, message, "write the path without a variable")

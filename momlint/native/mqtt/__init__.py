@@ -4,6 +4,8 @@ from momlint.native.product import Family, Product, has, has_line
 
 #: A listener of the MQTT-SN broker RSMB, whose other settings resemble Mosquitto's.
 RSMB_LISTENER = r"listener[ \t]+[0-9]+[ \t]+(?:INADDR_ANY|[^\s#]+[ \t]+mqtts)\b"
+#: A template expression that may comment out its line.
+_SWITCH = rb"(?:\{\{[^{}\n]{1,200}\}\} ?)?"
 _FLAT_BRIDGE = rb"bridge\.mqtt\.[^.\s=]+\."
 _HOCON = (
     rb"(?:discovery_strategy|dashboard|node\.(?:cookie|name)|listeners?\.[a-z]+[. {]|rule_engine\b|"
@@ -16,7 +18,8 @@ def _is_rsmb(data: bytes) -> bool:
 
 
 def _is_mosquitto(data: bytes) -> bool:
-    return (has_line(data, rb"connection[ \t]+[^\s=:]") and has_line(data, rb"address(?:es)?[ \t]+[^\s=]")) or has_line(
+    has_connection = has_line(data, _SWITCH + rb"connection[ \t]+[^\s=:]")
+    return (has_connection and has_line(data, _SWITCH + rb"address(?:es)?[ \t]+[^\s=]")) or has_line(
         data,
         rb"(?:listener[ \t]+[0-9]+[ \t\r]*(?:$|[\w.:/*-]+[ \t\r]*$)|allow_anonymous[ \t]+(?:true|false)|"
         rb"per_listener_settings[ \t]+(?:true|false)|persistence_location[ \t]+/|include_dir[ \t]+[^\s=:'\"])",

@@ -8,7 +8,7 @@ from momlint.native.addresses import is_loopback
 from momlint.native.form import Address, At, Link, NativeFile, Pass
 from momlint.native.mqtt.acl import permissions, restrict
 from momlint.native.mqtt.bridge_flag import apply_flags
-from momlint.native.mqtt.copies import split_copies
+from momlint.native.mqtt.copies import MAX_FILTERS, split_copies
 from momlint.native.mqtt.filters import covers, overlap, published
 from momlint.native.mqtt.handshakes import check_handshakes
 from momlint.native.mqtt.samples import has_sample, mark_uncertain, may_overlap, separate_samples
@@ -38,9 +38,29 @@ def connect(files: Sequence[NativeFile], network: Network) -> None:
             unconditional = [one for one in link.passes if one.at not in server_of(native).conditional]
             if unconditional != link.passes:
                 network.may_block(link, unconditional)
+        _skip_republishing(native, network)
         native.links[:] = [link for link in native.links if link.passes]
         apply_flags(native, network)
     mark_uncertain(files, network)
+
+
+def _skip_republishing(native: NativeFile, network: Network) -> None:
+    """Report the loopback bridges that only rename local topics. A bridge that may feed itself remains a self-link."""
+    own = [
+        link
+        for link in native.links
+        if link.addresses
+        and all(is_loopback(one.host) and network.file_at(native, one) is native for one in link.addresses)
+    ]
+    passes = [one for link in own for one in link.passes]
+    if len(passes) > MAX_FILTERS or any(
+        may_overlap(published(one), other.filter) for one in passes for other in passes
+    ):
+        return
+    for link in own:
+        message = "this bridge republishes messages to its own broker, which is not modelled"
+        _report_once(native, link.addresses[0].at, message, "correct the address if it should reach another broker")
+        link.passes = []
 
 
 def _connect(native: NativeFile, link: Link, address: Address, remote: NativeFile, network: Network) -> None:

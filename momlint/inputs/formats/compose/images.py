@@ -31,6 +31,8 @@ MAX_STEPS = 50
 #: The longest chain of local base images, and the number of stages in a Dockerfile that can have one.
 MAX_PARENTS = 4
 
+#: ActiveMQ's start script takes its config folder from these variables, so their values do not matter.
+_ACTIVEMQ_FOLDER = re.compile(r"/\$\{ACTIVEMQ_(?:(?:HOME|BASE)\}/conf|CONF\})(?:/[\w.-]+)?")
 _ARCHIVES = (".tar", ".tar.gz", ".tgz", ".tar.bz2", ".tar.xz")
 
 
@@ -209,7 +211,8 @@ class _Builder:
             raise Invalid(at, f"`{instruction.keyword}` needs a source and a destination")
         *sources, destination = words
         target = container_path(image.working_dir, destination.value)
-        if (path := at.with_value(target)).unset and CONFIG_NAME.search(at.value):
+        is_standard = "activemq" in image.base and _ACTIVEMQ_FOLDER.fullmatch(target)
+        if (path := at.with_value(target)).unset and CONFIG_NAME.search(at.value) and not is_standard:
             message = f"the destination of this config file depends on `${{{path.unset}}}`, which has no value"
             image.problems += (at.problem(message, "set the variable with `ENV` or `ARG` in the Dockerfile"),)
         if "exclude" in instruction.flags or "parents" in instruction.flags:

@@ -63,7 +63,7 @@ def sed(shell: Shell, words: Sequence[Str]) -> Status:
     in_place = len(others) < len(words) or options.get("i")
     for name in [word.value for word in options.operands[not scripts :]] or ["-"]:
         content = shell.read(name)
-        is_unseen = shell.state.read(name, shell.disk) is None
+        is_unseen = shell.state.read(name, shell.disk) is None and not _may_be_copied(shell, name)
         try:
             commands = [*_commands(shell, script, options)]
             if is_unseen and shell.instances and name.endswith("broker.xml"):
@@ -85,6 +85,13 @@ def sed(shell: Shell, words: Sequence[Str]) -> Status:
         else:
             shell.stdout.append(result)
     return True
+
+
+def _may_be_copied(shell: Shell, path: str) -> bool:
+    """Return whether the repository provides a file with this base name in a folder whose path is unknown."""
+    name = path.rpartition("/")[2]
+    targets = (one.target for one in shell.disk.files.mounts if "${" in one.target)
+    return any(one.endswith(f"/{name}") or shell.disk.has(f"{one}/{name}") for one in targets)
 
 
 def _may_add_links(script: Str, commands: Sequence[_Command]) -> bool:
