@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import NamedTuple
@@ -18,6 +19,8 @@ from momlint.native.queues import report_unchecked
 
 #: The usual ports of one MQTT broker: plain, TLS, and TLS for clients behind a firewall.
 _MQTT_PORTS = (1883, 8883, 443)
+#: An AWS IoT broker has a host name with this marker and a legacy one without it.
+_AWS_ATS = re.compile(r"-ats(?=\.iot\.[\w-]+\.amazonaws\.com$)")
 
 
 @dataclass(slots=True)
@@ -252,5 +255,5 @@ class Wiring:
 def _external_id(native: NativeFile, address: Address, key: str) -> tuple[object, ...]:
     """Identify the external broker at an address. Local ports stay separate, because they are often tunnels."""
     if native.family.name == "mqtt" and address.port in _MQTT_PORTS and not is_loopback(address.host):
-        return "mqtt", address.host
+        return "mqtt", _AWS_ATS.sub("", address.host)
     return address.host, address.port, address.path, key

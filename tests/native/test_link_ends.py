@@ -105,3 +105,10 @@ def test_baseline_names_another_spelling_of_an_external_broker(former, known):
     write({"known.json": json.dumps({"version": 1, "findings": [entry]})})
     report = momlint.check(".", engine="graph", baseline="known.json")
     assert (len(report.known), len(report.findings)) == (known, 1 - known)
+
+
+@pytest.mark.parametrize(("account", "expected"), [("abc", ["MOM801 error"]), ("xyz", [])])
+def test_aws_iot_endpoints_of_one_account(account, expected):
+    domain = "iot.eu-west-1.amazonaws.com:8883"
+    text = bridge("old", f"abc.{domain}") + bridge("new", f"{account}-ats.{domain}", "a/# in")
+    assert found({"mosquitto.conf": text}) == expected

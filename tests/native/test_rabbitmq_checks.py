@@ -218,3 +218,14 @@ def test_a_replaced_key_returns_from_an_external_broker(uri, key, expected):
 def test_links_without_a_reader(name, text, expected):
     assert found({name: text, "compose.yaml": compose("rabbitmq", name)}) == expected
     assert "hunter2" not in run("check", ".", "--engine", "graph")[1]
+
+
+@pytest.mark.parametrize(("expiry", "expected"), [({"message-ttl": 10}, {"MOM801"}), ({}, set())])
+def test_a_policy_dead_letters_a_queue_that_a_shovel_declares(expiry, expected):
+    value = {"src-uri": "amqp://", "src-queue": "failed", "dest-uri": "amqp://", "dest-queue": "work"}
+    back = {"dead-letter-exchange": "", "dead-letter-routing-key": "failed"}
+    definitions = {
+        "parameters": [{"component": "shovel", "name": "retry", "value": value}],
+        "policies": [{"name": "p", "pattern": "^work$", "definition": back | expiry}],
+    }
+    assert found({"definitions.json": json.dumps(definitions)}) == expected

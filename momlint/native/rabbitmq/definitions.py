@@ -254,14 +254,19 @@ def _apply_policies(vhost: Vhost) -> None:
         if policy is not None and exchange.alternate is None:
             exchange.alternate = policy.definition.text("alternate-exchange")
     for queue in vhost.queues.values():
-        if queue.kind == "streams":
-            continue  # A stream never dead-letters.
-        if policy := vhost.policy(queue.name, queue.kind):
-            queue.dead = queue.dead or policy.definition.any_text("dead-letter-exchange")
-            queue.dead_key = queue.dead_key or policy.definition.any_text("dead-letter-routing-key")
-            queue.expires = queue.expires or _expires(policy.definition, "")
-        if by_operator := vhost.operator_policy(queue):
-            queue.expires = queue.expires or _expires(by_operator.definition, "")
+        apply_queue_policies(vhost, queue)
+
+
+def apply_queue_policies(vhost: Vhost, queue: Queue) -> None:
+    """Copy the dead-letter and expiry settings of a queue's policies to it."""
+    if queue.kind == "streams":
+        return  # A stream never dead-letters.
+    if policy := vhost.policy(queue.name, queue.kind):
+        queue.dead = queue.dead or policy.definition.any_text("dead-letter-exchange")
+        queue.dead_key = queue.dead_key or policy.definition.any_text("dead-letter-routing-key")
+        queue.expires = queue.expires or _expires(policy.definition, "")
+    if by_operator := vhost.operator_policy(queue):
+        queue.expires = queue.expires or _expires(by_operator.definition, "")
 
 
 def limit_of(native: NativeFile, value: JsonObject, default: int, where: At) -> tuple[int, At]:

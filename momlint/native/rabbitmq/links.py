@@ -21,7 +21,7 @@ from momlint.native.rabbitmq.plugins import check_plugins
 from momlint.native.rabbitmq.policies import check_policies
 from momlint.native.rabbitmq.queue_delivery import check_queue_delivery
 from momlint.native.rabbitmq.queues import check_federated_queues, merge_competing_shovels
-from momlint.native.rabbitmq.run_time import federate_run_time_objects
+from momlint.native.rabbitmq.run_time import dead_letter_shovel_queues, federate_run_time_objects
 
 
 def connect(files: Sequence[NativeFile], network: Network) -> None:
@@ -39,6 +39,7 @@ def connect(files: Sequence[NativeFile], network: Network) -> None:
     peers.merge_duplicates()
     merge_competing_shovels(peers)
     check_federated_queues(peers)
+    dead_letter_shovel_queues(peers)
     bridges = [one for one in network.mqtt_bridges if one.target.kind == "rabbitmq"]
     for native in files:
         node = rabbit(native).node

@@ -1,11 +1,12 @@
-"""Federates the exchanges and queues that a virtual host does not declare, but that its links show to exist."""
+"""Applies policies to the exchanges and queues that a virtual host does not declare, but that its links use."""
 
 from __future__ import annotations
 
 from collections import defaultdict
 from operator import itemgetter
 
-from momlint.native.rabbitmq.declarations import BUILT_IN, Vhost
+from momlint.native.rabbitmq.declarations import BUILT_IN, Queue, Vhost
+from momlint.native.rabbitmq.definitions import apply_queue_policies
 from momlint.native.rabbitmq.peers import Peers, Pull, VhostId
 
 
@@ -37,6 +38,22 @@ def federate_run_time_objects(peers: Peers) -> None:
                 federated[id(pull)].add(name)
                 pull.one.pairs.append(pair)
                 waiting += [(pull.target, what, name), (pull.source, what, pair[1])]
+
+
+def dead_letter_shovel_queues(peers: Peers) -> None:
+    """Add the queues that shovels declare to each virtual host whose policies dead-letter one of them."""
+    names: dict[VhostId, set[str]] = defaultdict(set)
+    for _, shovel, source, target in peers.shovels:
+        for spot, end in ((source, shovel.source), (target, shovel.target)):
+            if end.what == "queue":
+                names[spot].add(end.name.text)
+    for spot, used in names.items():
+        if vhost := peers.vhost(spot):
+            queues = {name: vhost.queues.get(name) or Queue(name, vhost.at) for name in sorted(used)}
+            for queue in queues.values():
+                apply_queue_policies(vhost, queue)
+            if any(one.dead is not None and one.expires for one in queues.values()):
+                vhost.queues.update(queues)
 
 
 def _federates(peers: Peers, pull: Pull, name: str, *, is_used: bool) -> bool:
