@@ -56,7 +56,7 @@ def deployments_of(kinds: Mapping[str, str], claimed: Collection[str], workspace
     if yaml_files := [file for file in unread if file.endswith((".yaml", ".yml"))]:
         from momlint.inputs.pipelines.selection import harmless_pipelines
 
-        harmless = harmless_pipelines(yaml_files, kinds, [one.native for one in endpoints], workspace)
+        harmless = harmless_pipelines(yaml_files, kinds, deployments, endpoints, workspace)
         deployments = [one._replace(harmless=tuple(sorted(harmless & {*one.unread}))) for one in deployments]
     return _with_unique_names(deployments)
 

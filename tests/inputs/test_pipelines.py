@@ -103,6 +103,7 @@ def test_broker_may_close_the_loop(source, target, files):
     [
         ({"environment": {"TOPIC": "out"}}, True),
         ({"environment": {"TOPIC": "in/a"}}, False),
+        ({"environment": {"TOPIC": "out"}, "scale": 2}, False),
         ({"env_file": "missing.env"}, False),
         ({"environment": {"TOPIC": "out"}, "command": "run -s output.mqtt.topic=in/a /p.yaml"}, False),
     ],
@@ -137,3 +138,22 @@ def test_pipeline_without_brokers_is_reported():
 def test_comments_do_not_cause_backtracking():
     write({"p.yaml": "input:\n" + "  # comment\n" * 100 + "output:\n"})
     assert reported() == []
+
+
+@pytest.mark.parametrize(("host", "expected"), [("edge", []), ("depot", ["a/p.yaml"]), ("${HOST}", ["a/p.yaml"])])
+def test_only_a_reachable_deployment_affects_a_pipeline(host, expected):
+    write({"a/edge.conf": mosquitto("one.example"), "a/p.yaml": pipeline(mqtt(["in/#"]), mqtt("out/a", host))})
+    assert reported() == []
+    write({"b/depot.conf": mosquitto("two.example", topic="# in 0 in/ out/")})
+    assert reported() == expected
+
+
+def test_pipelines_of_separate_deployments_do_not_form_a_loop():
+    for source, target in ("ab", "ba"):
+        write({"edge.conf": mosquitto("far.example"), "p.yaml": pipeline(mqtt([source]), mqtt(target))}, source)
+    assert reported() == []
+
+
+def test_an_unrelated_broker_does_not_accept_a_pipeline():
+    write({"all/a/p.yaml": pipeline(mqtt(["in"]), mqtt("out")), "all/b/depot.conf": mosquitto("far.example")})
+    assert verdict(check("all")).startswith("Incomplete")

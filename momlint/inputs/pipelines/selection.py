@@ -13,16 +13,18 @@ from typing import Final
 from momlint.inputs.formats.filesystem import open_source
 from momlint.inputs.formats.model import Service
 from momlint.inputs.kinds import TOPOLOGY
-from momlint.inputs.model import Workspace, attempt
+from momlint.inputs.model import Deployment, Workspace, attempt
 from momlint.inputs.packages import read_packages
 from momlint.inputs.pipelines.copies import Brokers, suspects
+from momlint.inputs.pipelines.groups import groups, site_of
 from momlint.inputs.pipelines.reader import Pipeline, read_pipeline
 from momlint.native.commands import commands_of
+from momlint.native.endpoints import Endpoint
 from momlint.native.form import NativeFile
 from momlint.read_cache import real_path
 from momlint.source.values import Invalid, Source, folder_of
 
-#: The largest number of input and output topics that are compared in one run.
+#: The largest number of input and output topics that are compared in one group.
 MAX_ENDS: Final = 200
 _PROGRAM: Final = re.compile(r"benthos|bento|redpanda(?:data/|-| )connect|rpk connect")
 _OVERRIDE: Final = re.compile(r"--?(?:s|set|e|env-file)(?:=|$)")
@@ -32,21 +34,35 @@ Runners = Mapping[str, Sequence[tuple[object, Service]]]
 
 
 def harmless_pipelines(
-    unread: Sequence[str], kinds: Mapping[str, str], natives: Sequence[NativeFile], workspace: Workspace
+    unread: Sequence[str],
+    kinds: Mapping[str, str],
+    deployments: Sequence[Deployment],
+    endpoints: Sequence[Endpoint],
+    workspace: Workspace,
 ) -> set[str]:
     """Return the `unread` files that are pipelines and can cause neither a loop nor a duplicate."""
     opened = (attempt(partial(open_source, file, workspace.access(file)), workspace) for file in unread)
     sources = [one for one in opened if one and re.search(r"(?:^|[\r\n])input:", one.text.text)]
-    # The argument needs the brokers' configuration. The links of a topology file are not among `natives`.
-    if not sources or not natives or TOPOLOGY in kinds.values():
+    if not sources:
         return set()
     runners = _runners(kinds, workspace)
     found = {one.file: attempt(partial(_processes, one, runners, workspace), workspace) or [] for one in sources}
+    ends = {file: [end for _, one in own for end in (*one.inputs, *one.outputs)] for file, own in found.items()}
+    slots = defaultdict(list)
+    for endpoint in endpoints:
+        slots[endpoint.slot if endpoint.placement else endpoint.native.file].append(endpoint)
+    sites = [site_of(one, slots) for one in deployments]
+    related = groups(ends, sites, [file for file, kind in kinds.items() if kind == TOPOLOGY])
+    return {file for files, natives in related for file in _harmless({one: found[one] for one in files}, natives)}
+
+
+def _harmless(found: Mapping[str, Sequence[tuple[object, Pipeline]]], natives: Sequence[NativeFile]) -> set[str]:
+    """Return the harmless files of one group, given the processes that run each."""
     # The same pipeline in another project or folder belongs to another environment.
-    groups: dict[object, Counter[Pipeline]] = defaultdict(Counter)
-    for group, pipeline in (one for own in found.values() for one in own):
-        groups[group][pipeline] += 1
-    pipelines = [*reduce(or_, groups.values(), Counter[Pipeline]()).elements()]
+    places: dict[object, Counter[Pipeline]] = defaultdict(Counter)
+    for place, pipeline in (one for own in found.values() for one in own):
+        places[place][pipeline] += 1
+    pipelines = [*reduce(or_, places.values(), Counter[Pipeline]()).elements()]
     if sum(len(one.inputs) + len(one.outputs) for one in pipelines) > MAX_ENDS:
         return set()
     suspected = suspects(pipelines, Brokers(natives))
@@ -80,10 +96,8 @@ def _processes(source: Source, runners: Runners, workspace: Workspace) -> list[t
     """Return each process that runs a file, with its project or folder. Raise `Invalid` if one is not understood."""
     processes: list[tuple[object, Pipeline]] = []
     for package, service in runners.get(real_path(source.file), ()):
-        if any(map(_OVERRIDE.match, _words(service))):
-            raise Invalid(source.whole(), "its command line overrides settings")
+        if service.problems or any(map(_OVERRIDE.match, _words(service))):
+            raise Invalid(source.whole(), "its container overrides settings, has replicas or is not fully known")
         values = {name: one.value for name, one in service.container.environment.items()}
-        processes.append(
-            (package, read_pipeline(source, {**({} if service.problems else values), **workspace.variables}))
-        )
+        processes.append((package, read_pipeline(source, {**values, **workspace.variables})))
     return processes or [(folder_of(source.file), read_pipeline(source, workspace.variables))]
