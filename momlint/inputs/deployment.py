@@ -13,6 +13,7 @@ from momlint.inputs.brokers import BROKERS, PROJECTS, read_loose, read_projects,
 from momlint.inputs.formats.model import Project
 from momlint.inputs.model import Deployment, LooseFile, Package, Workspace
 from momlint.inputs.opened import Assumption, Opened
+from momlint.inputs.optional_fragments import has_optional_fragments, without_optional_fragments
 from momlint.inputs.routers import networks
 from momlint.native.comments import LineComments
 from momlint.native.components import connected
@@ -26,14 +27,16 @@ from momlint.source.decoding import Text, decode
 from momlint.source.suppressions import find_suppressions
 
 
-def open_deployment(deployment: Deployment, workspace: Workspace, assumption: Assumption | None = None) -> Opened:
+def open_deployment(
+    deployment: Deployment, workspace: Workspace, assumption: Assumption | None = None, *, skip_optional: bool = False
+) -> Opened:
     """Open a deployment. Raise `OSError` if one of its main files cannot be read."""
     widen = assumption == "open-filters"
     natives = [_loose_broker(one, workspace, widen) for one in deployment.loose]
     names = {one.file: one.name for one in deployment.loose if one.name is not None}
     projects = [_project(package, workspace) for package in deployment.packages]
     for package, project in zip(deployment.packages, projects, strict=True):
-        for name, native in _packaged_brokers(package, project, workspace, widen):
+        for name, native in _packaged_brokers(package, project, workspace, widen, skip_optional):
             natives.append(native)
             names[native.id] = name
     natives.sort(key=lambda one: (not one.has_config, one.file, one.id))
@@ -62,8 +65,11 @@ def open_deployment(deployment: Deployment, workspace: Workspace, assumption: As
         for loaded in estates:
             if loaded.estate is not None and loaded.estate.protocol != "relay":
                 loaded.estate.incomplete |= {"links"}  # Unread packaging may link the routers.
-    assuming = partial(open_deployment, deployment, workspace)
-    return Opened(estates[0].source, estates, [], deployment, dict(enumerate(parts)), origins, assuming)
+    assuming = partial(open_deployment, deployment, workspace, skip_optional=skip_optional)
+    opened = Opened(estates[0].source, estates, [], deployment, dict(enumerate(parts)), origins, assuming)
+    if not skip_optional and any(map(has_optional_fragments, projects)):
+        opened.without_optional = partial(assuming, skip_optional=True)
+    return opened
 
 
 def _loose_broker(loose: LooseFile, workspace: Workspace, widen: bool) -> NativeFile:
@@ -72,14 +78,15 @@ def _loose_broker(loose: LooseFile, workspace: Workspace, widen: bool) -> Native
 
 
 def _packaged_brokers(
-    package: Package, project: Project, workspace: Workspace, widen: bool
+    package: Package, project: Project, workspace: Workspace, widen: bool, skip_optional: bool
 ) -> Iterator[tuple[str, NativeFile]]:
     """Yield the service name and configuration of each of a package's brokers."""
     names, key = set(package.services), package._replace(services=())
     for service in project.services:
         if service.name in names:
-            parsed = None if widen else BROKERS.take((key, service.name), workspace)
-            if native := parsed or read_service(project, service, workspace, widen=widen):
+            parsed = None if widen or skip_optional else BROKERS.take((key, service.name), workspace)
+            running = without_optional_fragments(service) if skip_optional else service
+            if native := parsed or read_service(project, running, workspace, widen=widen):
                 yield service.name, native
 
 

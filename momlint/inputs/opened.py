@@ -37,6 +37,8 @@ class Opened:
     joined: dict[int, Joined] = field(default_factory=dict)
     origins: dict[str, Origin] = field(default_factory=dict)
     assuming: Callable[[Assumption], Opened] | None = None
+    #: Opens the unit again without its optional config fragments. It is None if there are none.
+    without_optional: Callable[[], Opened] | None = None
 
 
 def without_included(units: Sequence[Opened]) -> list[Opened]:

@@ -40,7 +40,7 @@ def switched(name, setting):
     ("topic", "setting", "folders", "expected"),
     [
         ("other/# in", "second", ["share"], "Proved"),
-        ("t/# in", "second", ["share"], "Failed"),
+        ("t/# in", "second", ["share"], "Incomplete: no errors"),
         ("t/# in", "first", ["share"], "Incomplete"),
         ("$STATE/# in", "second", ["share"], "Incomplete"),
         ("other/# in", "second", ["share", "old"], "Incomplete"),
@@ -97,3 +97,21 @@ def test_projects_that_share_only_a_helper_service_run_together():
         write({f"compose.{name}.yaml": yaml.safe_dump({"services": {name: broker, "metrics": {"image": "agent"}}})})
         write({f"{name}.conf": mosquitto(f"host.docker.internal:{other}")})
     assert codes(check()) == ["MOM801 error"]
+
+
+@pytest.mark.parametrize(
+    ("condition", "variables", "expected"),
+    [
+        ('[ "$DOWN" = 1 ]', {}, "MOM816 warning"),
+        ('[ "$DOWN" = 1 ]', {"UP": "1", "DOWN": "1"}, "MOM801 error"),
+        ('[ "$OTHERWISE" = 1 ]', {}, "MOM816 warning"),
+        ("[ ! -f /conf.d/out.conf ]", {}, "MOM816 note"),
+    ],
+)
+def test_a_loop_through_optional_fragments(condition, variables, expected):
+    script = 'if [ "$UP" = 1 ]; then OTHERWISE=0; else OTHERWISE=1; fi\necho include_dir /conf.d > /m.conf\n'
+    for test, way in (('[ "$UP" = 1 ]', "out"), (condition, "in")):
+        bridge, file = f"connection {way}\naddress far.example\ntopic t/# {way}", f"/conf.d/{way}.conf"
+        script += f"if {test}; then echo '{bridge}' > {file}; else rm -f {file}; fi\n"
+    write({"start.sh": f"{script}mosquitto -c /m.conf\n"})
+    assert {*codes(check(variables=variables))} == {expected}

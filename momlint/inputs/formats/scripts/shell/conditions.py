@@ -7,6 +7,7 @@ import re
 from collections.abc import Iterable, Sequence
 
 from momlint.inputs.formats.scripts.shell.arithmetic import integer
+from momlint.inputs.formats.scripts.shell.disk import OPTIONAL
 from momlint.inputs.formats.scripts.shell.patterns import matches, regex
 from momlint.inputs.formats.scripts.shell.state import Shell
 from momlint.inputs.formats.scripts.shell.strings import MARKER, Str
@@ -81,7 +82,8 @@ def _exists(shell: Shell, flag: str, name: str | None) -> Status:
     if not name:
         return None if name is None else False
     if content := shell.state.read(name, shell.disk):
-        return None if content.doubt else flag != "-d" and (flag != "-s" or bool(content.value))
+        is_uncertain = content.doubt or content.value.startswith(OPTIONAL)
+        return None if is_uncertain else flag != "-d" and (flag != "-s" or bool(content.value))
     if shell.names(name):
         return flag != "-f"
     if shell.state.path(name) in shell.state.files or _MARKER_FILE.search(name):

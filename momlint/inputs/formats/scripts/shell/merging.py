@@ -6,6 +6,7 @@ import re
 from collections.abc import Sequence
 
 from momlint.inputs.formats.scripts.shell.artemis import is_first_start
+from momlint.inputs.formats.scripts.shell.disk import OPTIONAL
 from momlint.inputs.formats.scripts.shell.state import Guard, Shell, State, Variable
 from momlint.inputs.formats.scripts.shell.strings import Str
 
@@ -36,6 +37,8 @@ def merge_states(shell: Shell, states: Sequence[State], guard: Guard) -> State:
         is_created |= path.startswith(instances)
         texts = [one or at.with_value("") for one in versions if one or not is_created]
         files[path] = merge_texts(shell, texts, at) if any(versions) else None
+        if path == switched and not all(versions) and (fragment := files[path]):
+            files[path] = at.join([at.with_value(OPTIONAL), fragment])
     return first._replace(
         variables=variables,
         files=files,
@@ -48,7 +51,7 @@ def merge_states(shell: Shell, states: Sequence[State], guard: Guard) -> State:
 def _switched_fragment(shell: Shell, states: Sequence[State], guard: Guard) -> str | None:
     """Return the one file that a condition either writes to a ``.d`` folder or removes.
 
-    Such fragments are checked together, like Compose profiles. Switches that share an input may exclude each other.
+    All such fragments are checked together, which covers every combination. Switches must not share an input.
     """
     first, last = states[0].files, states[-1].files
     changed = [path for path in {*first, *last} if first.get(path) is not last.get(path)]

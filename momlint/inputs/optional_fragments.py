@@ -1,0 +1,33 @@
+"""Removes the config fragments that a start script writes only under an undecidable condition."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+
+from momlint.inputs.formats.filesystem import ContainerFiles, Mount
+from momlint.inputs.formats.model import Project, Service
+from momlint.inputs.formats.scripts.shell.disk import OPTIONAL
+
+
+def has_optional_fragments(project: Project) -> bool:
+    """Return whether any service has such a fragment."""
+    files = (one.files for one in project.services if isinstance(one.files, ContainerFiles))
+    return any(mount.content and OPTIONAL in mount.content.value for one in files for mount in one.mounts)
+
+
+def without_optional_fragments(service: Service) -> Service:
+    """Return a service whose optional fragments are empty, with an MOM816 at each condition."""
+    files, problems = service.files, [*service.problems]
+    if not isinstance(files, ContainerFiles):
+        return service
+    mounts: list[Mount] = []
+    for mount in files.mounts:
+        content = mount.content
+        if content and (start := content.value.find(OPTIONAL)) >= 0:
+            end = start + len(OPTIONAL)
+            message = f"a condition that momlint cannot decide enables `{mount.target.rpartition('/')[2]}`"
+            help_ = "pass the condition's variables with `--var`, or check the configuration that the script produces"
+            problems.append(content._replace(start=start, end=end - 1).problem(message, help_))
+            content = content.with_value(content.value[:end])
+        mounts.append(mount._replace(content=content))
+    return replace(service, files=ContainerFiles(mounts, files.working_dir, files.access), problems=problems)
