@@ -155,3 +155,9 @@ def test_each_claim_holds_for_concrete_values():
             assert found[0] or not loops, (files, concrete)
             assert any(found) or not duplicates, (files, concrete)
     assert all(claims.values()), claims
+
+
+@pytest.mark.parametrize(("second", "expected"), [("one.example", "Incomplete"), ("two.example", "Proved")])
+def test_two_bridges_to_an_external_broker_may_duplicate(repository, second, expected):
+    write({"mosquitto.conf": mosquitto("one.example", second, topic='a/# out 0 "" sites/${SITE}/')})
+    assert verdict(check()).startswith(expected)

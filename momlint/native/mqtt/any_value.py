@@ -71,7 +71,7 @@ class _Graph:
                 self.hops.append(_Hop(native, link, one, tail, head, result if is_filter(result) else "#"))
 
     def reached_brokers(self) -> dict[int, set[str]] | None:
-        """Return the brokers that each hop may lead to, without external ones. Return None if there may be a loop."""
+        """Return the brokers that each hop may lead to. Return None if there may be a loop."""
         if sum(len(self.leaving.get(end, ())) for hop in self.hops for end in (hop.tail, hop.head)) > MAX_PAIRS:
             return None
         following = {
@@ -84,19 +84,22 @@ class _Graph:
             return None
         reached: dict[int, set[str]] = {}
         for number in order:
-            own = {self.hops[number].head} - self.external
-            reached[number] = own.union(*(reached[one] for one in following[number]))
+            reached[number] = {self.hops[number].head}.union(*(reached[one] for one in following[number]))
         return reached
 
     def may_duplicate(self, reached: dict[int, set[str]]) -> bool:
         """Return whether a message may return to a broker, or take two paths that meet."""
-        return any(hop.tail in reached[number] for number, hop in enumerate(self.hops)) or any(
-            not reached[one].isdisjoint(reached[other]) and self._may_copy(self.hops[one], self.hops[other])
+        return any(hop.tail in reached[number] - self.external for number, hop in enumerate(self.hops)) or any(
+            self._may_copy(self.hops[one], self.hops[other], reached[one] & reached[other])
             for numbers in self.leaving.values()
             for one, other in combinations(numbers, 2)
         )
 
-    def _may_copy(self, one: _Hop, other: _Hop) -> bool:
+    def _may_copy(self, one: _Hop, other: _Hop, common: set[str]) -> bool:
+        """Return whether two hops may each bring a copy to a broker. At an external one, only two bridges count."""
+        is_one_bridge = one.native is other.native and one.link.connection == other.link.connection
+        if not (common - self.external if is_one_bridge or one.tail in self.external else common):
+            return False
         filters = one.entry.filter, other.entry.filter
         if one.link is other.link:
             # `split_copies` has separated the known filters that each send a copy.
