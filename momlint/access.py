@@ -9,7 +9,7 @@ from __future__ import annotations
 import errno
 import os
 import stat
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from io import BufferedReader
 from typing import BinaryIO
 
@@ -171,6 +171,8 @@ class Access:
         self._looked_at = 0
         self._identities: dict[str, str] = {}
         self.contents: Mapping[str, bytes] = {}
+        #: Whether the user has excluded a file. A search skips such a file, but another input may still name it.
+        self.excludes: Callable[[str], bool] = frozenset[str]().__contains__
 
     @classmethod
     def of(cls, file: str, root: str | None = None, most: int = MAX_MEGABYTES * MEGABYTE) -> Access:
@@ -184,7 +186,7 @@ class Access:
     def instead(self, contents: Mapping[str, bytes]) -> Access:
         """Return a copy that reads `contents`, keyed by real path, instead of those files on disk."""
         access = Access(self._root, self.most)
-        access.contents, access._others = contents, self._others
+        access.contents, access._others, access.excludes = contents, self._others, self.excludes
         return access
 
     def with_roots(self, roots: Sequence[str]) -> Access:
@@ -206,6 +208,7 @@ class Access:
         """Return a copy without cached paths, because a file may have become a symbolic link."""
         access = Access(None, self.most)
         access._root, access._others = self._root, [one.anew() for one in self._others]
+        access.excludes = self.excludes
         return access
 
     def content_instead(self, file: str) -> bytes | None:

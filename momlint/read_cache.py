@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import os
 from collections.abc import Callable, Hashable, Iterator
-from contextlib import contextmanager
+from contextlib import AbstractContextManager, contextmanager
 from contextvars import ContextVar
 from functools import wraps
 from typing import Any, Generic, TypeVar, TypeVarTuple
@@ -40,6 +40,11 @@ class ReadCache:
             yield
         finally:
             _ACTIVE.reset(token)
+
+
+def caching() -> AbstractContextManager[None]:
+    """Use the active cache inside a block, or a temporary one if there is none."""
+    return (_ACTIVE.get() or ReadCache()).active()
 
 
 class Parsed(Generic[T]):

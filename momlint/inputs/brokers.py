@@ -17,7 +17,7 @@ from momlint.native.form import NativeFile
 from momlint.native.product import load
 from momlint.native.reading import read_config, read_container
 from momlint.native.versions import CURRENT, Version
-from momlint.read_cache import Parsed, once_per_run
+from momlint.read_cache import Parsed, caching, once_per_run
 from momlint.source.files import File, RecordingFiles, RepositoryFiles
 
 #: What grouping has parsed: projects by package; brokers by file and siblings or package and service.
@@ -69,7 +69,9 @@ def read_projects(format_: str, files: Sequence[str], workspace: Workspace) -> l
     entry = FORMATS[format_]
     options = {"render": workspace.render, "values": workspace.values} if entry.renders else {}
     access = workspace.access(files[0]).with_roots([*dict.fromkeys(map(workspace.root_of, files))][1:])
-    projects: list[Project] = load(entry.read)(files, access, workspace.variables, **options)
+    access.excludes = workspace.excludes
+    with caching():  # All services share one search for image builds.
+        projects: list[Project] = load(entry.read)(files, access, workspace.variables, **options)
     for project in projects:
         evaluate_containers(project, workspace.variables, is_compose=format_ == "compose")
     return projects

@@ -31,7 +31,7 @@ def instructions(
     found = Instructions({}, set())
     for file in documents:
         brokers = [one for one in endpoints if one.native.kind == "rabbitmq" and _is_near(file, one)]
-        if not brokers:
+        if not brokers or os.path.basename(file).lower().startswith(("changelog", "changes", "history")):
             continue
         text = _text(file, workspace)
         several = [one for one in brokers if any(one.slot == it.slot and one.name != it.name for it in brokers)]

@@ -47,7 +47,7 @@ class Walk:
             for name in sorted(entries):
                 entry = entries[name]
                 is_folder = entry.is_dir(follow_symlinks=False)
-                if not (_is_searched(name) if is_folder else may_be_input(name)):
+                if not (is_searched(name) if is_folder else may_be_input(name)):
                     continue
                 if self._excluded(entry.path):
                     self.has_excluded = True
@@ -67,7 +67,8 @@ class Walk:
             return {}
 
 
-def _is_searched(folder: str) -> bool:
+def is_searched(folder: str) -> bool:
+    """Return whether a search enters a folder with this name."""
     return folder in _DEPLOYMENT_FOLDERS if folder.startswith(".") else folder not in _SKIPPED_FOLDERS
 
 

@@ -59,6 +59,8 @@ _OFFERED = {
 }
 #: The files other than YAML that a Compose project reads.
 _COMPOSE_INPUTS = (".env", ".env.*", "*.env", "Dockerfile*", "*.[Dd]ockerfile", "Containerfile*")
+#: The other files that may hold deployment commands, image builds or NATS accounts.
+_SETUP_INPUTS = ("*.{md,txt,rst,adoc,mk,jwt,creds}", "README", "{[Mm]ake,[Jj]ust,Jenkins}file")
 _PACKAGING = ("yaml", "yml", "sh", "bash", "tf", "tofu", "tfvars", "j2", "tpl", "tmpl", "template", "ini", "env")
 _FIX_ALL = f"{lsp.CodeActionKind.SourceFixAll.value}.momlint"
 #: The maximum number of path steps shown with a finding.
@@ -142,7 +144,7 @@ class Server:
             endings = ",".join(sorted({*_PACKAGING, "csv", "parquet", *(one[1:] for one in SUFFIXES)}))
             patterns = [
                 f"**/*.{{{endings}}}",
-                *(f"**/{name}" for name in (*CONFIGURATIONS, *_COMPOSE_INPUTS, ".gitignore")),
+                *(f"**/{name}" for name in (*CONFIGURATIONS, *_COMPOSE_INPUTS, *_SETUP_INPUTS, ".gitignore")),
             ]
             options = lsp.DidChangeWatchedFilesRegistrationOptions(
                 watchers=[lsp.FileSystemWatcher(glob_pattern=pattern) for pattern in patterns]

@@ -408,7 +408,7 @@ def test_a_changed_env_file_rechecks_the_compose_project(tmp_path: Path) -> None
         editor.open("compose.yaml", (tmp_path / "compose.yaml").read_text())
         await editor.until(lambda: loops() or None)
         (registration,) = editor.registered
-        assert {"**/.env", "**/Dockerfile*"} <= {
+        assert {"**/.env", "**/Dockerfile*", "**/README"} <= {
             one["globPattern"] for one in registration.register_options["watchers"]
         }
         (tmp_path / ".env").write_text("HUB_HOST=cloud.example\n")

@@ -102,6 +102,29 @@ def test_lost_instances_are_incomplete(rest):
     assert verdict(check()).startswith("Incomplete")
 
 
+FIRST, SECOND = ENVSUBST.format("edge", "hub"), ENVSUBST.format("hub", "edge")
+FUNCTION = f"put() {{\n{ENVSUBST.format('$1', '$2').replace('b.yaml', '$3')}}}\n"
+UNCERTAIN = {
+    "branches": {"up.sh": f"if grep -q a /etc/site; then\n{FIRST}else\n{SECOND}fi\n"},
+    "unknown program": {"up.sh": FIRST + SECOND.replace("kubectl", "$TOOL")},
+    "unknown file": {"up.sh": f"{FUNCTION}put edge hub b.yaml\nput hub edge $(find .)\n"},
+    "second script": {"up.sh": FIRST, "hub.sh": SECOND.replace("|", "| sed s/1883/1884/ |")},
+    "workflow": {"up.sh": FIRST, ".github/workflows/up.yml": f"jobs:\n  a:\n    steps:\n    - run: {SECOND}"},
+    "make include": {"Makefile": "PEER_HOST ?= far.example\ninclude a.mk\n" + both("\t" + ENVSUBST, "$(PEER_HOST)")},
+    "make branches": {"Makefile": f"all:\nifdef EDGE\n\t{FIRST}else\n\t{SECOND}endif\n"},
+    "literal edit": {
+        "b.yaml": dump(*broker("edge", "hub"), *broker("hub", "far.example")),
+        "up.sh": "sed s/far.example/edge/ b.yaml | kubectl apply -f -\n",
+    },
+}
+
+
+@pytest.mark.parametrize("files", UNCERTAIN.values(), ids=UNCERTAIN)
+def test_uncertain_instances_give_no_proof_and_no_error(files):
+    write({"b.yaml": dump(*OBJECTS), **files})
+    assert {*codes(check())} == {*GAP}
+
+
 def test_supplied_secrets_are_not_shown():
     config = 'port: 4222\nleafnodes { remotes: [{url: "${PEER}"}] }\n'
     command = ENVSUBST.format("x", "nats://me:hunter2x@cloud.example:7422")

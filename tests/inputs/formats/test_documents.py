@@ -54,6 +54,10 @@ def test_an_upstream_is_for_the_other_of_two_brokers(newline):
 
 
 UNCLEAR = {
+    "second option": f"Alternatively:\n{BACK}",
+    "warning": f"Do not add this:\n{BACK}",
+    "comment": f"<!--\n{BACK}-->",
+    "management UI": "Add a shovel to `amqp://north` in the UI.",
     "no target": ctl("north"),
     "prose": "Repeat this for the other site.",
     "alternative": f"Or:\n{OUT}",
@@ -73,6 +77,10 @@ def test_unclear_instructions_are_reported(more):
 def test_examples_do_not_change_a_deployment():
     assert outcome(ctl("remote-server", "mq-north")) == ([], 0)
     assert outcome(BACK, **{"link.sh": HEAD + OUT}) == ([], 1)
+
+
+def test_a_changelog_has_no_instructions():
+    assert outcome("", **{"CHANGELOG.md": OUT + BACK}) == ([], 0)
 
 
 def test_a_document_without_brokers_is_incomplete():

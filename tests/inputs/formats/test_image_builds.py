@@ -31,6 +31,7 @@ def step(text):
     [
         ("Makefile", "NAME ?= $(REGISTRY)/mosquitto\nall:\n\tcd run\n\t@cd img && docker build -t $(NAME):$$(date) ."),
         ("tools/release.sh", 'NAME="own/mosquitto"\ndocker build -t "$NAME:${TAG:-1}" -f img/Dockerfile img'),
+        (".deploy/build.sh", "docker build --ssh default -t own/mosquitto:1 img"),
         ("img/README.md", "```\n$ docker build --rm=true -t own/mosquitto:1 .\n```"),
         ("package.json", '{"scripts": {\n"image": "docker build -t own/mosquitto:1 img",\n"a": "b"}}'),
         (WORKFLOW, step("{run: 'docker build -t own/mosquitto:${{ github.sha }} .', working-directory: img}")),
@@ -49,12 +50,25 @@ def test_a_stated_build_supplies_the_config(file, text):
         "",
         "docker build -t own/mosquitto:2 img",
         "docker build -t other/mosquitto:1 img",
+        "cp prod.conf img/baked.conf\ndocker build -t own/mosquitto:1 img",
+        'DIR=plain\n[ -n "$PROD" ] && DIR=img\ndocker build -t own/mosquitto:1 $DIR',
+        "docker build -t own/mosquitto:1 plain\ndocker build -t own/mosquitto:1 --build-context a=b img",
         "cd $SOMEWHERE\ndocker build -t own/mosquitto:1 img",
         "docker build -t own/mosquitto:1 img\ndocker build -t own/mosquitto:1 plain",
     ],
 )
 def test_an_image_without_clear_evidence_stays_unknown(script):
     assert codes(checked({"build.sh": script, "plain/Dockerfile": "FROM eclipse-mosquitto"})) == UNKNOWN
+
+
+def test_an_unset_registry_does_not_match_a_vendor():
+    assert codes(checked({"build.sh": "docker build -t $REGISTRY/mosquitto:1 img"}, "bitnami/mosquitto:1")) == UNKNOWN
+
+
+@pytest.mark.parametrize(("start", "file"), [("", "/mosquitto/config/*.conf"), (f"file={CONFIG}; ", "$file")])
+def test_a_run_instruction_names_the_config_indirectly(start, file):
+    files = {"img/Dockerfile": f"{DOCKERFILE}RUN {start}sed -i s/far/hub/ {file}\n", "img/baked.conf": mosquitto("far")}
+    assert codes(checked({"build.sh": "docker build -t own/mosquitto:1 img", **files})) == LOOP
 
 
 def test_a_harmless_image_is_proved_whatever_its_name():
@@ -97,9 +111,11 @@ def test_other_formats_run_a_built_image(runner, peer, expected):
     assert (codes(report), report.summary.deployments) == (expected, 1)
 
 
-BRIDGE = "connection up\\naddress hub\\nremote_password Sup3rSecret\\ntopic t/# out\\n"
+BRIDGE = "listener 1883\\nallow_anonymous true\\n"
+BRIDGE += "connection up\\naddress hub\\nremote_password Sup3rSecret\\ntopic t/# out\\n"
 ENABLE = (
-    "RUN sed -i -e 's/^#listener/listener 1883/; s/#connection <name>/connection up/' "
+    "RUN sed -i -e 's/^#listener/listener 1883/; s/^#allow_anonymous .*/allow_anonymous true/; "
+    "s/#connection <name>/connection up/' "
     f"-e 's/^#address .*/address hub/; s,^#topic .*,topic t/# out,' {CONFIG}"
 )
 COPY = f"COPY baked.conf {CONFIG}"

@@ -6,18 +6,25 @@ import posixpath
 import re
 from collections import defaultdict
 from collections.abc import Iterator, Mapping
+from pathlib import PurePosixPath
 from typing import NamedTuple
 
 _ASSIGNMENT = re.compile(r"(?m)^[ \t]*+(?:export )?(\w++)(?:[ \t]*+[:?]?=|: )[ \t]*+([^\r\n]{0,200})")
+#: A loop variable, or an assignment that follows a condition on the same line.
+_VARYING = re.compile(r"\bfor (\w++) in |(?:&&|\|\||\)|\bthen|\belse) ++(?:export )?(\w++)=")
 _REFERENCE = re.compile(
     r"\$\{\{ *(?:env\.)?([^{}\n]{1,80}?) *\}\}|\$\$?\(([^()\n]{1,80})\)|\$\{(\w+)(?::?-([^{}\n]{0,80}))?\}|\$(\w+)"
 )
 _BUILD = re.compile(r"\b(?:docker|podman) (?:buildx |image )?build +(.{1,1000})")
+_WRITES_CONFIG = re.compile(
+    r"(?:^[\s@]*+(?:cp|mv|sed -i\S*) .* |> *+)([\w.][\w./-]*\.(?:conf|config|xml|properties)) *$"
+)
 _CHANGE_FOLDER = re.compile(r"[\s@$>(]*+(?:(?:cd|pushd) +(\S+)|popd)")
 #: The flags that do not change the content of an image.
 _NEUTRAL = re.compile(
     r"(?<!\S)(?:-q|--(?:no-cache|pull|push|load|rm|force-rm|quiet|squash|compress)(?:=\S+)?"
-    r"|--(?:platform|label|network|progress|cache-from|cache-to|builder|provenance)[ =]\S+|\d?> ?\S*)(?!\S)"
+    r"|--(?:platform|label|network|progress|cache-from|cache-to|builder|provenance|ssh|secret|add-host|sbom)"
+    r"[ =]\S+|\d?> ?\S*)(?!\S)"
 )
 _OPTION = re.compile(r"(?<!\S)--?(t|tag|f|file|target|build-arg)[ =]+(\S+)")
 
@@ -25,7 +32,8 @@ _OPTION = re.compile(r"(?<!\S)--?(t|tag|f|file|target|build-arg)[ =]+(\S+)")
 class Build(NamedTuple):
     """A build of `image`. `dockerfile` starts at the same folder as `context`, and is empty for the default.
 
-    Each of the `arguments` is ``NAME=VALUE``.
+    Each of the `arguments` is ``NAME=VALUE``. `context` is empty if the command has an unknown option, or if an
+    earlier command writes a config file to it.
     """
 
     image: str
@@ -39,10 +47,11 @@ def constants(text: str) -> dict[str, str]:
     """Return the variables to which a script, Makefile or YAML file assigns exactly one value."""
     values: defaultdict[str, set[str]] = defaultdict(set)
     known = dict.fromkeys(("PWD", "pwd", "CURDIR"), ".")
+    varying = {loop or name for loop, name in _VARYING.findall(text)}
     for name, written in _ASSIGNMENT.findall(text.replace("\r", "\n")):
         value = known[name] = substitute(written.partition(" #")[0], known).strip("\"' \t")
         values[name].add(value)
-        if len(values[name]) > 1 or len(value) > 200:
+        if name in varying or len(values[name]) > 1 or len(value) > 200:
             known[name] = f"${{{name}}}"
     return known
 
@@ -62,6 +71,7 @@ def commands(
 ) -> Iterator[Build]:
     """Yield the builds in shell code that runs in `start`. Unless it `keeps_folder`, each line has its own shell."""
     previous = folder = start
+    written: set[PurePosixPath] = set()
     for line in re.sub(r"\\\r?\n", " ", text).splitlines():
         before = start if line.startswith("```") else folder
         code = substitute(re.sub("[\"']", "", line[:2000].partition("#")[0]), variables)
@@ -70,7 +80,10 @@ def commands(
                 path = re.sub(r"^\$\{dirname_\w+\}", ".", change[1] or "-")
                 previous, folder = folder, previous if path == "-" else posixpath.join(folder, path)[:1000]
             elif build := _BUILD.search(command):
-                yield from _builds(build[1].rstrip(", "), folder)
+                for one in _builds(build[1].rstrip(", "), folder):
+                    yield Build(one.image, "") if PurePosixPath(one.context) in written else one
+            elif config := _WRITES_CONFIG.search(command):
+                written.update(PurePosixPath(folder, config[1]).parents)
         if not keeps_folder or line.lstrip().startswith(("(", "```")):
             folder = before
 
@@ -78,10 +91,12 @@ def commands(
 def _builds(arguments: str, folder: str) -> Iterator[Build]:
     options = _OPTION.findall(arguments)
     context = _NEUTRAL.sub("", _OPTION.sub("", arguments)).strip()
+    tags = [one for flag, one in options if flag in ("t", "tag")]
     if not re.fullmatch(r"[\w./-]+", context):
+        yield from (Build(one, "") for one in tags if "--" in context)
         return
     last = dict(options)
     file = last.get("f") or last.get("file", "")
     given = tuple(one if "=" in one else f"{one}=${{{one}}}" for flag, one in options if flag == "build-arg")
     paths = posixpath.join(folder, context), file and posixpath.join(folder, file)
-    yield from (Build(one, *paths, last.get("target", ""), given) for flag, one in options if flag in ("t", "tag"))
+    yield from (Build(one, *paths, last.get("target", ""), given) for one in tags)

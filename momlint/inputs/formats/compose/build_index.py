@@ -14,6 +14,7 @@ from momlint.inputs.formats.compose.build_commands import Build
 from momlint.inputs.formats.compose.build_files import KEYWORD, NAME, builds_in
 from momlint.inputs.formats.compose.dockerfile import default_name, is_dockerfile
 from momlint.inputs.formats.filesystem import exists, open_source
+from momlint.inputs.walking import is_searched
 from momlint.native.registry import PRODUCTS
 from momlint.read_cache import Parsed
 from momlint.source.values import Invalid, Source, folder_of, join
@@ -23,7 +24,6 @@ MAX_NAMES = 20_000
 
 BROKER_WORD = re.compile("|".join((*PRODUCTS, "mq", "rabbit", "broker", "mirror")))
 PRODUCT_WORD = re.compile("|".join((*PRODUCTS, "kafka")))
-_SKIPPED = re.compile(r"\.(?!github$|circleci$|ci$|docker$).*|node_modules|__pycache__|venv|site-packages|vendor")
 
 
 class Stated(NamedTuple):
@@ -69,7 +69,7 @@ def _files(top: str) -> Iterator[str]:
         folder = pending.popleft()
         _, folders, names = next(os.walk(folder), (folder, [], []))
         remaining -= len(folders) + len(names)
-        paths = (join(folder, name) for name in sorted(folders) if not _SKIPPED.fullmatch(name))
+        paths = (join(folder, name) for name in sorted(folders) if is_searched(name) and name != "vendor")
         pending.extend(path for path in paths if not os.path.islink(path))
         yield from (join(folder, name) for name in sorted(names) if NAME.fullmatch(name) or is_dockerfile(name))
 
@@ -77,7 +77,7 @@ def _files(top: str) -> Iterator[str]:
 def _read(file: str, access: Access) -> Iterator[Build]:
     # Without this file the image stays unknown, which the product's reader reports.
     with contextlib.suppress(OSError, Invalid):
-        if KEYWORD.search(access.read(file)):
+        if KEYWORD.search(access.read(file)) and not access.excludes(file):
             source = open_source(file, access)
             builds = [*builds_in(source)] or _hub_build(source, access)
             yield from filter(None, (_located(one, file, access) for one in builds))
@@ -95,6 +95,8 @@ def _hub_build(source: Source, access: Access) -> list[Build]:
 
 def _located(build: Build, file: str, access: Access) -> Build | None:
     """Resolve a build's paths in the file's folder. Scripts and workflows may also start up to two folders above."""
+    if not build.context:
+        return build
     paths = build.context, build.dockerfile
     if any(one.startswith("/") or "$" in one or not one.isprintable() for one in paths):
         return None

@@ -5,6 +5,7 @@ from __future__ import annotations
 import os
 import re
 from collections.abc import Iterator, Mapping, Sequence
+from fnmatch import fnmatchcase
 
 from momlint.findings import Problem
 from momlint.inputs.formats.compose.build_commands import substitute
@@ -15,6 +16,7 @@ from momlint.source.values import Scalar, join
 
 CONFIG_NAME = re.compile(r"(?<![\w.-])[\w.-]+\.(?:conf|cfg|config|hocon|json|properties|xml)\b")
 _WRITES = re.compile(r"\b(?:sed|awk|perl|envsubst|cp|mv|rm|ln|tee|patch|xmlstarlet|jq)\s|>")
+_EDITS_IN_PLACE = re.compile(r"\b(?:sed|perl)\b.{0,1000}? -(?:[a-zE]{0,3}i|-in-place)")
 _GENERATES = re.compile(r"\b(?:curl|wget|python[\d.]*|ruby|node|j2|envtpl|gomplate|dockerize)\s")
 _CREATES_ARTEMIS = re.compile(r"""\bartemis["',\s]+create\b""")
 _CHANGES_INSTANCE = re.compile(
@@ -43,7 +45,7 @@ def edit_command(
     """Return the command of a ``RUN`` that may write a config file and can be evaluated, or else no words."""
     at, script = instruction.arguments, _script(instruction)
     called = re.findall(r"""(?:^|&&|[;\n]|\b(?:ba)?sh )[ "\[]*+(?:[\w./${}-]*/)?([\w.-]+\.sh)\b""", script)
-    may_write = _written_names(script, variables) or any(_is_copied(name, copies) for name in called)
+    may_write = _written_names(script, copies, variables) or any(_is_copied(name, copies) for name in called)
     if not (may_write or has_instance or _CREATES_ARTEMIS.search(script)):
         return []
     if _UNSUPPORTED.search(script) or "mount" in instruction.flags:
@@ -61,7 +63,7 @@ def unread_edit(
 ) -> tuple[Problem, ...]:
     """Return the problem to report if a ``RUN`` that may change or move a copied config file is not evaluated."""
     script = _script(instruction)
-    name = next((one for one in _written_names(script, variables) if _is_copied(one, copies)), None)
+    name = next((one for one in _written_names(script, copies, variables) if _is_copied(one, copies)), None)
     if name is None and not (has_instance and _CHANGES_INSTANCE.search(script)):
         return ()
     message = f"this `RUN` instruction may change or move `{name or 'broker.xml'}`, and momlint does not run it"
@@ -85,9 +87,22 @@ def _script(instruction: Instruction) -> str:
     return "\n".join([instruction.arguments.value, *(one.body.value + one.name for one in instruction.heredocs)])
 
 
-def _written_names(script: str, variables: Mapping[str, str]) -> list[str]:
+def _written_names(script: str, copies: Sequence[Mount], variables: Mapping[str, str]) -> list[str]:
     script = substitute(script, {name: value[-200:] for name, value in variables.items()})
     commands = re.findall(r"""(?:"[^"]*"|'[^']*'|[^;&\n])+""", script)
-    return [
-        name for one in commands if _WRITES.search(one) or _GENERATES.search(one) for name in CONFIG_NAME.findall(one)
-    ]
+    writers = (one for one in commands if _WRITES.search(one) or _GENERATES.search(one))
+    names = [name for one in writers for name in CONFIG_NAME.findall(one)]
+    if any(_EDITS_IN_PLACE.search(one) and not CONFIG_NAME.search(one) for one in commands):
+        # The edited file may be in a shell variable, or match a pattern.
+        names += CONFIG_NAME.findall(script)
+        patterns = [one for one in re.findall(r"[\w./*-]+", script) if "*" in one and one.strip("./*")]
+        names += (name for one in copies for name in _matching_configs(one, patterns))
+    return names
+
+
+def _matching_configs(copy: Mount, patterns: Sequence[str]) -> Iterator[str]:
+    """Yield the names of the config files in a ``COPY`` whose paths end with one of the patterns."""
+    _, _, names = next(os.walk(copy.name), ("", [], []))
+    for path in [f"{copy.target.rstrip('/')}/{name}" for name in sorted(names)] or [copy.target]:
+        if any(fnmatchcase(path, "*/" + one.lstrip("./")) for one in patterns):
+            yield from CONFIG_NAME.findall(os.path.basename(path))

@@ -12,6 +12,8 @@ from momlint.source.values import Scalar, Table, join, table_of
 
 #: A build replaces one of these public images only for the files in its own folder.
 OFFICIAL = re.compile(r"(?:rabbitmq|nats|emqx|eclipse-mosquitto)(?:[:@].*)?")
+#: An unset variable does not stand for these namespaces, because a repository cannot push to them.
+_VENDORS = re.compile(r"(?:.*/)?(?:library|apache|bitnami(?:legacy)?|emqx|vernemq|synadia|confluentinc|artemiscloud)")
 _UNKNOWN = re.compile(r"\$\{\w*\}")
 
 
@@ -31,7 +33,7 @@ def known_build(image: Scalar, sources: Sources) -> Table | None:
     ranks = [_rank(one, image) for one in found]
     highest = max(ranks, default=None)
     best = [one for one, rank in zip(found, ranks, strict=True) if rank == highest]
-    if len({one.build[1:] for one in best}) != 1:
+    if len({one.build[1:] for one in best}) != 1 or not best[0].build.context:
         return None
     if not BROKER_WORD.search(image.value) and not mentions_product(best[0].build.dockerfile, access):
         return None
@@ -44,6 +46,8 @@ def known_build(image: Scalar, sources: Sources) -> Table | None:
 
 def _matching(image: Scalar, folder: str, sources: Sources) -> list[Stated]:
     stated = builds_below(folder, sources.access).get(short_name(image.value), ()) if sources.access.has(folder) else ()
+    if _VENDORS.fullmatch(namespace := _parts(image.value)[0]):
+        stated = [one for one in stated if _parts(one.build.image)[0] == namespace]
     return [one for one in stated if all(map(_may_equal, _parts(one.build.image), _parts(image.value)))]
 
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
-from itertools import dropwhile
+from itertools import dropwhile, pairwise
 
 from momlint.access import Access
 from momlint.inputs.formats.documents import LINK_COMMAND
@@ -15,7 +15,7 @@ from momlint.inputs.formats.scripts.leftovers import unread_calls
 from momlint.inputs.formats.scripts.projects import run_script
 from momlint.inputs.formats.scripts.runs import record_inputs
 from momlint.inputs.formats.scripts.shell.strings import Piece, Str
-from momlint.inputs.setups import plain_value, remote_hosts
+from momlint.inputs.setups import plain_value, remote_hosts, uri_hosts
 from momlint.native.context import Request
 from momlint.source.decoding import decode
 from momlint.source.values import Scalar, Source, folder_of
@@ -37,6 +37,8 @@ _FURTHER_STEPS = re.compile(
     r"|(?i:\b(?:repeat|vice.versa|likewise|similarly|do the same|(?:on|in) (?:each|every|both))\b)"
     r"|(?m:(?:^|;)[ \t]*(?:done|fi|esac)[ \r]*$)"
 )
+#: Words between two links that say that only one of them is set up.
+_ALTERNATIVE = re.compile(r"(?i)\b(?:alternative(?:ly)?|instead|(?:option|variant) [b2]|do not|don't|never)\b")
 
 
 def read(files: Sequence[str], access: Access, variables: Mapping[str, str]) -> list[Project]:
@@ -48,7 +50,8 @@ def _project(file: str, access: Access, variables: Mapping[str, str]) -> Project
     text = decode(access.read(file))[0]
     if len(text.text) > MAX_CHARACTERS:
         return None
-    if _FURTHER_STEPS.search(_COMMAND.sub("", text.text)):
+    prose = _COMMAND.sub("", text.text)
+    if _FURTHER_STEPS.search(prose) or _has_optional_links(text.text):
         return None
     source, commands = Source(file, text, folder_of(file)), [*_COMMAND.finditer(text.text)]
     # The replacement keeps the length, and so the locations.
@@ -62,9 +65,19 @@ def _project(file: str, access: Access, variables: Mapping[str, str]) -> Project
         return None
     shells = {one.start(): shell[1] or "" for one in commands if (shell := _SHELL.search(one[1]))}
     setups = [*_sections(_without_clean_up(found.setups), shells)]
+    if not uri_hosts(prose.replace("`", " ")) <= remote_hosts([request for one in setups for request in one.requests]):
+        return None  # The prose may describe another link, for example in the management UI.
     project = Project(file, texts={file: text}, setups=setups, covers={file})
     record_inputs(project, run, found.inputs)
     return project
+
+
+def _has_optional_links(text: str) -> bool:
+    """Return whether a link is in an HTML comment, or is presented as an alternative to an earlier one."""
+    starts = [one.start() for one in re.finditer(LINK_COMMAND, text)]
+    is_hidden = any(text.rfind("<!--", 0, one) > text.rfind("-->", 0, one) for one in starts)
+    between = (_COMMAND.sub("", text[start:end]) for start, end in pairwise(starts))
+    return is_hidden or any(map(_ALTERNATIVE.search, between))
 
 
 def _without_clean_up(setups: Sequence[Setup]) -> list[tuple[Setup, Request]]:

@@ -6,6 +6,7 @@ import contextlib
 import os
 import re
 from collections.abc import Iterator, Mapping
+from itertools import filterfalse
 from pathlib import PurePosixPath
 
 from momlint.access import Access
@@ -22,7 +23,9 @@ MAX_CHARACTERS = 200_000
 #: The number of folders above a manifest that are searched.
 MAX_LEVELS = 3
 _NAME = re.compile(r"(?i).*\.(?:sh|bash)|makefile|readme(?:\.md|\.adoc)?|setup|deploy|install")
-_SUBFOLDERS = ("", "scripts", "hack", "bin")
+#: CI files are not evaluated. They are searched for further instances of a manifest.
+_CI_FILE = re.compile(r"(?:^|/)(?:\.github/workflows/.+\.ya?ml|\.gitlab-ci\.yml|Jenkinsfile)$")
+_SUBFOLDERS = ("", "scripts", "hack", "bin", ".github/workflows")
 _TOOL = re.compile(r"kubectl|KUBECTL|\boc |skupper ")
 _SUPPLIES = re.compile(r"envsubst|\bsed | process | new-app |--from-file|skupper")
 
@@ -54,11 +57,13 @@ class Scripts:
         if folder not in self._sources:
             self._sources[folder] = []
             _, _, names = next(os.walk(folder), ("", [], [])) if self._access.has(folder) else ("", [], [])
-            for name in sorted(filter(_NAME.fullmatch, names)):
+            files = (join(folder, one) for one in names if _NAME.fullmatch(one) or _CI_FILE.search(f"{folder}/{one}"))
+            for file in sorted(filterfalse(self._access.excludes, files)):
                 # An unreadable file supplies no values, and the missing values are reported.
                 with contextlib.suppress(OSError):
-                    source = open_source(join(folder, name), self._access)
-                    self._sources[folder] += [source] * (len(source.text.text) <= MAX_CHARACTERS)
+                    source = open_source(file, self._access)
+                    if len(source.text.text) <= MAX_CHARACTERS:
+                        self._sources[folder].append(source)
         return self._sources[folder]
 
     def _read(self, source: Source) -> Commands:
@@ -86,8 +91,7 @@ def _evaluate(source: Source, access: Access, variables: Mapping[str, str]) -> S
     environment = {name: Variable({"0": text.with_value(one)}, name in variables) for name, one in given.items()}
     disk = Disk(ContainerFiles([root], folders[0], access), folders)
     shell = Interpreter(State(environment, folders[0]), disk, text, variables)
-    is_makefile = source.file.lower().endswith("makefile")
-    for part in code_blocks(text) if is_document(source) else recipes(text, variables) if is_makefile else [text]:
+    for part in _shell_code(source, text, variables):
         done = len(shell.calls)
         try:
             with contextlib.suppress(Jump):  # `exit` ends the part.
@@ -96,3 +100,12 @@ def _evaluate(source: Source, access: Access, variables: Mapping[str, str]) -> S
             # A block may hold a program's output. `read_commands` finds the commands that are lost with it.
             del shell.calls[done:]
     return shell
+
+
+def _shell_code(source: Source, text: Str, variables: Mapping[str, str]) -> Iterator[Str]:
+    if is_document(source):
+        yield from code_blocks(text)
+    elif source.file.lower().endswith("makefile"):
+        yield from recipes(text, variables)
+    elif not _CI_FILE.search(source.file):
+        yield text

@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
+import os
 import re
 from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import replace
 
 from momlint.inputs.formats.kubernetes import STORES
 from momlint.inputs.formats.kubernetes.commands.kubectl import Application, Commands, is_document
@@ -22,12 +24,22 @@ _BLANK = re.compile(r"(?i:^$|\.\.\.|…|xxx|^your|change.?me|^todo$)|^\[[\w -]+\
 
 def deployed(manifest: Manifest, nearby: Sequence[Commands], variables: Mapping[str, str]) -> Manifest:
     """Return the objects of each instance that the commands create. A script takes precedence over a README."""
+    if manifest.relevant and any(
+        join("", manifest.file) in one.edited for one in nearby if not is_document(one.source)
+    ):
+        return _with_gap(manifest, "replace the edited text with a placeholder, or check the finished manifest")
     found = {one: uses for one in nearby if _is_informative(one) and (uses := _applications(manifest, one))}
     found = {one: uses for one, uses in found.items() if not is_document(one.source)} or found
     if not found:
         return manifest
     is_example = any(is_document(one.source) for one in found)
     uses = [*{repr(use): use for own in found.values() for use in own}.values()]
+    relevant = (one for one in nearby if is_example or not is_document(one.source))
+    if any(os.path.basename(manifest.file) in one.missed for one in relevant):
+        has_values = any(one.replaced or one.parameters for one in uses)
+        if has_values and manifest.relevant and not (is_example or variables):
+            return _with_gap(manifest, "pass the values with `--var`, or check the finished manifests")
+        return manifest
     filled = {one.namespace for one in uses if one.replaced}
     uses = [one for one in uses if one.replaced or one.parameters or one.namespace not in filled]
     result = Manifest(manifest.source, suppliers=[source for one in found for source in one.inputs])
@@ -46,6 +58,12 @@ def deployed(manifest: Manifest, nearby: Sequence[Commands], variables: Mapping[
         message = f"only the first {MAX_INSTANCES} instances of this manifest are checked"
         result.problems.append(Scalar("", manifest.source).problem(message, "check the finished manifests"))
     return result
+
+
+def _with_gap(manifest: Manifest, help_: str) -> Manifest:
+    message = "some values that the deployment commands supply to this manifest are unknown"
+    problem = Scalar("", manifest.source).problem(message, help_)
+    return replace(manifest, problems=[*manifest.problems, problem])
 
 
 def _is_informative(commands: Commands) -> bool:

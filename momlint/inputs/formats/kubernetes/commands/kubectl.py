@@ -9,6 +9,7 @@ from dataclasses import dataclass, field
 from typing import NamedTuple
 
 from momlint.findings import Problem
+from momlint.inputs.formats.kubernetes.commands.missed import edits_links, fills_placeholders, missed_manifests
 from momlint.inputs.formats.kubernetes.commands.replacements import replacements
 from momlint.inputs.formats.kubernetes.objects import Exposure, Resource, store_of
 from momlint.inputs.formats.leftovers import leftovers
@@ -25,7 +26,6 @@ _VALUED = (
     "f filename file n namespace p param v param-file o output l labels context kubeconfig cluster server token as "
     "from-file from-literal from-env-file template name e env address port target-port protocol"
 )
-_FILLS = re.compile(r"\b(?:envsubst|sed|process|new-app)\b")
 _MANIFESTS = (".yaml", ".yml", ".json")
 
 
@@ -48,6 +48,10 @@ class Commands:
     applications: list[Application] = field(default_factory=list)
     stores: list[Resource] = field(default_factory=list)
     exposures: list[Exposure] = field(default_factory=list)
+    #: The base names of the manifests whose instances are not all known.
+    missed: set[str] = field(default_factory=set)
+    #: The manifests in which a command changes a literal address or topic.
+    edited: set[str] = field(default_factory=set)
     #: The values of `stores` that the script itself writes, and the script's other link definitions.
     written: list[Str] = field(default_factory=list)
     unread: list[Problem] = field(default_factory=list)
@@ -59,15 +63,18 @@ def is_document(source: Source) -> bool:
 
 
 def read_commands(source: Source, shell: Shell) -> Commands:
-    """Interpret the calls. A manifest gets no values if one of the commands that fill it was not understood."""
+    """Interpret the calls of an evaluated file."""
     scripts = {piece.source.file: piece.source for one in shell.scripts for piece in one.pieces[:1]}
     reader = _Reader(Commands(source, scripts.keys() - {source.file}, [source, *scripts.values()]), shell)
     for call in shell.calls:
         if call.program in ("kubectl", "oc", "skupper"):
             reader.read(call)
+        elif call.stdin:
+            # An unknown program may deploy the filled manifest that it receives.
+            filled = (one for one in _sources(call.stdin) if replacements(call.stdin, one))
+            reader.commands.missed.update(os.path.basename(one.file) for one in filled)
     commands = reader.commands
-    missed = set(_missed(source, reader.understood))
-    commands.applications = [one for one in commands.applications if os.path.basename(one.file) not in missed]
+    commands.missed |= missed_manifests(source, reader.applied)
     if commands.written:
         pieces = (piece for one in commands.written for piece in one.pieces)
         used = [(one.start, one.end) for one in pieces if one.text == source.text.text[one.start : one.end]]
@@ -76,20 +83,16 @@ def read_commands(source: Source, shell: Shell) -> Commands:
     return commands
 
 
-def _missed(source: Source, understood: set[int]) -> Iterator[str]:
-    """Yield the words of the lines that fill and apply a file, and that contain none of the `understood` offsets."""
-    for line in re.finditer(r"(?:.*[\\|]\r?\n)*+.*", source.text.text):
-        code = line[0].partition("#")[0]
-        deploys = _FILLS.search(code) and re.search(r"\b(?:kubectl|oc)\s.{0,200}?\b(?:apply|create|new-app)\s", code)
-        if deploys and understood.isdisjoint(range(*line.span())):
-            yield from re.findall(r"[\w.-]+", code)
+def _sources(content: Str) -> list[Source]:
+    """Return the manifests from which a text was built."""
+    return [*{one.source.file: one.source for one in content.pieces if one.source.file.endswith(_MANIFESTS)}.values()]
 
 
 class _Reader:
     def __init__(self, commands: Commands, shell: Shell) -> None:
         self.commands, self._disk = commands, shell.disk
-        #: The offsets of the calls that applied a known file.
-        self.understood: set[int] = set()
+        #: Each call that applies something, with the base names of its known manifests.
+        self.applied: list[tuple[Call, set[str]]] = []
         self._namespace = ""
         #: What the previous call has printed for the next one to apply.
         self._printed: list[Application | Resource] = []
@@ -121,10 +124,10 @@ class _Reader:
                 self._expose(call, options, " ".join(words), namespace)
 
     def _add(self, call: Call, objects: list[Application | Resource], namespace: str) -> None:
+        self.applied.append((call, {os.path.basename(one.file) for one in objects if isinstance(one, Application)}))
         for one in objects:
             if isinstance(one, Application):
                 self.commands.applications.append(one._replace(namespace=namespace))
-                self.understood.update(piece.start for word in call.words for piece in word.pieces)
             else:
                 self.commands.stores.append(one.placed(namespace))
 
@@ -138,9 +141,13 @@ class _Reader:
 
     def _manifests(self, call: Call, name: str) -> Iterator[Application]:
         for content in self._files(call, name).values():
-            for file, source in {piece.source.file: piece.source for piece in content.pieces}.items():
-                if file.endswith(_MANIFESTS):
-                    yield Application(file, "", replacements(content, source))
+            for source in _sources(content):
+                replaced = replacements(content, source)
+                if not replaced and (content.doubt or fills_placeholders(content, source)):
+                    self.commands.missed.add(os.path.basename(source.file))
+                elif not replaced and edits_links(content, source):
+                    self.commands.edited.add(source.file)
+                yield Application(source.file, "", replaced)
 
     def _process(self, call: Call, options: Options) -> Iterator[Application]:
         parameters: dict[str, str] = {}
