@@ -229,3 +229,11 @@ def test_a_policy_dead_letters_a_queue_that_a_shovel_declares(expiry, expected):
         "policies": [{"name": "p", "pattern": "^work$", "definition": back | expiry}],
     }
     assert found({"definitions.json": json.dumps(definitions)}) == expected
+
+
+@pytest.mark.parametrize(("expiry", "expected"), [({"x-message-ttl": 10}, {"MOM801"}), ({}, set())])
+def test_a_shovel_declares_its_queue_with_arguments(expiry, expected):
+    value = {"src-uri": "amqp://", "src-queue": "failed", "dest-uri": "amqp://", "dest-queue": "work"}
+    value["dest-queue-args"] = {"x-dead-letter-exchange": "", "x-dead-letter-routing-key": "failed", **expiry}
+    shovel = {"component": "shovel", "name": "retry", "value": value}
+    assert found({"definitions.json": json.dumps({"parameters": [shovel]})}) == expected

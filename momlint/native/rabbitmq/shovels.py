@@ -8,6 +8,7 @@ from urllib.parse import unquote
 
 from momlint.native.form import Address, Link, NativeFile, Token
 from momlint.native.rabbitmq.declarations import EXPORT, Shovel, Vhost
+from momlint.native.rabbitmq.definitions import queue_of
 from momlint.native.rabbitmq.guarantees import link_guarantees
 from momlint.native.rabbitmq.model import DECLARE_LINKS, End, ShovelLink, rabbit
 from momlint.native.rabbitmq.settings import assumption
@@ -32,6 +33,9 @@ def read_shovel(native: NativeFile, vhost: Vhost, shovel: Shovel) -> None:
         return
     if shovel.declares:
         source.declares, target.declares = shovel.declares["src"], shovel.declares["dest"]
+    elif any(_dead_letters(shovel, side) for side in ("src", "dest")):
+        _declare_queue(shovel, "src", source)
+        _declare_queue(shovel, "dest", target)
     at = value.uris("dest-uri")[0].at
     link = Link(server.unique_id(vhost.name, shovel.name), server.keys[vhost.name], True, at, [], unguarded=True)
     link.addresses = [end.address for end in (source, target) if end.address is not None]
@@ -40,6 +44,18 @@ def read_shovel(native: NativeFile, vhost: Vhost, shovel: Shovel) -> None:
         link.unmodelled = f"consumes the queue `{source.name.text}`, which could fill up"
     server.shovels.append(ShovelLink(source, target, link, republishes=target.name is source.name))
     native.links.append(link)
+
+
+def _dead_letters(shovel: Shovel, side: str) -> bool:
+    """Return whether the arguments of a shovel's queue affect dead-lettering."""
+    queue = queue_of(Token("", shovel.at), shovel.value.child(f"{side}-queue-args"), "")
+    return queue.dead is not None or queue.expires
+
+
+def _declare_queue(shovel: Shovel, side: str, end: End) -> None:
+    if end.what == "queue" and not shovel.value.true(f"{side}-predeclared"):
+        end.declares = Vhost(end.vhost, end.name.at)
+        end.declares.queues[end.name.text] = queue_of(end.name, shovel.value.child(f"{side}-queue-args"), "")
 
 
 def _end(native: NativeFile, shovel: Shovel, side: str, source: End | None) -> End | None:
