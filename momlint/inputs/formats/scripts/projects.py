@@ -7,12 +7,10 @@ import os
 import re
 from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
-from pathlib import PurePosixPath
 
 from momlint.access import Access
 from momlint.findings import Problem
 from momlint.inputs.formats import unread
-from momlint.inputs.formats.filesystem import ContainerFiles, Mount, container_path
 from momlint.inputs.formats.model import Project
 from momlint.inputs.formats.scripts import SUFFIXES, api_calls, detect
 from momlint.inputs.formats.scripts.artemis_instances import instances
@@ -20,17 +18,14 @@ from momlint.inputs.formats.scripts.certainty import for_one_machine, open_guard
 from momlint.inputs.formats.scripts.folders import affects_routing, assumed_folders
 from momlint.inputs.formats.scripts.launches import Launch, launches
 from momlint.inputs.formats.scripts.leftovers import is_copied_config, unread_calls, unread_files
-from momlint.inputs.formats.scripts.runs import Run, record_inputs, run_command, unfinished
+from momlint.inputs.formats.scripts.runs import Run, record_inputs, repository_disk, run_command, unfinished
 from momlint.inputs.formats.scripts.shell.artemis import creation
-from momlint.inputs.formats.scripts.shell.disk import Disk
 from momlint.inputs.formats.scripts.shell.parameters import ARGUMENT
 from momlint.inputs.formats.scripts.shell.state import Call, State, Variable
 from momlint.inputs.formats.scripts.shell.strings import MAX_CHARACTERS, Str
 from momlint.source.decoding import decode
 from momlint.source.values import Invalid, Scalar, Source, folder_of, join
 
-#: Where a script sees the checked folder, so that results do not depend on its real location.
-_ROOT = "/repository"
 #: Commands whose loss makes a result incomplete, besides those that `unread` finds.
 _SET_UP = re.compile(r"set_policy|import_definitions|rabbitmqadmin.* (?:declare|import)|/api/(?:bindings|definitions)")
 _IS_RUNNING = re.compile(r"(?:docker|podman) (?:container )?(?:ps|inspect|ls|start)|pgrep")
@@ -66,19 +61,15 @@ def run_script(
     at: Scalar, access: Access, variables: Mapping[str, str], *, ignores_defaults: bool = False, code: Str | None = None
 ) -> Run:
     """Evaluate the script that `at` is in, or the `code` from that file, as if a user started it in its folder."""
-    file, start = at.source.file, Str.of(at)
-    relative = os.path.relpath(file, access.root_for(file)).replace(os.sep, "/")
-    root = join(folder_of(file), "../" * relative.count("/"))
-    path = container_path(_ROOT, relative)
-    folders = [str(folder) for folder in PurePosixPath(path).parents][:-1]
-    disk = Disk(ContainerFiles([Mount(_ROOT, at, root)], folders[0], access), folders)
+    start = Str.of(at)
+    disk, path = repository_disk(at, access)
     environment = {name: Variable({"0": start.with_value(value)}, exported=True) for name, value in variables.items()}
     names = [f"{ARGUMENT}{number}" for number in range(1, 10)]
     count = max((number for number, name in enumerate(names, 1) if name in variables), default=1)
     arguments = [
         start.with_value(variables[name]) if name in variables else start.unknown(name) for name in names[:count]
     ]
-    words, state = [start.with_value(path), *arguments], State(environment, folders[0])
+    words, state = [start.with_value(path), *arguments], State(environment, disk.files.working_dir)
     if code is not None:
         words = [start.with_value("bash"), start.with_value("-c"), code]
     return run_command(words, state, disk, start, variables, ignores_defaults=ignores_defaults)

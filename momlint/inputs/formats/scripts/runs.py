@@ -2,11 +2,15 @@
 
 from __future__ import annotations
 
+import os
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
+from pathlib import PurePosixPath
 from typing import NamedTuple
 
+from momlint.access import Access
 from momlint.findings import Problem
+from momlint.inputs.formats.filesystem import ContainerFiles, Mount, container_path
 from momlint.inputs.formats.model import Project
 from momlint.inputs.formats.scripts.overlay import files_in
 from momlint.inputs.formats.scripts.shell.disk import Disk
@@ -16,7 +20,10 @@ from momlint.inputs.formats.scripts.shell.state import Shell, State
 from momlint.inputs.formats.scripts.shell.strings import Str
 from momlint.inputs.formats.scripts.shell.syntax import Status
 from momlint.native.registry import may_be_native
-from momlint.source.values import Invalid
+from momlint.source.values import Invalid, Scalar, folder_of, join
+
+#: Where a script sees the checked folder, so that results do not depend on its real location.
+_ROOT = "/repository"
 
 
 class Run(NamedTuple):
@@ -27,6 +34,16 @@ class Run(NamedTuple):
     word_count: int
     status: Status
     problem: Problem | None = None
+
+
+def repository_disk(at: Scalar, access: Access) -> tuple[Disk, str]:
+    """Return the repository's files, and the path of the script that `at` is in. The disk starts in its folder."""
+    file = at.source.file
+    relative = os.path.relpath(file, access.root_for(file)).replace(os.sep, "/")
+    root = join(folder_of(file), "../" * relative.count("/"))
+    path = container_path(_ROOT, relative)
+    folders = [str(folder) for folder in PurePosixPath(path).parents][:-1]
+    return Disk(ContainerFiles([Mount(_ROOT, at, root)], folders[0], access), folders), path
 
 
 def run_command(

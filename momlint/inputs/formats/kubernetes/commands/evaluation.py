@@ -7,13 +7,12 @@ import os
 import re
 from collections.abc import Iterator, Mapping
 from itertools import filterfalse
-from pathlib import PurePosixPath
 
 from momlint.access import Access
-from momlint.inputs.formats.filesystem import ContainerFiles, Mount, container_path, open_source
+from momlint.inputs.formats.filesystem import open_source
 from momlint.inputs.formats.kubernetes.commands.kubectl import Commands, is_document, read_commands
 from momlint.inputs.formats.kubernetes.commands.shell_code import code_blocks, recipes
-from momlint.inputs.formats.scripts.shell.disk import Disk
+from momlint.inputs.formats.scripts.runs import repository_disk
 from momlint.inputs.formats.scripts.shell.interpreter import Interpreter
 from momlint.inputs.formats.scripts.shell.state import Jump, Shell, State, Variable
 from momlint.inputs.formats.scripts.shell.strings import Str
@@ -83,14 +82,10 @@ def _deploying(sources: list[Source]) -> Iterator[Source]:
 
 def _evaluate(source: Source, access: Access, variables: Mapping[str, str]) -> Shell:
     text = Str.of(source.whole())
-    relative = os.path.relpath(source.file, access.root_for(source.file)).replace(os.sep, "/")
-    root = Mount("/repository", source.whole(), join(source.folder, "../" * relative.count("/")))
-    path = container_path(root.target, relative)
-    folders = [str(folder) for folder in PurePosixPath(path).parents][:-1]
+    disk, path = repository_disk(source.whole(), access)
     given = {**variables, "0": path, "BASH_SOURCE": path, "IFS": " \t\n"}
     environment = {name: Variable({"0": text.with_value(one)}, name in variables) for name, one in given.items()}
-    disk = Disk(ContainerFiles([root], folders[0], access), folders)
-    shell = Interpreter(State(environment, folders[0]), disk, text, variables)
+    shell = Interpreter(State(environment, disk.files.working_dir), disk, text, variables)
     for part in _shell_code(source, text, variables):
         done = len(shell.calls)
         try:

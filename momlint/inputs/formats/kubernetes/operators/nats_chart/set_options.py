@@ -6,7 +6,7 @@ import re
 from collections.abc import Iterator, Sequence
 
 from momlint.findings import Problem
-from momlint.inputs.formats.kubernetes.operators.nats_chart.merging import with_setting
+from momlint.inputs.formats.kubernetes.operators.nats_chart.patches import with_setting
 from momlint.source.values import Scalar, Table, Value
 
 _OPTION = re.compile(r"""\s--set(-\w+)?[ =]+((?:"[^"]*"|'[^']*'|\$\([^)]*\)|[^\s"';])+)""")
