@@ -313,7 +313,7 @@ def _of_clients(sites: Sites, number: int, finding: Finding) -> Iterator[Candida
     """Yield a fix that makes a client identifier unique."""
     site = Site(finding.file, finding.span)
     name = sites.name_at(site)
-    if name:
+    if name and "same user name" not in finding.message:  # A new user needs an account on the remote broker.
         yield Candidate(number, (Step(site, "rename", (sites.free(name),)),))
 
 

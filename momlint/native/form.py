@@ -152,6 +152,8 @@ class Client(NamedTuple):
     at: At
     effect: str = "and knock each other out"
     advice: str = "give each connection a `remote_clientid` of its own"
+    #: Whether the id is a user name. Findings omit it, because it may be a token.
+    is_user_name: bool = False
 
 
 @dataclass(slots=True)

@@ -128,6 +128,7 @@ def client_id_clashes(wiring: Wiring) -> Iterator[Problem]:
             other, first = seen.setdefault((owner, broker, client.explicit, client.name), (native, client))
             if first is not client:
                 what = f"client id `{client.name}`" if client.explicit else f"default client id of `{client.name}`"
+                what = "same user name" if client.is_user_name else what
                 yield Problem(
                     "MOM809",
                     client.at.span,

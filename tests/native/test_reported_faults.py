@@ -8,6 +8,7 @@ from tests.brokers.activemq import broker, connector
 from tests.inputs.formats.test_strimzi import resource
 from tests.inputs.support import check, codes, write
 
+pytestmark = pytest.mark.slow
 REFUSED = ["MOM808 warning"]
 
 
@@ -149,6 +150,7 @@ def test_mosquitto_user_name_replaces_the_client_id(user, client, expected):
     edge = "connection up\naddress hub\ntopic a out\nremote_username {}\nremote_clientid {}\n"
     hub = "listener 1883\nallow_anonymous true\nuse_username_as_clientid true\n"
     assert found(mosquittos(east=edge.format("one", "a"), west=edge.format(user, client), hub=hub)) == expected
+    assert not any("`one`" in one.message for one in check().findings)
 
 
 @pytest.mark.parametrize(

@@ -80,8 +80,9 @@ def _replace_client_id(native: NativeFile, bridge: Mapping[str, str], to: Addres
     native.clients[:] = [one for one in native.clients if one.address != to]
     user = bridge.get("username")
     if user and not unknown_names(user) and not _has_any(settings, _CERTIFICATE_LOGINS):
-        effect = "which takes it from their user name, so they disconnect each other"
-        native.clients.append(Client(user, True, to, to.at, effect, "give each bridge its own `remote_username`"))
+        effect = "which uses it as their client id, so they disconnect each other"
+        advice = "give each bridge its own `remote_username`"
+        native.clients.append(Client(user, True, to, to.at, effect, advice, is_user_name=True))
 
 
 def _has_any(settings: Mapping[str, str], keys: tuple[str, ...]) -> bool:
