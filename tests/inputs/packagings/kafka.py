@@ -31,11 +31,14 @@ def packagings(network):
         }
         spec = {
             "connectCluster": name,
-            "clusters": [_cluster(name), _cluster(link.peer)],
+            "clusters": [_cluster(name) | {"config": {"group.id": link.name}}, _cluster(link.peer)],
             "mirrors": [{"sourceCluster": link.peer, "targetCluster": name, **mirror}],
         }
         old[f"{link.name}.yaml"] = dump(resource("kafka.strimzi.io/v1beta2", "KafkaMirrorMaker2", link.name, spec=spec))
-        spec = {"target": _cluster(name), "mirrors": [{"source": _cluster(link.peer), **mirror}]}
+        spec = {
+            "target": _cluster(name) | {"groupId": link.name},
+            "mirrors": [{"source": _cluster(link.peer), **mirror}],
+        }
         new[f"{link.name}.yaml"] = dump(resource("streams.example/v1", "KafkaMirrorMaker2", link.name, spec=spec))
     # Only the dedicated process starts heartbeat connectors by itself.
     lines.append("emit.heartbeats.enabled = false")
