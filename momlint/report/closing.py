@@ -90,6 +90,8 @@ def _verdict(report: Report) -> str:
     if any(finding.code == "MOM802" for finding in report.findings):
         return "Not proved: the links form a cycle, and only the brokers' loop prevention stops it."
     if claims := list(_claims(summary, proof)):
+        if any(one.code == "MOM808" and one.severity is Severity.WARNING for one in report.findings):
+            return "Not proved: found no loops or duplicates, but a link may not connect (MOM808)."
         return " ".join([f"Proved: {'; '.join(claims)}.", *_remarks(summary, proof)])
     if not summary.brokers:
         return "Nothing to prove: found no brokers."
