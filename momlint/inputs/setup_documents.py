@@ -7,11 +7,12 @@ from collections.abc import Mapping, Sequence
 from typing import NamedTuple
 
 from momlint.inputs.formats.model import Project
+from momlint.inputs.formats.request_bodies import plain_value, remote_hosts, uri_hosts
 from momlint.inputs.kinds import DOCUMENT
 from momlint.inputs.model import Package, Workspace, attempt, enclosing_folders
 from momlint.inputs.packages import read_packages
 from momlint.inputs.setup_targets import attachments
-from momlint.inputs.setups import defines_links, plain_value, remote_hosts, uri_hosts
+from momlint.inputs.setups import defines_links
 from momlint.native.endpoints import Endpoint
 from momlint.native.placeholders import unknown_names
 from momlint.native.registry import as_utf8

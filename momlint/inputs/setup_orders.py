@@ -7,8 +7,9 @@ from collections import defaultdict
 from collections.abc import Mapping, Sequence
 
 from momlint.inputs.formats.model import Project
+from momlint.inputs.formats.request_bodies import plain_value
 from momlint.inputs.model import Attachment, Package
-from momlint.inputs.setups import defines_links, plain_value
+from momlint.inputs.setups import defines_links
 
 #: The links that one file sets or deletes (None), by service and API path.
 _Effects = dict[tuple[str, ...], object]

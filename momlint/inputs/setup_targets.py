@@ -11,8 +11,8 @@ from typing import NamedTuple
 
 from momlint.inputs.brokers import read_service
 from momlint.inputs.formats.model import Project, Service, Setup
+from momlint.inputs.formats.request_bodies import plain_value, remote_hosts
 from momlint.inputs.model import Attachment, Package, Workspace, attempt, enclosing_folders
-from momlint.inputs.setups import plain_value, remote_hosts
 from momlint.native.addresses import is_loopback
 from momlint.native.labels import reserve
 from momlint.native.naming import COMMON_WORDS, stem_of

@@ -10,10 +10,10 @@ from momlint.access import Access
 from momlint.findings import Problem
 from momlint.inputs.formats.filesystem import ContainerFiles
 from momlint.inputs.formats.model import Project, Service, Setup
+from momlint.inputs.formats.request_bodies import plain_value
 from momlint.inputs.model import Attachment, Package
 from momlint.native.addresses import is_loopback
 from momlint.native.context import Container, Request
-from momlint.source.values import Table, Value
 from momlint.words import listed
 
 _AMQP_PORT = 5672
@@ -45,13 +45,6 @@ def with_setups(
     return merged
 
 
-def plain_value(value: Value) -> object:
-    """Return a value without its locations."""
-    if isinstance(value, Table):
-        return {key: plain_value(entry) for key, entry in value.items()}
-    return [plain_value(entry) for entry in value] if isinstance(value, list) else value and value.value
-
-
 def _unmanaged(name: str, setup: Setup, setups: Sequence[Setup], access: Access) -> Service:
     """Return a service for a broker that the repository configures but does not start."""
     container = Container(setup.at.with_value(name).sourced(), setup.product, (), (), {}, (), ())
@@ -75,17 +68,6 @@ def defines_links(request: Request) -> bool:
     kind = request.path[0].value if request.path else ""
     is_federated = kind == "policies" and "federation-upstream" in repr(plain_value(request.body))
     return request.method != "DELETE" and (is_federated or kind in ("parameters", "definitions", "connectors"))
-
-
-def uri_hosts(text: str) -> set[str]:
-    """Return the hosts of the AMQP URIs in a text, except for loopback addresses."""
-    hosts = re.findall(r"""amqps?://(?:[^@/'\s]*@)?+([^:/?'"\\\s]+)""", text)
-    return {host.lower() for host in hosts if not is_loopback(host)}
-
-
-def remote_hosts(requests: Sequence[Request]) -> set[str]:
-    """Return the other hosts that the links in RabbitMQ requests connect to."""
-    return uri_hosts(repr([plain_value(one.body) for one in requests]))
 
 
 def _ambiguity(attachment: Attachment, setup: Setup) -> Iterator[Problem]:

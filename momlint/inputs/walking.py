@@ -9,16 +9,10 @@ from typing import TYPE_CHECKING
 
 from momlint.escaping import plain_path
 from momlint.inputs.kinds import may_be_input
+from momlint.inputs.searched_folders import is_searched
 
 if TYPE_CHECKING:
     from momlint.inputs.gitignore import Ignores
-
-_SKIPPED_FOLDERS = {"node_modules", "__pycache__", "venv", "site-packages", "ISSUE_TEMPLATE"}
-#: Hidden folders in which people keep deployment files. Other hidden folders hold the state and caches of tools.
-_DEPLOYMENT_FOLDERS = {
-    ".ci", ".circleci", ".github", ".gitlab", ".devcontainer", ".docker", ".compose", ".k8s", ".kubernetes", ".helm",
-    ".deploy", ".deployment", ".infra",
-}  # fmt: skip
 
 
 class Walk:
@@ -65,11 +59,6 @@ class Walk:
         except OSError as error:
             self.failures.append(f"{slashed(folder)}: the folder cannot be read: {error.strerror or error}")
             return {}
-
-
-def is_searched(folder: str) -> bool:
-    """Return whether a search enters a folder with this name."""
-    return folder in _DEPLOYMENT_FOLDERS if folder.startswith(".") else folder not in _SKIPPED_FOLDERS
 
 
 def slashed(path: str) -> str:

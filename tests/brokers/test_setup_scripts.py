@@ -9,8 +9,8 @@ import pytest
 
 from momlint.access import Access
 from momlint.inputs.formats.filesystem import ContainerFiles
+from momlint.inputs.formats.request_bodies import plain_value
 from momlint.inputs.formats.scripts.projects import read
-from momlint.inputs.setups import plain_value
 from momlint.native.context import Container, Context
 from momlint.native.rabbitmq.model import rabbit
 from momlint.native.reading import read_container

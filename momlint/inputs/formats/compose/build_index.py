@@ -14,7 +14,7 @@ from momlint.inputs.formats.compose.build_commands import Build
 from momlint.inputs.formats.compose.build_files import KEYWORD, NAME, builds_in
 from momlint.inputs.formats.compose.dockerfile import default_name, is_dockerfile
 from momlint.inputs.formats.filesystem import exists, open_source
-from momlint.inputs.walking import is_searched
+from momlint.inputs.searched_folders import is_searched
 from momlint.native.registry import PRODUCTS
 from momlint.read_cache import Parsed
 from momlint.source.values import Invalid, Source, folder_of, join

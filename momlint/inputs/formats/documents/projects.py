@@ -10,12 +10,12 @@ from itertools import dropwhile, pairwise
 from momlint.access import Access
 from momlint.inputs.formats.documents import LINK_COMMAND
 from momlint.inputs.formats.model import Project, Setup
+from momlint.inputs.formats.request_bodies import plain_value, remote_hosts, uri_hosts
 from momlint.inputs.formats.scripts import api_calls
 from momlint.inputs.formats.scripts.leftovers import unread_calls
 from momlint.inputs.formats.scripts.projects import run_script
 from momlint.inputs.formats.scripts.runs import record_inputs
 from momlint.inputs.formats.scripts.shell.strings import Piece, Str
-from momlint.inputs.setups import plain_value, remote_hosts, uri_hosts
 from momlint.native.context import Request
 from momlint.source.decoding import decode
 from momlint.source.values import Scalar, Source, folder_of

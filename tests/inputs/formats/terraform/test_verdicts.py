@@ -7,8 +7,8 @@ import pytest
 
 from momlint.access import Access
 from momlint.findings import OWN_FAULT
+from momlint.inputs.formats.request_bodies import plain_value
 from momlint.inputs.formats.terraform.reading import read
-from momlint.inputs.setups import plain_value
 from tests.budget import examples
 from tests.inputs.formats.token_mutation import mutated
 from tests.inputs.support import check, codes, inspect, run, verdict, write
