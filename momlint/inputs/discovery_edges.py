@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Sequence
 from itertools import pairwise
 
 from momlint.native.discovery import Member, segments
 from momlint.native.endpoints import Endpoint
+from momlint.native.form import NativeFile
+from momlint.native.naming import stem_of
 
 
 def discovery_edges(endpoints: Iterable[Endpoint]) -> Iterator[tuple[str, str]]:
@@ -15,5 +17,12 @@ def discovery_edges(endpoints: Iterable[Endpoint]) -> Iterator[tuple[str, str]]:
     for kind in sorted({one.native.kind for one in loose}):
         brokers = {one.slot: one.native for one in loose if one.native.kind == kind}
         slots = {native.id: slot for slot, native in brokers.items()}
-        for members in segments([*brokers.values()]):
+        for members in _distinct_segments([*brokers.values()]):
             yield from pairwise(slots[one.id] for one in members)
+
+
+def _distinct_segments(natives: Sequence[NativeFile]) -> Iterator[list[NativeFile]]:
+    """Yield the segments, except those whose files all have the same name and content. Such files are copies."""
+    for members in segments(natives):
+        if len({(stem_of(one.file), *(text.text for _, text in one.texts)) for one in members}) > 1:
+            yield members

@@ -15,7 +15,6 @@ from pathlib import PurePath
 
 from momlint.native.form import Address, At, NativeFile
 from momlint.native.labels import VARIANT_WORDS
-from momlint.native.naming import stem_of
 
 
 @dataclass(slots=True)
@@ -50,9 +49,7 @@ def segments(natives: Sequence[NativeFile]) -> Iterator[list[NativeFile]]:
     for members in users.values():
         # Brokers that announce the same address are copies or alternatives.
         advertised = [one for native in members for one in _member(native).advertised]
-        # So are brokers whose files have the same name and content.
-        distinct = {(stem_of(one.file), *(text.text for _, text in one.texts)) for one in members}
-        if len(distinct) > 1 and len(advertised) == len(set(advertised)):
+        if len(members) > 1 and len(advertised) == len(set(advertised)):
             yield members
 
 

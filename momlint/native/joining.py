@@ -91,7 +91,7 @@ def _decide_unknown_topics(joined: Joined) -> Joined:
     others = [one for one in joined.problems if one not in topics]
     if not topics or any(one.code in ("MOM101", "MOM815", "MOM816") for one in others):
         return joined
-    from momlint.native.mqtt.any_value import decide
+    from momlint.native.unknown_topics import decide
 
     decision = decide(joined.wiring)
     return joined._replace(

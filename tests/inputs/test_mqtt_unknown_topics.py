@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from momlint.native.mqtt import any_value
+from momlint.native import unknown_topics
 from tests.budget import ALL
 from tests.inputs.support import check, codes, mosquitto, run, verdict, write
 
@@ -104,7 +104,7 @@ def test_fix_never_writes_a_sample(topic):
 
 
 def test_too_many_filters_leave_the_value_open(monkeypatch):
-    monkeypatch.setattr(any_value, "MAX_PAIRS", 1)
+    monkeypatch.setattr(unknown_topics, "MAX_PAIRS", 1)
     assert codes(checked(DEVICE)) == ["MOM816 note"] * 2
 
 

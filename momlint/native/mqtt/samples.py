@@ -2,7 +2,7 @@
 
 A sample is one possible value, and it differs from every other topic level. Equal samples stand for equal values. A
 message path that exists for the samples therefore exists for other values too, except as `mark_uncertain` records.
-`momlint.native.mqtt.any_value` rules out the paths that other values could add.
+`momlint.native.unknown_topics` rules out the paths that other values could add.
 """
 
 from __future__ import annotations
