@@ -137,12 +137,12 @@ def _packaging(
         texts.update(project.texts or {project.file: Text("")})
         problems += [replace(one, file=one.file or project.file) for one in project.problems]
     for file in deployment.unread:
-        from momlint.inputs.formats import unread
+        from momlint.inputs.formats.documents.unread import find_in_input
 
         data = as_utf8(workspace.access(file).read(file))
         texts[file] = decode(data)[0]
         if file not in deployment.harmless:
-            problems += unread.find_in_input(file, data, built=any(file in project.texts for project in projects))
+            problems += find_in_input(file, data, built=any(file in project.texts for project in projects))
     sources = [_source(file, text) for file, text in texts.items()]
     if sources:
         yield LoadedEstate(sources[0], index, workspace.access(sources[0].file), problems=problems, sources=sources)

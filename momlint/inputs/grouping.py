@@ -180,9 +180,9 @@ def _former_names(endpoints: Sequence[Endpoint]) -> dict[str, str]:
 
 def _has_gaps(file: str, workspace: Workspace) -> bool:
     """Return whether a packaging file sets up links in a way that its reader does not cover."""
-    from momlint.inputs.formats import unread
+    from momlint.inputs.formats.documents.unread import find_in_input
 
-    return attempt(lambda: unread.find_in_input(file, workspace.access(file).read(file)), workspace) != []
+    return attempt(lambda: find_in_input(file, workspace.access(file).read(file)), workspace) != []
 
 
 def _with_unread(deployments: Sequence[Deployment], unread: Sequence[str]) -> list[Deployment]:

@@ -8,10 +8,9 @@ import re
 from functools import cache
 
 from momlint.findings import Problem
-from momlint.inputs.formats import compose, documents
+from momlint.inputs.formats import compose
 from momlint.inputs.formats.keywords import Keywords
 from momlint.inputs.formats.signatures import SIGNATURES, Signature
-from momlint.native.registry import as_utf8
 from momlint.source.decoding import Text, decode
 
 MAX_PROBLEMS = 3
@@ -116,18 +115,7 @@ def find(name: str, data: bytes, *, built: bool = False, only_commands: bool = F
             if offset is not None:
                 found[signature.help] = (offset, signature)
     places = sorted(found.values()) or (_encoded(name, code) if has_secret else [])
-    return [_problem(name, title, text, *place) for place in places[:MAX_PROBLEMS]]
-
-
-def find_in_input(name: str, data: bytes, *, built: bool = False) -> list[Problem]:
-    """Search a file that no project accounts for. Unlike `find`, this also searches a document."""
-    if not (name.lower().endswith(documents.SUFFIXES) and documents.detect(name, as_utf8(data))):
-        return find(name, data, built=built)
-    text = decode(data)[0]
-    help_ = "move the commands to a shell script that names each broker, or exclude this file"
-    signature = Signature("the RabbitMQ federation or shovel command", help_, (), (), documents.LINK_COMMAND)
-    match = re.search(signature.pattern, text.text)
-    return [_problem(name, "document", text, match.start(), signature)] if match else []
+    return [problem_at(name, title, text, *place) for place in places[:MAX_PROBLEMS]]
 
 
 @cache
@@ -198,7 +186,8 @@ def _title(name: str, kind: str, code: str) -> str:
     return next((file.title() for file in _BUILD_FILES if file in name), _TITLES[kind])
 
 
-def _problem(name: str, title: str, text: Text, offset: int, signature: Signature) -> Problem:
+def problem_at(name: str, title: str, text: Text, offset: int, signature: Signature) -> Problem:
+    """Return the MOM816 for a signature that matches at an offset."""
     word = re.match(r"[^\s:=]*", text.text[offset : offset + 60])
     span = text.span(offset, offset + max(word.end() if word else 0, 1))
     return Problem("MOM816", span, f"momlint does not read {signature.what} in this {title}", signature.help, file=name)
