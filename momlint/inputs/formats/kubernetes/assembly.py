@@ -11,9 +11,9 @@ from momlint.inputs.formats.kubernetes.cluster import Cluster, Pod
 from momlint.inputs.formats.kubernetes.containers import start
 from momlint.inputs.formats.kubernetes.coverage import Coverage
 from momlint.inputs.formats.kubernetes.manifests import Manifest
+from momlint.inputs.formats.kubernetes.mirror_sites import mirror_sites
 from momlint.inputs.formats.kubernetes.networks import Selection, connect
 from momlint.inputs.formats.kubernetes.objects import Resource
-from momlint.inputs.formats.kubernetes.operators.mirror_sites import mirror_sites
 from momlint.inputs.formats.kubernetes.registry import OPERATORS
 from momlint.inputs.formats.kubernetes.relevance import is_relevant, references
 from momlint.inputs.formats.kubernetes.unmounted import unmounted_brokers

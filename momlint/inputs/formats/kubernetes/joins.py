@@ -12,8 +12,8 @@ from typing import TypeAlias
 
 from momlint.inputs.formats.kubernetes import BUILT_IN, ROUTES, STORES, WORKLOADS
 from momlint.inputs.formats.kubernetes.manifests import Manifest
+from momlint.inputs.formats.kubernetes.mirror_sites import mirror_sites
 from momlint.inputs.formats.kubernetes.objects import Resource
-from momlint.inputs.formats.kubernetes.operators.mirror_sites import mirror_sites
 from momlint.inputs.formats.kubernetes.relevance import references
 from momlint.inputs.formats.kubernetes.workloads import POD_INDEX, POD_NAME, pod_labels, selector
 from momlint.source.values import walk

@@ -9,7 +9,7 @@ from itertools import pairwise
 from typing import NamedTuple
 
 from momlint.findings import Problem
-from momlint.inputs.formats.kubernetes import BUILT_IN, KNOWN_KIND, WORKLOADS
+from momlint.inputs.formats.kubernetes import BUILT_IN, KNOWN_KIND, WORKLOADS, app_template
 from momlint.inputs.formats.kubernetes.objects import (
     DEFAULT_NAMESPACE,
     Budget,
@@ -20,7 +20,6 @@ from momlint.inputs.formats.kubernetes.objects import (
     substituted,
     tables,
 )
-from momlint.inputs.formats.kubernetes.operators import app_template
 from momlint.inputs.formats.kubernetes.registry import has_operator
 from momlint.inputs.formats.kubernetes.relevance import RELEASES, has_broker_resource, is_relevant, mentions_broker
 from momlint.inputs.formats.kubernetes.workloads import pod_labels, selector

@@ -6,8 +6,8 @@ from collections.abc import Iterator
 from typing import Final
 
 from momlint.inputs.formats.kubernetes.cluster import Cluster, Pod
+from momlint.inputs.formats.kubernetes.mappings import pick
 from momlint.inputs.formats.kubernetes.objects import Resource, number, tables
-from momlint.inputs.formats.kubernetes.operators.mappings import pick
 from momlint.inputs.formats.kubernetes.outer_names import route_host
 from momlint.inputs.formats.kubernetes.workloads import MAX_REPLICAS
 from momlint.source.generated import TextBuilder

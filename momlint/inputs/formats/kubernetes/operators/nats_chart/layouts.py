@@ -5,8 +5,8 @@ from __future__ import annotations
 import re
 from typing import NamedTuple
 
+from momlint.inputs.formats.kubernetes.mappings import build, is_on, merged, pick, section
 from momlint.inputs.formats.kubernetes.objects import rewritten
-from momlint.inputs.formats.kubernetes.operators.mappings import build, is_on, merged, pick, section
 from momlint.inputs.formats.kubernetes.operators.nats_chart.patches import customised
 from momlint.source.values import Invalid, Scalar, Table, Value
 

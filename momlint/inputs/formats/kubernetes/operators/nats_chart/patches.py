@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from functools import reduce
 
-from momlint.inputs.formats.kubernetes.operators.mappings import merged
+from momlint.inputs.formats.kubernetes.mappings import merged
 from momlint.source.values import Invalid, Scalar, Table, Value
 
 

@@ -9,8 +9,8 @@ from typing import NamedTuple
 
 from momlint.findings import Problem
 from momlint.inputs.formats.kubernetes.cluster import Pod
+from momlint.inputs.formats.kubernetes.mappings import build, merged
 from momlint.inputs.formats.kubernetes.objects import Resource
-from momlint.inputs.formats.kubernetes.operators.mappings import build, merged
 from momlint.inputs.formats.kubernetes.operators.nats_chart import layouts
 from momlint.inputs.formats.kubernetes.operators.nats_chart.extra_resources import outer_names, read_extra_resources
 from momlint.inputs.formats.kubernetes.operators.nats_chart.patches import customised

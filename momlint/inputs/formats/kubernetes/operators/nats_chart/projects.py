@@ -13,8 +13,8 @@ from momlint.inputs.formats.filesystem import exists, open_source
 from momlint.inputs.formats.kubernetes.assembly import assemble
 from momlint.inputs.formats.kubernetes.cluster import dns_names
 from momlint.inputs.formats.kubernetes.manifests import read_manifest
+from momlint.inputs.formats.kubernetes.mappings import build, is_on, merged, section
 from momlint.inputs.formats.kubernetes.objects import Resource, tables
-from momlint.inputs.formats.kubernetes.operators.mappings import build, is_on, merged, section
 from momlint.inputs.formats.kubernetes.operators.nats_chart.layouts import is_current, is_legacy
 from momlint.inputs.formats.kubernetes.operators.nats_chart.pods import Release
 from momlint.inputs.formats.kubernetes.operators.nats_chart.release_names import (

@@ -8,8 +8,8 @@ from pathlib import PurePath
 
 from momlint.inputs.formats.filesystem import exists, open_source
 from momlint.inputs.formats.kubernetes.cluster import Cluster
+from momlint.inputs.formats.kubernetes.mappings import is_on, merged, section
 from momlint.inputs.formats.kubernetes.objects import Resource, tables, unknown
-from momlint.inputs.formats.kubernetes.operators.mappings import is_on, merged, section
 from momlint.inputs.formats.kubernetes.operators.nats_chart.patches import with_setting
 from momlint.inputs.formats.kubernetes.operators.nats_chart.pods import Release, pods_of
 from momlint.source.decoding import Text

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from momlint.inputs.formats.kubernetes.mappings import build, is_on, merged, pick, section
 from momlint.inputs.formats.kubernetes.objects import Budget, Resource, rewritten, substituted, tables
-from momlint.inputs.formats.kubernetes.operators.mappings import build, is_on, merged, pick, section
 from momlint.inputs.formats.kubernetes.relevance import mentions_broker
 from momlint.source.values import Invalid, Scalar, Table, Value, walk
 
