@@ -72,18 +72,28 @@ class Driver:
             raise Refused(answer or (self._folder / "log").read_text())
         return answer
 
-    def _start(self, files):
+    def _start(self, files, seconds=_SECONDS):
+        """Start the brokers, and return whether all connectors connect in time."""
         ports = dict(zip(files, free_ports(len(files)), strict=True))
         for name, text in files.items():
             local = re.sub(r"//(\w+):61616", lambda match: f"//127.0.0.1:{ports[match[1]]}", text)
             path = self._folder / f"{name}.xml"
             path.write_text(local.replace(')"', ')?initialReconnectDelay=50&amp;maxReconnectDelay=50"'))
             self._ask("start", name, path)
-        deadline = time.monotonic() + _SECONDS
+        deadline = time.monotonic() + seconds
         while int(self._ask("bridges")) < sum(text.count("static:") for text in files.values()):
-            assert time.monotonic() < deadline, "the connectors do not connect"
+            if time.monotonic() > deadline:
+                return False
             time.sleep(0.02)
         self._ask("settle")
+        return True
+
+    def connects(self, files, seconds):
+        """Return whether all connectors connect within `seconds`."""
+        try:
+            return self._start(files, seconds)
+        finally:
+            self._ask("stop")
 
     def observe(self, files, sent, subscribed, late=()):
         """Count the deliveries by (producer's broker, destination, consumer's broker, subscription).
@@ -92,7 +102,7 @@ class Driver:
         The `late` subscriptions start after the messages were sent.
         """
         try:
-            self._start(files)
+            assert self._start(files), "the connectors do not connect"
             for command, pairs in (("subscribe", subscribed), ("send", sent), *[("subscribe", late)] * bool(late)):
                 for pair in pairs:
                     self._ask(command, *pair)
@@ -103,8 +113,8 @@ class Driver:
 
 
 @contextmanager
-def driver(folder):
-    """Start the JVM."""
+def driver(folder, *properties):
+    """Start the JVM with additional ``-D`` options."""
     program("activemq")
     source = Path(__file__).with_name("ActiveMqDriver.java")
     (folder / "hosts").write_text(f"127.0.0.1 localhost {socket.gethostname()}\n")
@@ -115,7 +125,7 @@ def driver(folder):
         "-Djdk.net.hosts.file=hosts",
         "-Dactivemq.idgenerator.localport=1",
     ]
-    command = [program("java"), *options, "-cp", _LIBRARIES, source]
+    command = [program("java"), *options, *properties, "-cp", _LIBRARIES, source]
     pipes = {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE}
     with (
         (folder / "log").open("w") as log,

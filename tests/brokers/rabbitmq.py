@@ -77,10 +77,11 @@ class Rabbit:
 
 
 @contextmanager
-def server(folder: Path, seconds: float = 180.0, advanced: str = "[].") -> Iterator[Rabbit]:
+def server(folder: Path, seconds: float = 180.0, advanced: str = "[].", settings: str = "") -> Iterator[Rabbit]:
     """Run RabbitMQ for the duration of a `with` block. `advanced` is the content of ``advanced.config``.
 
-    If it is not installed, skip the test, or fail with ``MOMLINT_TEST_BROKERS=1``.
+    `settings` extends ``rabbitmq.conf``.
+    If RabbitMQ is not installed, skip the test, or fail with ``MOMLINT_TEST_BROKERS=1``.
     """
     installed = programs()
     if installed is None:
@@ -91,7 +92,7 @@ def server(folder: Path, seconds: float = 180.0, advanced: str = "[].") -> Itera
     (folder / "plugins").write_text("[rabbitmq_federation_management,rabbitmq_shovel_management,rabbitmq_mqtt].")
     (folder / "rabbitmq.conf").write_text(
         f"listeners.tcp.1 = 127.0.0.1:{amqp}\nmanagement.tcp.port = {http}\nmanagement.tcp.ip = 127.0.0.1\n"
-        f"mqtt.listeners.tcp.1 = 127.0.0.1:{mqtt}\nmqtt.allow_anonymous = true\n"
+        f"mqtt.listeners.tcp.1 = 127.0.0.1:{mqtt}\nmqtt.allow_anonymous = true\n{settings}"
     )
     (folder / "advanced.config").write_text(advanced)
     program = installed / "rabbitmq-server"

@@ -6,6 +6,7 @@ import re
 from typing import Final
 
 from momlint.native.activemq import ACTIVEMQ
+from momlint.native.activemq.model import settings_of
 from momlint.native.activemq.reader import read
 from momlint.native.context import Container, Context
 from momlint.native.form import NativeFile
@@ -35,7 +36,9 @@ def launch(container: Container, context: Context) -> NativeFile | None:
     _check_unknown_folder(startup)
     file = startup.config(named, startup.standard_paths())
     if file is not None:
-        return startup.finish(read(file, startup.context), has_config=True)
+        native = read(file, startup.context)
+        settings_of(native).is_scripted = container.is_scripted
+        return startup.finish(native, has_config=True)
     for name, value in container.environment.items():
         if re.search("NETWORK_?(?:CONNECTOR|OF_BROKERS)|MESH_", name) or re.search(r"static:/*\(", value.value):
             startup.gap(value, f"momlint does not know which network connectors the image generates from `{name}`")

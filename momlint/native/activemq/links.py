@@ -8,6 +8,7 @@ from dataclasses import replace
 from momlint.native.activemq.connectors import DECLARE_PEERS
 from momlint.native.activemq.default_ttl import check_default_ttl
 from momlint.native.activemq.duplicates import check_duplicates
+from momlint.native.activemq.handshakes import check_transports
 from momlint.native.activemq.logins import check_logins
 from momlint.native.activemq.model import Bridge, Connector, settings_of
 from momlint.native.activemq.permissions import allows
@@ -35,6 +36,7 @@ def connect(files: Sequence[NativeFile], network: Network) -> None:
     check_logins(brokers.files, bridges, network)
     brokers.settle_permissions(bridges)
     for native in files:
+        check_transports(native, network)
         native.links[:] = [link for link in native.links if brokers.keep(native, link)]
         native.clients[:] = [one for one in native.clients if brokers.at(native, one.address) != (native.id, "")]
     is_complete = not any(has_unread_routes(native) or native.unknown_filters for native in files)

@@ -125,6 +125,10 @@ class Settings(Member):
 
     connectors: list[Connector] = field(default_factory=list)
     forwards: list[Forward] = field(default_factory=list)
+    #: The URIs of the transport connectors, by port.
+    listeners: dict[int | None, list[Address]] = field(default_factory=dict)
+    #: Whether a script may have changed the transports.
+    is_scripted: bool = False
     #: The location of ``advisorySupport="false"``, by broker key.
     no_advisories: dict[str, At] = field(default_factory=dict)
     #: The plugin of each broker key. Linking removes those that allow everything to every connector.

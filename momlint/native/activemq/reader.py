@@ -94,6 +94,7 @@ def _read_listeners(config: Config, element: Element, broker: Broker) -> None:
         address = read_address(value.text.partition("?")[0], value.at)
         if address.port:
             broker.ports.add(address.port)
+            config.settings.listeners.setdefault(address.port, []).append(address)
         elif scheme_of(value.text) != "vm":
             config.native.ports_known = False
         if address.host not in ANY_HOST and not unknown_names(address.host):

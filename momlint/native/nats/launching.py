@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 from collections.abc import Iterator
 from typing import Final
+from urllib.parse import unquote
 
 from momlint.native.config_tree import Entry, Items, Map, Scalar
 from momlint.native.context import Container, Context
@@ -12,7 +13,9 @@ from momlint.native.executable_launch import Program, options, report_environmen
 from momlint.native.form import TOP, At, NativeFile
 from momlint.native.nats import NATS
 from momlint.native.nats.reader import read_server
+from momlint.native.nats.server import server_of
 from momlint.native.nats.validation import validate
+from momlint.native.nats.values import block_of
 from momlint.native.nats_syntax import read_conf
 from momlint.source.origin import Sourced
 
@@ -74,7 +77,9 @@ def launch(container: Container, context: Context) -> NativeFile | None:
     for flag, value in flags:
         if flag in _FLAGS:
             _override(root, _FLAGS[flag], value.value, native.at(value))
-    return read_server(startup, root, used, context)
+    read_server(startup, root, used, context)
+    server_of(native).is_scripted = bitnami or container.is_scripted
+    return native
 
 
 def _has_only_server_flags(container: Container) -> bool:
@@ -117,6 +122,13 @@ def _bitnami_flags(native: NativeFile, container: Container, *, built_in: bool) 
         yield from flags.items()
 
 
+def _override_login(cluster: Map, url: str, at: At) -> None:
+    """Replace the cluster's login with the one in ``--cluster``. A URL without a login removes it."""
+    user, _, password = url.partition("://")[2].rpartition("@")[0].partition(":")
+    login = [Entry(key, at, Scalar(unquote(text), True, at)) for key, text in (("user", user), ("pass", password))]
+    cluster.entries.append(Entry("authorization", at, Map(at, [*block_of(cluster, "authorization").entries, *login])))
+
+
 def _override(root: Map, setting: str, text: str, at: At) -> None:
     section, _, key = setting.rpartition(".")
     block = root
@@ -127,6 +139,8 @@ def _override(root: Map, setting: str, text: str, at: At) -> None:
         if entry is None or not isinstance(entry.value, Map):
             return  # The reader reports a block whose value is unknown.
         block = entry.value
+    if setting == "cluster.listen":
+        _override_login(block, text, at)
     if key == "routes":
         # A comma before the at sign of a URL belongs to its password.
         urls = re.split(r",(?![^,/@]*@)", text)

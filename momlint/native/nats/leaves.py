@@ -15,6 +15,7 @@ from itertools import permutations
 from typing import NamedTuple
 
 from momlint.native.form import Link, NativeFile, Pass
+from momlint.native.nats.handshakes import check_handshakes
 from momlint.native.nats.leaf_faults import (
     check_cluster_names,
     gateway_forest,
@@ -56,6 +57,8 @@ def connect(files: Sequence[NativeFile], network: Network) -> None:
     check_leaf_names(uplinks, network)
     _check_shared_accounts(remotes)
     check_resolvers(files)
+    for native in files:
+        check_handshakes(native, network)
 
 
 class _Remote(NamedTuple):

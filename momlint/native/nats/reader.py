@@ -19,7 +19,7 @@ from momlint.native.nats.claims import read_claims, user_of
 from momlint.native.nats.mappings import read_mappings
 from momlint.native.nats.operator_mode import OPERATOR
 from momlint.native.nats.permissions import read_permissions
-from momlint.native.nats.server import Gateway, Leaf, Server
+from momlint.native.nats.server import Connection, Gateway, Leaf, Server
 from momlint.native.nats.subjects import is_valid
 from momlint.native.nats.validation import validate
 from momlint.native.nats.values import block_of, is_on, known_text, maps_of, text_of, tokens_of
@@ -77,7 +77,9 @@ class _Reader:
         self.at = startup.at
         self.root = root
         self.context = context
-        self.server = Server(open_accounts=root.partial, version=context.version)
+        self.server = Server(
+            open_accounts=root.partial, version=context.version, settings=root, loads_file=startup.has_config
+        )
         self.native.server = self.server
         self.accounts = Accounts(self.native, root, used, widen=context.widen)
         self.hosts: set[str] = set()
@@ -140,12 +142,13 @@ class _Reader:
             return None
         return name
 
-    def addresses(self, urls: list[Token], kind: str, what: str) -> list[Address]:
+    def addresses(self, block: Map, urls: list[Token], kind: str, what: str) -> list[Address]:
         found = []
         for url in urls:
             address = peer_address(self.native, url.text, url.at, what, self.context.variables)
             default = {"ws": 80, "wss": 443}.get(url.text.partition("://")[0], PORTS[kind])
             found.append(address if address.port is not None else address._replace(port=default))
+            self.server.connections.append(Connection(kind, url, found[-1], block))
         self.native.peers += found
         return found
 
@@ -157,7 +160,7 @@ class _Reader:
             self.server.route_permissions = read_permissions(permissions)
             self.server.route_permissions_at = permissions.key_at
         routes = [url for url in tokens_of(block.get("routes")) if url.text]
-        self.server.routes += self.addresses(routes, "cluster", "route URL")
+        self.server.routes += self.addresses(block, routes, "cluster", "route URL")
 
     def gateway(self, entry: Entry, block: Map) -> None:
         self.listener(block, "gateway")
@@ -165,7 +168,7 @@ class _Reader:
         self.server.gateway_at = entry.key_at
         self.server.rejects_unknown = is_on(block.get("reject_unknown", "reject_unknown_cluster")) and not block.partial
         for remote in maps_of(self.native, block.get("gateways")):
-            addresses = self.addresses(_urls(remote), "gateway", "gateway URL")
+            addresses = self.addresses(remote, _urls(remote), "gateway", "gateway URL")
             if not addresses:
                 self.native.incomplete(remote.at, "this gateway has no URL", "add `url: nats://host:7222`")
             self.server.gateways.append(Gateway(self.name(remote, "gateway name"), addresses))
@@ -182,7 +185,7 @@ class _Reader:
             self.native.is_unknown(disabled.text, disabled.at, "`disabled` setting")
             return
         urls = _urls(block)
-        addresses = self.addresses(urls, "leafnodes", "leaf node URL")
+        addresses = self.addresses(block, urls, "leafnodes", "leaf node URL")
         if block.partial:
             return  # The unread part, which is already reported, may select another account.
         if not urls:

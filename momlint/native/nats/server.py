@@ -5,7 +5,8 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 from typing import NamedTuple
 
-from momlint.native.form import Address, At, NativeFile, Pass, Token
+from momlint.native.config_tree import Map
+from momlint.native.form import TOP, Address, At, NativeFile, Pass, Token
 from momlint.native.nats.permissions import UNRESTRICTED, Permissions
 from momlint.native.versions import CURRENT, Version
 
@@ -67,6 +68,16 @@ class Gateway:
     addresses: list[Address]
 
 
+@dataclass(slots=True, repr=False)
+class Connection:
+    """A URL with its credentials, the `kind` of listener that it needs, and the block that lists it."""
+
+    kind: str
+    url: Token
+    address: Address
+    block: Map
+
+
 @dataclass(slots=True)
 class Server:
     """A server's names, peers and accounts. A name is None if it is absent or unknown.
@@ -112,6 +123,12 @@ class Server:
     #: The blocks, ``cluster`` or ``gateway``, that certainly have no port.
     portless: set[str] = field(default_factory=set)
     version: Version = CURRENT
+    connections: list[Connection] = field(default_factory=list)
+    #: The parsed configuration, with flags applied.
+    settings: Map = field(default_factory=lambda: Map(TOP), repr=False)
+    #: Whether the server loads a file, and whether a script may change its logins and TLS settings.
+    loads_file: bool = False
+    is_scripted: bool = False
     #: The port of each kind of listener: client, cluster, gateway, leafnodes, websocket and mqtt.
     ports: dict[str, int] = field(default_factory=dict)
 

@@ -12,6 +12,7 @@ from momlint.native.context import Container, Context
 from momlint.native.form import NativeFile
 from momlint.native.placeholders import expand, unknown_names
 from momlint.native.rabbitmq import RABBITMQ
+from momlint.native.rabbitmq.handshakes import read_listeners
 from momlint.native.rabbitmq.model import Inputs, NodeSettings, rabbit
 from momlint.native.rabbitmq.reader import load_inputs
 from momlint.native.script_launch import ScriptLaunch, Signature
@@ -71,6 +72,7 @@ def launch(container: Container, context: Context) -> NativeFile | None:
         native.at(value)  # Lists the configuration files among the broker's inputs.
     _add_ports(native, startup, settings, erlang)
     rabbit(native).node = node = _node(native, startup, settings, erlang, tuple(file.name for file in files))
+    node.listeners = read_listeners(native, container, settings)
     is_configured = bool(files or definitions.static_shovels) or definitions.has_routing
     if command := startup.search(r"(?:set_parameter|declare parameter|api/parameters)[^\n;]*(?:shovel|federation)"):
         startup.gap(command, "the start-up command declares shovels or federation upstreams", _EXPORT)

@@ -13,6 +13,7 @@ from momlint.native.network import Network
 from momlint.native.rabbitmq.bindings import check_bindings
 from momlint.native.rabbitmq.cluster_names import ClusterNames
 from momlint.native.rabbitmq.forwarding import Forwarding
+from momlint.native.rabbitmq.handshakes import check_schemes
 from momlint.native.rabbitmq.losses import find_losses
 from momlint.native.rabbitmq.model import rabbit
 from momlint.native.rabbitmq.peers import Peers, VhostId
@@ -54,6 +55,7 @@ def connect(files: Sequence[NativeFile], network: Network) -> None:
     for native in files:
         check_permissions(native, network)
         check_plugins(native, network)
+        check_schemes(native, network)
     names = ClusterNames(forwarding)
     names.check_names()
     names.check_paths()

@@ -101,6 +101,8 @@ class NodeSettings:
     has_start_command: bool = False
     #: The text of ``enabled_plugins``, or None if other plugins may be enabled.
     plugins: str | None = None
+    #: Whether each AMQP port uses TLS, as far as that is certain.
+    listeners: dict[int | None, bool] = field(default_factory=dict)
 
 
 @dataclass(slots=True)

@@ -1,0 +1,152 @@
+"""Compares the warnings about refused links with real NATS, RabbitMQ and ActiveMQ brokers."""
+
+import asyncio
+import re
+import subprocess
+import time
+
+import nats
+import pytest
+
+from tests.brokers.activemq import driver
+from tests.brokers.processes import free_ports, program, running
+from tests.brokers.rabbitmq import server
+from tests.budget import ALL
+from tests.native.test_handshakes import (
+    LOGIN,
+    RIGHT,
+    WRONG,
+    activemq_pair,
+    named,
+    nats_pair,
+    nats_project,
+    rabbit_project,
+    shovel,
+)
+from tests.native.test_reported_faults import REFUSED, found
+
+pytestmark = pytest.mark.slow
+full_run_only = pytest.mark.skipif(not ALL, reason="set MOMLINT_TEST_ALL=1 to start this broker with TLS")
+TLS = 'tls {cert_file: "KEYS/cert", key_file: "KEYS/key", ca_file: "KEYS/cert"}'
+VERIFY = TLS.replace("}", ", verify: true}")
+NONE = "nats://"
+KINDS = ("cluster", "gateway", "leafnodes")
+USERS = 'authorization {users: [{user: ann, password: "k7right"}]}'
+ACCOUNT = 'accounts {A {users: [{user: ann, password: "k7right"}]}}'
+URLS = (RIGHT, WRONG, NONE, "nats://ann@", "nats://bob:k7right@", "nats://ann:k7%72ight@")
+NATS_CASES = [
+    *((kind, LOGIN, url) for kind in KINDS for url in URLS),
+    *((kind, "", url) for kind in KINDS for url in (WRONG, "tls://")),
+    *((kind, LOGIN, NONE, LOGIN) for kind in KINDS[:2]),
+    *((kind, hub, NONE, edge) for kind in KINDS[:2] for hub, edge in ((TLS, ""), ("", TLS), (TLS, TLS))),
+    *((kind, hub, NONE, "", TLS) for kind in KINDS[1:] for hub in ("", VERIFY)),
+    *(("leafnodes", hub) for hub in (TLS, VERIFY)),
+    *(("leafnodes", "", url, "", "", root) for url in (RIGHT, WRONG) for root in (USERS, ACCOUNT)),
+]
+
+
+@pytest.fixture(autouse=True)
+def _folder(tmp_path_factory, monkeypatch):
+    monkeypatch.chdir(tmp_path_factory.mktemp("repository"))
+
+
+@pytest.fixture(scope="module")
+def keys(tmp_path_factory):
+    folder = tmp_path_factory.mktemp("keys")
+    for arguments in (
+        "req -x509 -newkey rsa:2048 -nodes -subj /CN=hub -addext subjectAltName=IP:127.0.0.1 -keyout key -out cert",
+        "pkcs12 -export -in cert -inkey key -out store -passout pass:testing",
+    ):
+        subprocess.run([program("openssl"), *arguments.split()], cwd=folder, check=True, capture_output=True)
+    return folder
+
+
+def assert_verdict(files, connects):
+    """Compare the findings with `connects(seconds)`. A link that should work gets time for a busy machine."""
+    findings = found(files)
+    assert findings == ([] if connects((2 if ALL else 0.3) if findings else 20) else REFUSED)
+
+
+async def delivers(hub, edge, seconds):
+    async with await nats.connect(f"{RIGHT}{hub}") as receiver, await nats.connect(f"{NONE}{edge}") as sender:
+        subscription, deadline = await receiver.subscribe("a"), time.monotonic() + seconds
+        while not subscription.pending_msgs and time.monotonic() < deadline:
+            await sender.publish("a")
+            await asyncio.sleep(0.02)
+        return bool(subscription.pending_msgs)
+
+
+def nats_connects(configs, folder, seconds, flags=""):
+    ports = dict(zip("1234", free_ports(4), strict=True))
+
+    def local(text):
+        return re.sub(r"(?:hub|0\.0\.0\.0):700(\d)", lambda match: f"127.0.0.1:{ports[match[1]]}", text)
+
+    command = program("nats-server")
+    with (
+        running([command, *local(flags).split(), "-c"], {"hub": local(configs["hub"])}, {"hub": ports["1"]}, folder),
+        running([command, "-c"], {"edge": local(configs["edge"])}, {"hub": ports["3"], "edge": ports["4"]}, folder),
+    ):
+        delay = "gateway" in configs["hub"]  # A server waits one second before it connects to gateways.
+        return asyncio.run(delivers(local("hub:7003"), local("hub:7004"), seconds + delay))
+
+
+@pytest.mark.parametrize("case", NATS_CASES if ALL else NATS_CASES[1::3])
+def test_nats(case, keys, tmp_path, monkeypatch):
+    monkeypatch.setenv("SSL_CERT_FILE", str(keys / "cert"))
+    configs = nats_pair(*(one.replace("KEYS", str(keys)) for one in case))
+    assert_verdict(nats_project(configs), lambda seconds: nats_connects(configs, tmp_path, seconds))
+
+
+@pytest.mark.parametrize("url", [NONE, RIGHT, WRONG])
+def test_nats_cluster_flag_replaces_the_login(url, tmp_path):
+    configs, flags = nats_pair("cluster", LOGIN, WRONG), f"--cluster {url}0.0.0.0:7001"
+    assert_verdict(nats_project(configs, flags), lambda seconds: nats_connects(configs, tmp_path, seconds, flags))
+
+
+@pytest.fixture(scope="module")
+def rabbitmq(keys, tmp_path_factory):
+    (port,) = free_ports(1)
+    settings = f"listeners.ssl.1 = 127.0.0.1:{port}\n"
+    settings += f"ssl_options.certfile = {keys}/cert\nssl_options.keyfile = {keys}/key\n"
+    with server(tmp_path_factory.mktemp("rabbitmq"), settings=settings) as rabbit:
+        yield rabbit, {5671: port, 5672: rabbit.amqp}
+
+
+@full_run_only
+@pytest.mark.parametrize(("scheme", "port"), [("amqp", 5672), ("amqps", 5671), ("amqp", 5671), ("amqps", 5672)])
+def test_rabbitmq(scheme, port, rabbitmq):
+    rabbit, ports = rabbitmq
+
+    def connects(seconds):
+        name, uri = f"{scheme}{port}", f"{scheme}://127.0.0.1:{ports[port]}?verify=verify_none"
+        rabbit.ask("PUT", f"parameters/shovel/%2F/{name}", {"value": shovel(uri)})
+        deadline = time.monotonic() + seconds
+        while time.monotonic() < deadline:
+            if any((one["name"], one["state"]) == (name, "running") for one in rabbit.ask("GET", "shovels")):
+                return True
+            time.sleep(0.1)
+        return False
+
+    assert_verdict(rabbit_project(f"{scheme}://hub:{port}"), connects)
+
+
+@pytest.fixture(scope="module")
+def activemq(keys, tmp_path_factory):
+    values = (f"Store={keys}/store", "StorePassword=testing")
+    properties = [f"-Djavax.net.ssl.{kind}{value}" for kind in ("key", "trust") for value in values]
+    with driver(tmp_path_factory.mktemp("activemq"), *properties) as one:
+        yield one
+
+
+@full_run_only
+@pytest.mark.parametrize(
+    ("used", "expected"),
+    [
+        *(("ssl", one) for one in ("ssl", "nio+ssl", "tcp", "auto")),
+        *(("tcp", one) for one in ("nio", "auto", "ssl", "auto+ssl", "stomp", "mqtt")),
+    ],
+)
+def test_activemq(used, expected, activemq):
+    configs = activemq_pair(used, expected)
+    assert_verdict(named(configs, "xml"), lambda seconds: activemq.connects(configs, seconds))
