@@ -240,3 +240,16 @@ def test_embedded_brokers_with_one_name_are_told_apart_by_their_folders():
         shared = {"configs": {"c": {"content": mosquitto(peer)}}, "networks": {"default": {"name": "wan"}}}
         write({f"{site}/compose.yaml": compose(mq=service) + yaml.safe_dump(shared)})
     assert [one["name"] for one in inspect()[0]["brokers"]] == ["mq", "west/mq"]
+
+
+@pytest.mark.parametrize(("version", "expected"), [("2.9.10", []), ("2.15.1", ["MOM808 warning"])])
+def test_an_old_nats_hub_does_not_require_its_single_user_from_leaf_nodes(version, expected):
+    """nats-server 2.9.10 accepts this leaf node, and 2.15.1 refuses it."""
+    configs = {
+        "hub": "authorization {user: app, password: secret}\nleafnodes {port: 7422}\n",
+        "edge": 'leafnodes {remotes: [{url: "nats-leaf://hub:7422"}]}\n',
+    }
+    write({f"{name}.conf": text for name, text in configs.items()})
+    base = {"image": f"nats:{version}", "command": "-c /n.conf"}
+    services = {name: base | {"volumes": [f"./{name}.conf:/n.conf"]} for name in configs}
+    assert codes(checked({"compose.yaml": compose(**services)})) == expected

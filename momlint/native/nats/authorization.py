@@ -21,14 +21,16 @@ def read_authorization(accounts: Accounts, root: Map, context: Context) -> None:
     clients, leaves = block_of(root, "authorization"), block_of(root, "leafnodes", "leaf")
     websocket = block_of(root, "websocket", "ws")
     accounts.read_users(clients, "")
-    if user := text_of(clients.get("user", "username")):
-        server.users[user.text] = User("")
+    if single_user := text_of(clients.get("user", "username")):
+        server.users[single_user.text] = User("")
     server.open_users |= bool(clients.get("auth_callout", "auth_hook", "token") or leaves.partial)
     server.open_users |= websocket.get("no_auth_user", "authorization", "authentication") is not None
     server.maps_certificates = is_on(block_of(leaves, "tls").get("verify_and_map"))
     if user := text_of(root.get("no_auth_user")):
         server.default_user = user.text
     _check_default_user(accounts, root)
+    if single_user and not server.version.at_least(2, 12):
+        del server.users[single_user.text]  # Older servers check this user for clients only.
     for name in (text_of(root.get("system_account", "system")), *accounts.importers):
         _check_account(accounts, name)
     _read_leaf_users(accounts, block_of(leaves, "authorization"))
