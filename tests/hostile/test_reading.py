@@ -203,7 +203,10 @@ def test_every_command_reads_below_the_root(command: list[str], tree: Path, caps
         assert "--max-file-mb must be from 1 to 100,000" in capsys.readouterr().err
 
 
-@pytest.mark.parametrize("command", [*COMMANDS, ["fleet", "inventory", "x.mom.yaml", "--output", "out"]])
+@pytest.mark.parametrize(
+    "command",
+    [*COMMANDS, pytest.param(["fleet", "inventory", "x.mom.yaml", "--output", "out"], marks=pytest.mark.slow)],
+)
 def test_every_command_refuses_large_files(command: list[str], tree: Path, capsys: pytest.CaptureFixture[str]) -> None:
     Path("x.mom.yaml").write_text(HEAD + "#" * 1_500_000)
     if command[0] == "fleet":
