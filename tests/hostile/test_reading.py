@@ -6,6 +6,8 @@ import json
 import os
 import re
 import socket
+import subprocess
+import sys
 import time
 from pathlib import Path
 
@@ -203,16 +205,22 @@ def test_every_command_reads_below_the_root(command: list[str], tree: Path, caps
         assert "--max-file-mb must be from 1 to 100,000" in capsys.readouterr().err
 
 
-@pytest.mark.parametrize(
-    "command",
-    [*COMMANDS, pytest.param(["fleet", "inventory", "x.mom.yaml", "--output", "out"], marks=pytest.mark.slow)],
-)
+@pytest.mark.parametrize("command", COMMANDS)
 def test_every_command_refuses_large_files(command: list[str], tree: Path, capsys: pytest.CaptureFixture[str]) -> None:
     Path("x.mom.yaml").write_text(HEAD + "#" * 1_500_000)
-    if command[0] == "fleet":
-        pytest.importorskip("pyspark")
     assert main([*command, "--max-file-mb", "1"]) == 2
     assert "x.mom.yaml: it cannot be read: it is larger than 1 MB" in capsys.readouterr().err
+
+
+@pytest.mark.slow
+def test_the_inventory_refuses_large_files(tree: Path) -> None:
+    pytest.importorskip("pyspark")
+    Path("x.mom.yaml").write_text(HEAD + "#" * 1_500_000)
+    # A process can have only one Spark context, and other tests share one.
+    command = ["fleet", "inventory", "x.mom.yaml", "--output", "out", "--max-file-mb", "1"]
+    done = subprocess.run([sys.executable, "-m", "momlint", *command], capture_output=True, text=True, check=False)
+    assert done.returncode == 2
+    assert "x.mom.yaml: it cannot be read: it is larger than 1 MB" in done.stderr
 
 
 def test_force_exclude(tree: Path) -> None:
