@@ -1,4 +1,4 @@
-"""Compiles the topology schema when a wheel or editable install is built. See momlint/estate/compiling.py."""
+"""Compiles the topology schema when a wheel or editable install is built. See momlint/topology/compiling.py."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ class CompileModels(BuildHookInterface[Any]):
         if self.target_name != "wheel":
             return
         sys.path.insert(0, self.root)
-        from momlint.estate.compiling import keep, text
+        from momlint.topology.compiling import keep, text
 
         if version == "editable":
             keep()
@@ -27,7 +27,7 @@ class CompileModels(BuildHookInterface[Any]):
         path = os.path.join(self._scratch.name, "compiled.json")
         with open(path, "w", encoding="utf-8") as stream:
             stream.write(text())
-        build_data["force_include"][path] = "momlint/estate/compiled.json"
+        build_data["force_include"][path] = "momlint/topology/compiled.json"
 
     def finalize(self, version: str, build_data: dict[str, Any], artifact_path: str) -> None:
         if hasattr(self, "_scratch"):

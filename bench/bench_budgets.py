@@ -15,27 +15,27 @@ import time
 from collections.abc import Callable, Iterator
 from typing import Any
 
-from bench_engines import random_estate, row
+from bench_engines import random_topology, row
 
-from momlint.estate.resolved import Broker, Colour, Estate, Link, Topic
-from momlint.findings import Place
-from momlint.routed.checks import (
+from momlint.analysers.routed.checks import (
     explain_transients,
     find_bad_takeover,
     find_latency_budget_exceeded,
     find_mixed_colour_loop,
     report_availability,
 )
-from momlint.routed.diagnosis.context import Context
-from momlint.routed.overlay import Overlay, build_overlay
-from momlint.routed.query_runner import QueryRunner
+from momlint.analysers.routed.diagnosis.context import Context
+from momlint.analysers.routed.overlay import Overlay, build_overlay
+from momlint.analysers.routed.query_runner import QueryRunner
+from momlint.findings import Place
+from momlint.topology.resolved import Broker, Colour, Link, Topic, Topology
 
 NOWHERE = Place(0, ())
 
 
-def estate_with(brokers: int, topics: int, *, brokers_fail: bool) -> Estate:
+def topology_with(brokers: int, topics: int, *, brokers_fail: bool) -> Topology:
     """Return a random topology with latencies, availabilities, topics and a failover ring."""
-    plain = random_estate(brokers, colours=True)
+    plain = random_topology(brokers, colours=True)
     rng = random.Random(2)
     links = [
         Link(link.id, NOWHERE, link.tail, link.head, latency_ms=rng.randint(1, 90) / 10, availability=0.999)
@@ -60,12 +60,12 @@ def estate_with(brokers: int, topics: int, *, brokers_fail: bool) -> Estate:
     )
 
 
-def seconds(check: Callable[[Context], Iterator[Any]], estate: Estate, overlay: Overlay) -> str:
+def seconds(check: Callable[[Context], Iterator[Any]], topology: Topology, overlay: Overlay) -> str:
     """Return the best CPU time of three runs of a check, each with an empty cache."""
     times = []
     for _ in range(3):
         begin = time.process_time()
-        list(check(Context(estate, overlay, QueryRunner("graph"))))
+        list(check(Context(topology, overlay, QueryRunner("graph"))))
         times.append(time.process_time() - begin)
     return f"{min(times):.2f}"
 
@@ -77,20 +77,20 @@ def main() -> None:
     options.add_argument("--topics", default="1000,10000,100000")
     chosen = options.parse_args()
 
-    estate = estate_with(chosen.brokers, 0, brokers_fail=False)
-    overlay = build_overlay(estate)
+    topology = topology_with(chosen.brokers, 0, brokers_fail=False)
+    overlay = build_overlay(topology)
     print(
-        f"{chosen.brokers} brokers, {len(estate.links)} links, {overlay.colours} colours, "
+        f"{chosen.brokers} brokers, {len(topology.links)} links, {overlay.colours} colours, "
         f"{overlay.delta_key.size} deltas"
     )
     row("", "seconds")
-    row("MOM407", seconds(find_mixed_colour_loop.find, estate, overlay))
-    row("explain", seconds(explain_transients.explain, estate, overlay))
+    row("MOM407", seconds(find_mixed_colour_loop.find, topology, overlay))
+    row("explain", seconds(explain_transients.explain, topology, overlay))
 
     print()
     row("topics", "pairs", "MOM601", "table", "MOM409")
     for topics in map(int, chosen.topics.split(",")):
-        timed, adopted = (estate_with(chosen.brokers, topics, brokers_fail=fail) for fail in (False, True))
+        timed, adopted = (topology_with(chosen.brokers, topics, brokers_fail=fail) for fail in (False, True))
         timed_overlay, adopted_overlay = build_overlay(timed), build_overlay(adopted)
         row(
             topics,

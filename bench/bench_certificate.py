@@ -17,15 +17,15 @@ import tempfile
 import time
 from pathlib import Path
 
-from bench.bench_condense import regular_estate
-from bench.bench_plan import estate_text
-from momlint.estate import LoadedEstate, load_source, read_file
-from momlint.estate.resolved import Estate
-from momlint.routed.certificate.form import write
-from momlint.routed.certificate.given import States
-from momlint.routed.certificate.make import certify
-from momlint.routed.overlay import build_overlay
-from momlint.routed.recovery.attach import attach_recovery
+from bench.bench_condense import regular_topology
+from bench.bench_plan import topology_text
+from momlint.analysers.routed.certificate.form import write
+from momlint.analysers.routed.certificate.given import States
+from momlint.analysers.routed.certificate.make import certify
+from momlint.analysers.routed.overlay import build_overlay
+from momlint.analysers.routed.recovery.attach import attach_recovery
+from momlint.topology import LoadedTopology, load_source, read_file
+from momlint.topology.resolved import Topology
 
 #: Prints CPU seconds and peak MB. It reads /proc, because rusage includes the parent's memory.
 _REPORT = (
@@ -34,10 +34,10 @@ _REPORT = (
 )
 
 
-def planned(estate: Estate, folder: Path) -> LoadedEstate:
+def planned(topology: Topology, folder: Path) -> LoadedTopology:
     """Write and load the topology with planned Parquet tables."""
     source = folder / "estate.yaml"
-    text = estate_text(estate)
+    text = topology_text(topology)
     source.write_text(text)
     command = [sys.executable, "-m", "momlint", "plan", str(source), "--output", str(folder / "tables.parquet")]
     section = subprocess.run(command, check=True, capture_output=True, text=True, env=environment()).stdout
@@ -47,10 +47,10 @@ def planned(estate: Estate, folder: Path) -> LoadedEstate:
     return loaded
 
 
-def promised(estate: Estate, folder: Path) -> LoadedEstate:
+def promised(topology: Topology, folder: Path) -> LoadedTopology:
     """Write and load the topology without tables."""
     source = folder / "estate.yaml"
-    source.write_text(estate_text(estate))
+    source.write_text(topology_text(topology))
     (loaded,) = load_source(read_file(str(source)))
     return loaded
 
@@ -60,11 +60,11 @@ def environment() -> dict[str, str]:
     return {**os.environ, "PYTHONPATH": os.pathsep.join(sys.path)}
 
 
-def measure(estate: Estate, folder: Path, *, with_tables: bool) -> str:
+def measure(topology: Topology, folder: Path, *, with_tables: bool) -> str:
     """Measure one topology and return its table row."""
-    loaded = (planned if with_tables else promised)(estate, folder)
-    assert loaded.estate is not None
-    overlay = build_overlay(loaded.estate)
+    loaded = (planned if with_tables else promised)(topology, folder)
+    assert loaded.topology is not None
+    overlay = build_overlay(loaded.topology)
     started = time.process_time()
     made = certify(loaded, overlay, str(folder))
     making = time.process_time() - started
@@ -75,11 +75,11 @@ def measure(estate: Estate, folder: Path, *, with_tables: bool) -> str:
     code = f"from momlint.cli import main; assert main(['verify', {str(certificate)!r}]) == 0; {_REPORT}"
     child = subprocess.run([sys.executable, "-c", code], check=True, capture_output=True, text=True, env=environment())
     verifying, memory = map(float, child.stdout.splitlines()[-1].split())
-    states = len(States.of(loaded.estate).failed)
+    states = len(States.of(loaded.topology).failed)
     expanded = states * overlay.n**2
     parquet = f"{(folder / 'tables.parquet').stat().st_size / 1e6:.2f}" if with_tables else "–"
     return (
-        f"| {overlay.n:,} | {len(loaded.estate.links):,} | {states:,} | {expanded / 1e6:,.1f} | "
+        f"| {overlay.n:,} | {len(loaded.topology.links):,} | {states:,} | {expanded / 1e6:,.1f} | "
         f"{certificate.stat().st_size / 1e6:.2f} | {parquet} | {making:.2f} | {verifying:.2f} | {memory:,.0f} |"
     )
 
@@ -98,7 +98,7 @@ def main() -> None:
     print("|---:|---:|---:|---:|---:|---:|---:|---:|---:|")
     for n, degree in sizes:
         with tempfile.TemporaryDirectory() as folder:
-            row = measure(regular_estate(n, degree, 1), Path(folder), with_tables=not arguments.promised)
+            row = measure(regular_topology(n, degree, 1), Path(folder), with_tables=not arguments.promised)
             print(row, flush=True)
 
 

@@ -20,10 +20,10 @@ from pathlib import Path
 
 import numpy as np
 
-from momlint.estate.resolved import Broker, Colour, Estate, Link
+from momlint.analysers.routed.recovery.planning import plan
+from momlint.analysers.routed.recovery.write import write_recovery
 from momlint.findings import Place
-from momlint.routed.recovery.planning import plan
-from momlint.routed.recovery.write import write_recovery
+from momlint.topology.resolved import Broker, Colour, Link, Topology
 
 HERE = Place(0, ())
 
@@ -39,7 +39,7 @@ def overlay(brokers: int, links: int, seed: int = 1) -> list[tuple[int, int]]:
 
 def write(folder: Path, edges: list[tuple[int, int]], brokers: int, colours: int) -> tuple[Path, int]:
     """Write a topology with `colours` colours and Parquet tables. Return its path and the number of deltas."""
-    estate = Estate(
+    topology = Topology(
         name="bench",
         brokers=[Broker(str(b + 1), HERE) for b in range(brokers)],
         links=[Link(f"{a + 1}--{b + 1}", HERE, a, b) for a, b in edges],
@@ -48,9 +48,9 @@ def write(folder: Path, edges: list[tuple[int, int]], brokers: int, colours: int
         colours=[Colour("1", HERE)] + [Colour(str(i + 2), HERE, (i,)) for i in range(colours - 1)],
         colours_declared=True,
     )
-    made = plan(estate)
+    made = plan(topology)
     tables = folder / f"{colours}.parquet"
-    write_recovery(str(tables), made.table(), [b.id for b in estate.brokers], [c.name for c in estate.colours])
+    write_recovery(str(tables), made.table(), [b.id for b in topology.brokers], [c.name for c in topology.colours])
     lines = ["momlint: 1", "brokers:", *(f"  {b + 1}:" for b in range(brokers)), "links:"]
     lines += [f"  - {{between: [{a + 1}, {b + 1}]}}" for a, b in edges]
     lines += ["failures:", "  colours:", "    1: []"]

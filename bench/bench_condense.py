@@ -18,23 +18,23 @@ import networkx as nx
 import numpy as np
 
 from bench.chart import Line, line_chart
-from momlint.estate.resolved import Broker, Estate, Link, Tolerate
+from momlint.analysers.routed.recovery.planning import plan
+from momlint.analysers.routed.recovery.write import write_recovery
 from momlint.findings import Place
-from momlint.routed.recovery.planning import plan
-from momlint.routed.recovery.write import write_recovery
+from momlint.topology.resolved import Broker, Link, Tolerate, Topology
 
 NOWHERE = Place(0, ())
 DEGREE = 4
 
 
-def regular_estate(n: int, degree: int, seed: int) -> Estate:
+def regular_topology(n: int, degree: int, seed: int) -> Topology:
     """Return a connected random topology with `degree` links per broker that tolerates one link failure."""
     graph = nx.random_regular_graph(degree, n, seed)
     while not nx.is_connected(graph):
         seed += 1000
         graph = nx.random_regular_graph(degree, n, seed)
     ends = sorted(tuple(sorted(edge)) for edge in graph.edges)
-    return Estate(
+    return Topology(
         name=f"regular-{n}",
         brokers=[Broker(f"b{index}", NOWHERE) for index in range(n)],
         links=[Link(f"b{a}--b{b}", NOWHERE, a, b) for a, b in ends],
@@ -57,8 +57,8 @@ def main() -> None:
     for n in sizes:
         means, most, parquet, csv = [], 0, [], []
         for seed in range(arguments.graphs):
-            estate = regular_estate(n, DEGREE, seed)
-            made = plan(estate)
+            topology = regular_topology(n, DEGREE, seed)
+            made = plan(topology)
             table = made.table()
             size = made.sizes(table)
             assert (size.rows <= size.bound).all()
@@ -70,9 +70,9 @@ def main() -> None:
                 for ending, into in (("parquet", parquet), ("csv", csv)):
                     path = Path(folder) / f"rows.{ending}"
                     names = [colour.name for colour in made.colours]
-                    write_recovery(str(path), table, [one.id for one in estate.brokers], names, "except")
+                    write_recovery(str(path), table, [one.id for one in topology.brokers], names, "except")
                     into.append(path.stat().st_size / 1024)
-        links, mean = len(estate.links), statistics.mean(means)
+        links, mean = len(topology.links), statistics.mean(means)
         rows_of.append((n, mean))
         entries_of.append((n, size.plain_entries))
         print(

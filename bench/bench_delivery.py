@@ -11,7 +11,7 @@ from collections.abc import Callable, Sequence
 from pathlib import Path
 from statistics import mean, median
 
-from momlint.access import Access
+from momlint.base.access import Access
 from momlint.inputs.opening import open_bytes
 from momlint.simulation.designs import POLICIES, Setting, setting_of
 from momlint.simulation.outcomes import Outcome
@@ -25,7 +25,7 @@ SCRIPTS = ("one-publisher", "two-publishers", "three-publishers")
 def setting(name: str) -> Setting:
     """Load the simulation settings of an example."""
     file = REPORT / f"{name}.yaml"
-    (loaded,) = open_bytes(file.read_bytes(), str(file), Access(None), lambda _: None).estates
+    (loaded,) = open_bytes(file.read_bytes(), str(file), Access(None), lambda _: None).topologies
     return setting_of(loaded)
 
 

@@ -20,14 +20,14 @@ from typing import Any
 import networkx as nx
 import numpy as np
 
-from momlint.estate.resolved import Broker, Colour, Estate, Link
+from momlint.analysers.routed.graph import GraphEngine
+from momlint.analysers.routed.overlay import Overlay, build_overlay
+from momlint.analysers.routed.questions.question import Proved, Question, Refuted, Undecided
 from momlint.findings import Place
-from momlint.routed.graph import GraphEngine
-from momlint.routed.overlay import Overlay, build_overlay
-from momlint.routed.questions.question import Proved, Question, Refuted, Undecided
+from momlint.topology.resolved import Broker, Colour, Link, Topology
 
 
-def random_estate(n: int, *, colours: bool, seed: int = 1) -> Estate:
+def random_topology(n: int, *, colours: bool, seed: int = 1) -> Topology:
     """Return a connected random topology with 2n links and, optionally, one colour per link."""
     rng = random.Random(seed)
     ends = {(rng.randrange(i), i) for i in range(1, n)}
@@ -39,7 +39,7 @@ def random_estate(n: int, *, colours: bool, seed: int = 1) -> Estate:
     named = [Colour("1", nowhere)]
     if colours:
         named += [Colour(link.id, nowhere, (index,)) for index, link in enumerate(links)]
-    return Estate(
+    return Topology(
         name="bench",
         brokers=[Broker(str(i), nowhere) for i in range(n)],
         links=links,
@@ -113,13 +113,13 @@ def main() -> None:
         "networkx": networkx_walks,
     }
     if not chosen.no_smt:
-        from momlint.routed.smt import SmtEngine
+        from momlint.analysers.routed.smt import SmtEngine
 
         engines["smt"] = lambda overlay: SmtEngine().decide(overlay, ask_everything(overlay))
 
     row("engine", "brokers", "links", "pairs", "ms", "to graph", "failing")
     for n in sizes:
-        overlay = build_overlay(random_estate(n, colours=False))
+        overlay = build_overlay(random_topology(n, colours=False))
         base = 0.0
         answers = set()
         for name, engine in engines.items():
@@ -135,9 +135,9 @@ def main() -> None:
         print()
         row("colours", "brokers", "links", "deltas", "ms", "ns/delta", "heal ms")
         for n in sizes:
-            estate = random_estate(n, colours=True)
+            topology = random_topology(n, colours=True)
             begin = time.perf_counter()
-            overlay = build_overlay(estate)
+            overlay = build_overlay(topology)
             healing = time.perf_counter() - begin
             seconds, _ = median(chosen.runs, partial(engines["graph"], overlay))
             deltas = overlay.delta_key.size

@@ -22,7 +22,7 @@ import time
 from dataclasses import dataclass, field
 from pathlib import Path
 
-from tests.fleet.estates import large_estate, write_many
+from tests.workers.topologies import large_topology, write_many
 
 ROOT = str(Path(__file__).parents[1])
 _TICKS = os.sysconf("SC_CLK_TCK")
@@ -175,7 +175,7 @@ def work(counts: list[int], cores: int, wanted: list[str]) -> None:
 def overlay(topics: int, cores: int, engines: list[str]) -> None:
     with tempfile.TemporaryDirectory() as folder:
         path = Path(folder) / "torus.mom.yaml"
-        path.write_text(large_estate(16, 24, topics, damaged=6))
+        path.write_text(large_topology(16, 24, topics, damaged=6))
         print(f"384 brokers, 769 colours, {topics:,} topics; load {os.getloadavg()[0]:.1f}", flush=True)
         for engine in engines:
             check = ("check", path.name, "-f", "json", "--engine", engine)
@@ -189,7 +189,7 @@ def overlay(topics: int, cores: int, engines: list[str]) -> None:
 
 
 def executors(count: int) -> None:
-    from tests.fleet.cluster import Cluster
+    from tests.workers.cluster import Cluster
 
     with tempfile.TemporaryDirectory() as work, tempfile.TemporaryDirectory() as place:
         few, many = Path(work) / "few", Path(work) / "many"
@@ -214,7 +214,7 @@ def executors(count: int) -> None:
 
 
 def memory(cores: int, spark: bool) -> None:
-    text = large_estate(16, 24, 2000)
+    text = large_topology(16, 24, 2000)
     first = text.index("    0: []")
     lines = text[first:].splitlines(keepends=True)
     with tempfile.TemporaryDirectory() as folder:

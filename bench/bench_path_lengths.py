@@ -14,20 +14,20 @@ from pathlib import Path
 
 import networkx as nx
 
-from bench.bench_condense import DEGREE, regular_estate
+from bench.bench_condense import DEGREE, regular_topology
 from bench.chart import Line, line_chart
-from momlint.estate.resolved import Estate
-from momlint.routed.recovery.lookup import look_up
-from momlint.routed.recovery.planning import plan
+from momlint.analysers.routed.recovery.lookup import look_up
+from momlint.analysers.routed.recovery.planning import plan
+from momlint.topology.resolved import Topology
 
 BROKERS = 32
 
 
-def walked(estate: Estate) -> tuple[Counter[int], Counter[int]]:
+def walked(topology: Topology) -> tuple[Counter[int], Counter[int]]:
     """Return histograms of hop counts in normal operation and over all link failures."""
-    made = plan(estate)
+    made = plan(topology)
     table = made.table()
-    n = len(estate.brokers)
+    n = len(topology.brokers)
     hops = [look_up(table, broker, n).next_hop.tolist() for broker in range(n)]
     normal: Counter[int] = Counter()
     failed: Counter[int] = Counter()
@@ -35,7 +35,7 @@ def walked(estate: Estate) -> tuple[Counter[int], Counter[int]]:
         graph = nx.Graph()
         graph.add_nodes_from(range(n))
         graph.add_edges_from(
-            (link.tail, link.head) for number, link in enumerate(estate.links) if number not in colour.failure.links
+            (link.tail, link.head) for number, link in enumerate(topology.links) if number not in colour.failure.links
         )
         shortest = dict(nx.all_pairs_shortest_path_length(graph))
         for source in range(n):
@@ -59,7 +59,7 @@ def main() -> None:
     normal: Counter[int] = Counter()
     failed: Counter[int] = Counter()
     for seed in range(arguments.graphs):
-        without, after = walked(regular_estate(BROKERS, DEGREE, seed))
+        without, after = walked(regular_topology(BROKERS, DEGREE, seed))
         normal += without
         failed += after
     lengths = range(1, max(normal | failed) + 1)

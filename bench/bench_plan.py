@@ -25,24 +25,24 @@ from pathlib import Path
 
 import rustworkx
 
-from bench.bench_condense import regular_estate
-from momlint.estate.resolved import Estate
-from momlint.routed.recovery.planning import plan
-from momlint.routed.recovery.write import write_recovery
+from bench.bench_condense import regular_topology
+from momlint.analysers.routed.recovery.planning import plan
+from momlint.analysers.routed.recovery.write import write_recovery
+from momlint.topology.resolved import Topology
 
 
-def estate_text(estate: Estate) -> str:
+def topology_text(topology: Topology) -> str:
     """Return the topology as YAML."""
-    brokers = "".join(f"  {broker.id}:\n" for broker in estate.brokers)
-    names = [broker.id for broker in estate.brokers]
-    links = "".join(f"  - {{between: [{names[link.tail]}, {names[link.head]}]}}\n" for link in estate.links)
-    return f"momlint: 1\nname: {estate.name}\nbrokers:\n{brokers}links:\n{links}failures: {{tolerate: single-link}}\n"
+    brokers = "".join(f"  {broker.id}:\n" for broker in topology.brokers)
+    names = [broker.id for broker in topology.brokers]
+    links = "".join(f"  - {{between: [{names[link.tail]}, {names[link.head]}]}}\n" for link in topology.links)
+    return f"momlint: 1\nname: {topology.name}\nbrokers:\n{brokers}links:\n{links}failures: {{tolerate: single-link}}\n"
 
 
-def whole_process(estate: Estate, folder: Path) -> tuple[float, float, float, float]:
+def whole_process(topology: Topology, folder: Path) -> tuple[float, float, float, float]:
     """Run `plan` and return elapsed seconds, CPU seconds, peak MB and MB written."""
     source, target = folder / "estate.yaml", folder / "tables.parquet"
-    source.write_text(estate_text(estate))
+    source.write_text(topology_text(topology))
     before = resource.getrusage(resource.RUSAGE_CHILDREN)
     started = time.perf_counter()
     subprocess.run(
@@ -57,12 +57,12 @@ def whole_process(estate: Estate, folder: Path) -> tuple[float, float, float, fl
     return seconds, cpu, after.ru_maxrss / 1024, target.stat().st_size / 1e6
 
 
-def planned_and_checked(estate: Estate, folder: Path, jobs: int, timeout: float | None) -> None:
+def planned_and_checked(topology: Topology, folder: Path, jobs: int, timeout: float | None) -> None:
     """Plan and check one topology, and print a line for each command."""
-    text = estate_text(estate)
+    text = topology_text(topology)
     plain, whole, target = folder / "estate.yaml", folder / "planned.yaml", folder / "tables.parquet"
     plain.write_text(text)
-    size = f"{len(estate.brokers):7,} {len(estate.links):6,}"
+    size = f"{len(topology.brokers):7,} {len(topology.links):6,}"
     printed = measured(size, "plan", [str(plain), "--output", str(target)], folder, jobs)
     whole.write_text(text.partition("failures:")[0] + printed[printed.index("failures:") :])
     limit = [] if timeout is None else ["--timeout", f"{timeout:g}"]
@@ -119,27 +119,27 @@ def huge(brokers: list[int], jobs: int, timeout: float | None) -> None:
     print("brokers  links command exit  wall s  user s   sys s  all, GB  one, GB")
     for n in brokers:
         with tempfile.TemporaryDirectory() as name:
-            planned_and_checked(regular_estate(n, 6, seed=7), Path(name), jobs, timeout)
+            planned_and_checked(regular_topology(n, 6, seed=7), Path(name), jobs, timeout)
 
 
-def parts(estate: Estate, folder: Path) -> tuple[float, float, float]:
+def parts(topology: Topology, folder: Path) -> tuple[float, float, float]:
     """Return the seconds for computing next hops, condensing them and writing Parquet."""
     times = (0.0, 0.0, 0.0)
     for _ in range(2):
         started = time.perf_counter()
-        made = plan(estate)
+        made = plan(topology)
         planned = time.perf_counter()
         table = made.table()
         condensed = time.perf_counter()
         names = [colour.name for colour in made.colours]
-        write_recovery(str(folder / "rows.parquet"), table, [one.id for one in estate.brokers], names)
+        write_recovery(str(folder / "rows.parquet"), table, [one.id for one in topology.brokers], names)
         times = (planned - started, condensed - planned, time.perf_counter() - condensed)
     return times
 
 
-def all_pairs_anew(estate: Estate, most: int) -> tuple[float, float]:
+def all_pairs_anew(topology: Topology, most: int) -> tuple[float, float]:
     """Estimate rustworkx's seconds for all colours, with Dijkstra's algorithm and by hop count."""
-    edges = [(link.tail, link.head, 1.0) for link in estate.links]
+    edges = [(link.tail, link.head, 1.0) for link in topology.links]
     colours = len(edges) + 1
     chosen = range(0, colours, max(1, -(-colours // most)))
     times = []
@@ -150,7 +150,7 @@ def all_pairs_anew(estate: Estate, most: int) -> tuple[float, float]:
         started = time.perf_counter()
         for colour in chosen:
             failed = rustworkx.PyGraph()
-            failed.add_nodes_from(range(len(estate.brokers)))
+            failed.add_nodes_from(range(len(topology.brokers)))
             failed.add_edges_from(edges if colour == 0 else edges[: colour - 1] + edges[colour:])
             work(failed)
         times.append((time.perf_counter() - started) * colours / len(chosen))
@@ -176,14 +176,14 @@ def main() -> None:
         "Dijkstra/process"
     )
     for n, degree in cases:
-        estate = regular_estate(n, degree, seed=1)
+        topology = regular_topology(n, degree, seed=1)
         with tempfile.TemporaryDirectory() as name:
             folder = Path(name)
-            seconds, cpu, memory, written = whole_process(estate, folder)
-            hops, condensing, writing = parts(estate, folder)
-        dijkstra, counting = all_pairs_anew(estate, arguments.colours if n < 1000 else min(arguments.colours, 20))
+            seconds, cpu, memory, written = whole_process(topology, folder)
+            hops, condensing, writing = parts(topology, folder)
+        dijkstra, counting = all_pairs_anew(topology, arguments.colours if n < 1000 else min(arguments.colours, 20))
         print(
-            f"{n:7} {len(estate.links):6} {len(estate.links) + 1:7}  {seconds:7.2f} {cpu:6.2f} {memory:5.0f}  "
+            f"{n:7} {len(topology.links):6} {len(topology.links) + 1:7}  {seconds:7.2f} {cpu:6.2f} {memory:5.0f}  "
             f"{written:7.2f}  {hops:9.2f} {condensing:8.2f} {writing:5.2f}  {dijkstra:8.2f} {counting:5.2f}  "
             f"{dijkstra / seconds:16.1f}"
         )

@@ -15,9 +15,9 @@ import sys
 import tempfile
 from pathlib import Path
 
-from bench.bench_condense import regular_estate
+from bench.bench_condense import regular_topology
 from bench.bench_folder import ROOT, cost
-from bench.bench_plan import estate_text
+from bench.bench_plan import topology_text
 
 
 def main() -> None:
@@ -28,10 +28,10 @@ def main() -> None:
     parser.add_argument("--runs", type=int, default=1)
     parser.add_argument("--before", help="another checkout of momlint")
     options = parser.parse_args()
-    estate = regular_estate(options.brokers, options.degree, 7)
+    topology = regular_topology(options.brokers, options.degree, 7)
     with tempfile.TemporaryDirectory() as folder:
         source, planned = Path(folder) / "estate.yaml", Path(folder) / "planned.mom.yaml"
-        text = estate_text(estate)
+        text = topology_text(topology)
         source.write_text(text)
         plan = [sys.executable, "-m", "momlint", "plan", str(source), "--output", str(Path(folder) / "tables.parquet")]
         section = subprocess.run(plan, check=True, stdout=subprocess.PIPE, text=True, cwd=ROOT).stdout
@@ -43,7 +43,8 @@ def main() -> None:
             for name, checkout in checkouts.items():
                 found[name].append(cost(check, checkout))
     print(
-        f"{options.brokers:,} brokers, {len(estate.links):,} links, {len(estate.links) + 1:,} colours; planned tables"
+        f"{options.brokers:,} brokers, {len(topology.links):,} links, "
+        f"{len(topology.links) + 1:,} colours; planned tables"
     )
     print(f"median of {options.runs}\n{'':10}  cpu s   MB at most")
     for name, costs in found.items():

@@ -14,14 +14,14 @@ from __future__ import annotations
 import argparse
 import time
 
-from momlint.access import Access
+from momlint.analysers.clients.certificate import violation
+from momlint.analysers.clients.compiled import Question
+from momlint.analysers.clients.deciding import decide
+from momlint.analysers.clients.form import Clients
+from momlint.analysers.clients.queries import invariant_of
+from momlint.analysers.clients.read import read
+from momlint.base.access import Access
 from momlint.inputs.opening import open_bytes
-from momlint.pubsub.certificate import violation
-from momlint.pubsub.compiled import Question
-from momlint.pubsub.deciding import decide
-from momlint.pubsub.form import Clients
-from momlint.pubsub.queries import invariant_of
-from momlint.pubsub.read import read
 from momlint.solving.limits import GaveUp, SolverLimits
 
 #: (clients of the property, notify, messages, workers, states).
@@ -84,7 +84,7 @@ def _document(names: list[str], workers: int, notify: str, roles: str, never: st
 
 def form_of(text: str) -> Clients:
     """Parse the clients of a valid document."""
-    (loaded,) = open_bytes(text.encode(), "bench.yaml", Access(None)).estates
+    (loaded,) = open_bytes(text.encode(), "bench.yaml", Access(None)).topologies
     found = read(loaded).clients
     assert found is not None
     return found

@@ -21,7 +21,7 @@ from momlint.source import read_source
 BROKERS = 384
 
 
-def make_estate(size: int, style: str) -> bytes:
+def make_topology(size: int, style: str) -> bytes:
     """Return a topology of about `size` bytes, mostly topics with one publisher and five subscribers."""
     lines = ["momlint: 1", "name: large", "brokers:"]
     lines += [f"  b{i}: {{site: s{i % 7}, processing_ms: {i % 5}}}" for i in range(BROKERS)]
@@ -69,7 +69,7 @@ def main() -> None:
     parser.add_argument("--rounds", type=int, default=3)
     parser.add_argument("--style", choices=["flow", "block", "mixed"], default="mixed")
     options = parser.parse_args()
-    data = make_estate(round(options.megabytes * 1e6), options.style)
+    data = make_topology(round(options.megabytes * 1e6), options.style)
     read_source(data[:100_000])  # warm up the imports
 
     runs: dict[str, list[float]] = {"momlint": [], "yaml.compose": [], "yaml.compose, collector off": []}

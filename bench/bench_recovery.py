@@ -24,14 +24,14 @@ from statistics import mean, median
 import networkx as nx
 import numpy as np
 
-from bench.bench_condense import DEGREE, regular_estate
-from momlint.access import Access
-from momlint.estate.simulation_model import CablesEntry, OspfEntry, PcrtEntry, RrlEntry
+from bench.bench_condense import DEGREE, regular_topology
+from momlint.base.access import Access
 from momlint.inputs.opening import open_bytes
 from momlint.simulation.faults import Element, Incident, read_faults
 from momlint.simulation.overlays import NO_HOP, Cable, Colour, Flow, Topology, shortest_hops, topology_of
 from momlint.simulation.recovering import PROTOCOLS, RecoveryOutcome, recover
 from momlint.simulation.rrl import layers_of
+from momlint.topology.simulation_model import CablesEntry, OspfEntry, PcrtEntry, RrlEntry
 
 EXAMPLES = Path(__file__).parents[1] / "examples" / "simulation"
 BROKERS = 32
@@ -41,7 +41,7 @@ FEW, MANY = 3, 10
 def six() -> Topology:
     """Load the six-broker example."""
     file = EXAMPLES / "six-brokers.yaml"
-    (loaded,) = open_bytes(file.read_bytes(), str(file), Access(None)).estates
+    (loaded,) = open_bytes(file.read_bytes(), str(file), Access(None)).topologies
     return topology_of(loaded, colours=True)
 
 
@@ -72,11 +72,11 @@ def show_six(seeds: int) -> None:
 
 def regular(seed: int) -> Topology:
     """Return 32 brokers with four links each, and shortest-path tables for every single link failure."""
-    estate = regular_estate(BROKERS, DEGREE, seed)
-    cables = tuple(Cable(one.id, (one.tail, one.head), (1.0, 1.0), (0.0, 0.0)) for one in estate.links)
+    topology = regular_topology(BROKERS, DEGREE, seed)
+    cables = tuple(Cable(one.id, (one.tail, one.head), (1.0, 1.0), (0.0, 0.0)) for one in topology.links)
     flows = tuple(Flow("t", a, b, 1000.0, 1.0, 0.0) for a in range(BROKERS) for b in range(BROKERS) if a != b)
     every = (CablesEntry(), PcrtEntry(), OspfEntry(), RrlEntry())
-    bare = Topology(tuple(broker.id for broker in estate.brokers), cables, (True,) * BROKERS, flows, (), *every, 1.0)
+    bare = Topology(tuple(broker.id for broker in topology.brokers), cables, (True,) * BROKERS, flows, (), *every, 1.0)
     downs = [frozenset[int](), *(frozenset({link}) for link in range(len(cables)))]
     return replace(bare, colours=tuple(Colour(str(n), down, shortest_hops(bare, down)) for n, down in enumerate(downs)))
 

@@ -11,9 +11,9 @@ import os
 import statistics
 import time
 
-from momlint.access import Access
-from momlint.discipline import Request
-from momlint.disciplines import disciplines_of
+from momlint.analysers.interface import Request
+from momlint.analysers.registry import analysers_of
+from momlint.base.access import Access
 from momlint.inputs.model import Workspace
 from momlint.inputs.opening import open_bytes, open_unit
 from momlint.inputs.units import units_of
@@ -102,18 +102,18 @@ def unit() -> float:
     return time.process_time() - begun
 
 
-def measure(estate: str | dict[str, bytes]) -> tuple[float, float, str]:
+def measure(topology: str | dict[str, bytes]) -> tuple[float, float, str]:
     """Return the CPU seconds to read and to check a topology, and a summary of its findings."""
     begun = time.process_time()
-    if isinstance(estate, str):
-        (loaded,) = open_bytes(estate.encode(), "estate.yaml", Access.of("estate.yaml")).estates
+    if isinstance(topology, str):
+        (loaded,) = open_bytes(topology.encode(), "estate.yaml", Access.of("estate.yaml")).topologies
     else:
-        workspace = Workspace(contents={os.path.realpath(file): data for file, data in estate.items()})
-        (deployment,) = units_of([*estate], workspace)
-        (loaded,) = open_unit(deployment, workspace).estates
+        workspace = Workspace(contents={os.path.realpath(file): data for file, data in topology.items()})
+        (deployment,) = units_of([*topology], workspace)
+        (loaded,) = open_unit(deployment, workspace).topologies
     read = time.process_time()
-    (discipline,) = disciplines_of(loaded)
-    analysis = discipline.analyse(loaded, Request(lambda code: True, timeout=600))
+    (analyser,) = analysers_of(loaded)
+    analysis = analyser.analyse(loaded, Request(lambda code: True, timeout=600))
     codes = sorted({draft.code for draft in analysis.drafts()})
     undecided = analysis.outcome(codes).summary.undecided
     return read - begun, time.process_time() - read, f"{', '.join(codes) or 'nothing found'}, {undecided} undecided"
@@ -127,18 +127,18 @@ def main() -> None:
     parser.add_argument("--rounds", type=int, default=3)
     asked = parser.parse_args()
     of = f"{asked.exchanges} exchanges over {CLUSTERS} clusters"
-    estates: dict[str, str | dict[str, bytes]] = {
+    topologies: dict[str, str | dict[str, bytes]] = {
         f"{asked.edges} edges with {LINES} topic lines around {HUBS} hubs": edges(asked.edges),
         of: federation(asked.exchanges),
         f"RabbitMQ's definitions, {of}, a chain": definitions(asked.exchanges, mesh=False),
         f"RabbitMQ's definitions, {of}, a mesh": definitions(asked.exchanges, mesh=True),
     }
     units: list[float] = []
-    taken: dict[str, list[tuple[float, float, str]]] = {name: [] for name in estates}
+    taken: dict[str, list[tuple[float, float, str]]] = {name: [] for name in topologies}
     for _ in range(asked.rounds):
-        for name, estate in estates.items():
+        for name, topology in topologies.items():
             units.append(unit())
-            taken[name].append(measure(estate))
+            taken[name].append(measure(topology))
     one = statistics.median(units)
     print(f"CPU time, medians of {asked.rounds}; the reference (adding ten million numbers) takes {one:.2f} s")
     for name, several in taken.items():

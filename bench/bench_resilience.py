@@ -22,29 +22,29 @@ import numpy as np
 
 sys.path.insert(0, str(Path(__file__).parents[1]))
 
-from momlint.discipline import EngineChoice
-from momlint.estate.resolved import Broker, Estate, Link, Tolerate
+from momlint.analysers.interface import EngineChoice
+from momlint.analysers.routed.graph import GraphEngine
+from momlint.analysers.routed.overlay import Overlay, build_overlay
+from momlint.analysers.routed.overlay.elements import Elements
+from momlint.analysers.routed.questions.failures import Smallest, Tolerated
+from momlint.analysers.routed.smt import SmtEngine
 from momlint.findings import Place, Report
 from momlint.lint import Options, lint_bytes, merge
-from momlint.routed.graph import GraphEngine
-from momlint.routed.overlay import Overlay, build_overlay
-from momlint.routed.overlay.elements import Elements
-from momlint.routed.questions.failures import Smallest, Tolerated
-from momlint.routed.smt import SmtEngine
+from momlint.topology.resolved import Broker, Link, Tolerate, Topology
 
 
 def overlay(graph: nx.Graph) -> tuple[Overlay, Elements]:
     """Build an overlay without routing tables, which these queries do not use."""
     n = len(graph)
     place = Place(0, ())
-    estate = Estate(
+    topology = Topology(
         "bench",
         [Broker(str(b), place) for b in range(n)],
         [Link(f"{a}--{b}", place, a, b) for a, b in graph.edges],
         [],
         "tables",
     )
-    return build_overlay(estate), Elements.of(estate)
+    return build_overlay(topology), Elements.of(topology)
 
 
 def timed(work: Callable[[], object]) -> tuple[float, object]:

@@ -21,11 +21,11 @@ from collections.abc import Callable, Iterator, Sequence
 import networkx as nx
 import numpy as np
 
-from momlint.routed.graph import GraphEngine
-from momlint.routed.overlay.elements import Elements
-from momlint.routed.overlay.form import NO_HOP, NO_ROW, Overlay
-from momlint.routed.questions.question import Kind, Question, Refuted
-from momlint.routed.smt import SmtEngine, expected_seconds
+from momlint.analysers.routed.graph import GraphEngine
+from momlint.analysers.routed.overlay.elements import Elements
+from momlint.analysers.routed.overlay.form import NO_HOP, NO_ROW, Overlay
+from momlint.analysers.routed.questions.question import Kind, Question, Refuted
+from momlint.analysers.routed.smt import SmtEngine, expected_seconds
 
 
 def random_graph(n: int, links: int, seed: int) -> nx.Graph:

@@ -25,9 +25,9 @@ from pathlib import Path
 
 import numpy as np
 
-from momlint.routed.overlay import build_overlay, super_paths
-from momlint.routed.overlay.form import Overlay
-from momlint.routed.specs import Names, names_of
+from momlint.analysers.routed.overlay import build_overlay, super_paths
+from momlint.analysers.routed.overlay.form import Overlay
+from momlint.analysers.routed.specs import Names, names_of
 
 ROOT = Path(__file__).resolve().parent.parent
 #: The published rendering times as (brokers, milliseconds).
@@ -70,7 +70,7 @@ def render(plot: str | None) -> None:
     """Print the time to render a model with specifications for every super-path and for loops."""
     from bench.bench_smt import next_hops, random_graph
     from bench.chart import Line, line_chart
-    from momlint.routed.smv import render_overlay
+    from momlint.analysers.routed.smv import render_overlay
 
     def one(n: int, seed: int, *, all_pairs: bool) -> tuple[float, int]:
         graph = random_graph(n, 2 * n if n > 6 else 8, seed)
@@ -131,14 +131,14 @@ def marked(overlay: Overlay, pairs: Sequence[tuple[int, int]]) -> int:
 
 def topics() -> None:
     """Print the remaining pairs and rendering times for fifty brokers, with and without sub-path detection."""
-    from momlint.estate import load_source
-    from momlint.routed.smv import render_overlay
+    from momlint.analysers.routed.smv import render_overlay
     from momlint.source import read_source
+    from momlint.topology import load_source
 
     path = ROOT / "examples" / "fifty-brokers" / "topology.yaml"
     (loaded,) = load_source(read_source(path.read_bytes(), str(path)))
-    assert loaded.estate is not None
-    whole, names = build_overlay(loaded.estate), names_of(loaded.estate)
+    assert loaded.topology is not None
+    whole, names = build_overlay(loaded.topology), names_of(loaded.topology)
     print("| topics | pairs with repeats | distinct | published | its algorithm | super-paths | with, ms "
           "| all distinct, ms | published with, ms | without, ms |")  # fmt: skip
     print("|---:" * 10 + "|")
@@ -162,12 +162,12 @@ def topics() -> None:
 
 def child(engine: str, file: str) -> None:
     """Check delivery in the pickled overlay with one engine and print the verdict."""
-    from momlint.routed.questions.question import Engine, Question
+    from momlint.analysers.routed.questions.question import Engine, Question
 
     with open(file, "rb") as stream:
         overlay: Overlay = pickle.load(stream)
     if engine == "nusmv, one specification per pair":
-        from momlint.routed.smv import find_nusmv, render_overlay, run
+        from momlint.analysers.routed.smv import find_nusmv, render_overlay, run
 
         answers = run(
             find_nusmv(), render_overlay(overlay, numbered(overlay), all_pairs=True, loops=False), traces=False
@@ -175,22 +175,22 @@ def child(engine: str, file: str) -> None:
         print("Proved" if all(answer.holds for answer in answers) else "Refuted")
         return
     if engine == "nusmv, literal model":
-        from momlint.routed.smv import find_nusmv, render_overlay, run
+        from momlint.analysers.routed.smv import find_nusmv, render_overlay, run
 
         text = render_overlay(overlay, numbered(overlay), all_pairs=True, loops=False, literal=True)
         print("Proved" if all(answer.holds for answer in run(find_nusmv(), text, traces=False)) else "Refuted")
         return
     chosen: Engine
     if engine == "nusmv":
-        from momlint.routed.smv import SmvEngine
+        from momlint.analysers.routed.smv import SmvEngine
 
         chosen = SmvEngine()
     elif engine == "smt":
-        from momlint.routed.smt import SmtEngine
+        from momlint.analysers.routed.smt import SmtEngine
 
         chosen = SmtEngine()
     else:
-        from momlint.routed.graph import GraphEngine
+        from momlint.analysers.routed.graph import GraphEngine
 
         chosen = GraphEngine()
     colours = np.arange(overlay.colours, dtype=np.int32)

@@ -18,7 +18,7 @@ import tempfile
 import time
 from pathlib import Path
 
-from momlint.estate.compiling import keep
+from momlint.topology.compiling import keep
 
 CHECKOUT = Path(__file__).resolve().parent.parent
 TRIANGLE = CHECKOUT / "examples" / "triangle" / "topology.yaml"

@@ -20,13 +20,13 @@ from collections.abc import Callable
 from pathlib import Path
 from typing import TypeVar
 
-from momlint.estate import LoadedEstate, load_source
+from momlint.analysers.routed.overlay import build_overlay, super_paths
 from momlint.findings import Report
 from momlint.inputs.opened import Opened
 from momlint.lint import Options, lint_opened, merge
 from momlint.report import render
-from momlint.routed.overlay import build_overlay, super_paths
 from momlint.source import Source, read_source
+from momlint.topology import LoadedTopology, load_source
 
 CHECKOUT = Path(__file__).resolve().parent.parent
 GENERATE = CHECKOUT / "examples" / "fifty-brokers" / "generate.py"
@@ -47,13 +47,13 @@ def timed(work: Callable[[], Made]) -> tuple[float, Made]:
     return taken, made
 
 
-def read(data: bytes) -> tuple[Source, list[LoadedEstate]]:
+def read(data: bytes) -> tuple[Source, list[LoadedTopology]]:
     """Parse and resolve a topology file."""
     source = read_source(data, "topology.yaml")
     return source, load_source(source)
 
 
-def check(source: Source, loaded: list[LoadedEstate], options: Options) -> Report:
+def check(source: Source, loaded: list[LoadedTopology], options: Options) -> Report:
     """Check a parsed topology and render its report."""
     report = merge([lint_opened(Opened(source, loaded), options)], options)
     render("text", report)
@@ -70,7 +70,7 @@ def main() -> None:
     counts = [int(word) for word in arguments.topics.split(",")]
     options = Options(engine=arguments.engine)
 
-    inputs: dict[int, tuple[Source, list[LoadedEstate]]] = {}
+    inputs: dict[int, tuple[Source, list[LoadedTopology]]] = {}
     reading: dict[int, list[float]] = {count: [] for count in counts}
     rest: dict[int, list[float]] = {count: [] for count in counts}
     reports: dict[int, Report] = {}
@@ -94,8 +94,8 @@ def main() -> None:
     for count in counts:
         report = reports[count]
         (loaded,) = inputs[count][1]
-        assert loaded.estate is not None
-        paths = int(super_paths(build_overlay(loaded.estate)).sum())
+        assert loaded.topology is not None
+        paths = int(super_paths(build_overlay(loaded.topology)).sum())
         median = statistics.median(rest[count])
         ratio = f"{median / reference:.2f}" if reference else ""
         print(

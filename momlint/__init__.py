@@ -3,7 +3,10 @@
 `check` and `check_text` are the Python API (see docs/python.md). Modules are imported on first use.
 """
 
+from momlint.compat import moved as _moved
 from momlint.version import __version__
+
+_moved.install()
 
 # Importing this from `typing` would slow down `momlint --version`.
 TYPE_CHECKING = False
@@ -11,7 +14,7 @@ if TYPE_CHECKING:
     from typing import Any
 
     from momlint.api import check, check_text
-    from momlint.errors import MomlintError, UsageError
+    from momlint.base.errors import MomlintError, UsageError
     from momlint.findings import Finding, Position, Related, Report, Severity, Span, Summary, Witness
 
 __all__ = [
@@ -31,7 +34,7 @@ __all__ = [
 ]
 
 #: The modules of the exported names that are not in `momlint.findings`.
-_ELSEWHERE = {"check": "api", "check_text": "api", "MomlintError": "errors", "UsageError": "errors"}
+_ELSEWHERE = {"check": "api", "check_text": "api", "MomlintError": "base.errors", "UsageError": "base.errors"}
 
 
 def __getattr__(name: str) -> "Any":

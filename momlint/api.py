@@ -47,7 +47,7 @@ def check(  # noqa: PLR0913  one keyword for each command-line option
     from momlint.run.checking import Run
 
     if not words:
-        from momlint.errors import UsageError
+        from momlint.base.errors import UsageError
 
         raise UsageError("no paths to check; name files, folders or globs")
     arguments = _arguments(words, select, ignore, exclude, engine, timeout, jobs, config, baseline, root)

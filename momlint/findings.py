@@ -11,7 +11,7 @@ from collections.abc import Callable, Mapping, Sequence
 from dataclasses import field
 from typing import Any, Literal, NamedTuple, TypeAlias
 
-from momlint.records import dataclass
+from momlint.base.records import dataclass
 
 
 class Severity(enum.StrEnum):
@@ -54,7 +54,7 @@ Part = Literal["key", "value", "entry"]
 class Place(NamedTuple):
     """A symbolic location: a path of keys and indices in one document of a topology.
 
-    Only `momlint.source` and `momlint.estate` create and resolve places, because the path depends on the file format.
+    Only `momlint.source` and `momlint.topology` create and resolve places, because the path depends on the file format.
     Other code takes places from entities and narrows them with `key` and `entry`.
 
     `document` is 0 for the main document; included files follow in reading order. `within` selects characters of a
@@ -143,7 +143,7 @@ class Repair(NamedTuple):
 
 
 #: The kind and identity of an object that a finding refers to, such as ``("row", 12)`` or ``("hop", 1, 2)``. Only
-#: `momlint.precedence` uses it.
+#: `momlint.lint.precedence` uses it.
 Subject: TypeAlias = tuple[str | int, ...]
 #: The default `Draft.rank`, which has the lowest priority.
 LAST_RANK = 1 << 63
@@ -158,9 +158,9 @@ class Draft:
     `steps` locates the line that forwards each hop of the witness. `noted` lowers the severity to a note. `anchor` and
     `repair` are as in `Finding`.
 
-    The other fields are for `momlint.precedence`. `about` lists the affected objects, each with all its aliases. `rank`
-    decides between two drafts whose rules supersede each other. `without` returns the draft without the objects that
-    another finding reports, or None if none remain.
+    The other fields are for `momlint.lint.precedence`. `about` lists the affected objects, each with all its aliases.
+    `rank` decides between two drafts whose rules supersede each other. `without` returns the draft without the objects
+    that another finding reports, or None if none remain.
     """
 
     code: str

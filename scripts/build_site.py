@@ -22,8 +22,8 @@ from typing import Any
 
 import yaml
 
-from momlint import config as settings
 from momlint.cli.schema import KINDS, schema_of
+from momlint.run import config as settings
 
 ROOT = Path(__file__).parents[1]
 #: Top-level documents of the checkout → their pages.

@@ -9,7 +9,7 @@ from __future__ import annotations
 import sys
 from pathlib import Path
 
-from momlint.catalog import Rule, load_rules
+from momlint.analysers.catalogue import Rule, load_rules
 from momlint.cli.explain import yields
 
 FOLDER = Path(__file__).parents[1] / "docs" / "rules"

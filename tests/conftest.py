@@ -2,7 +2,7 @@
 
 from hypothesis import settings
 
-from momlint.estate.compiling import keep
+from momlint.topology.compiling import keep
 
 settings.register_profile("momlint", deadline=None)
 settings.load_profile("momlint")

@@ -12,15 +12,15 @@ from itertools import combinations, product
 
 import networkx as nx
 
-from momlint.routed.overlay.elements import Elements
-from momlint.routed.overlay.form import Overlay
+from momlint.analysers.routed.overlay.elements import Elements
+from momlint.analysers.routed.overlay.form import Overlay
 from tests.strategies import COSTS, L, make_overlay
 
 Pair = tuple[int, int]
 
 
 @dataclass(frozen=True)
-class Estate:
+class Topology:
     """A test topology: `n` brokers, links, required pairs, groups of (links, brokers), and non-transit brokers."""
 
     n: int
@@ -100,7 +100,7 @@ class Estate:
         return None
 
 
-def random_estate(seed: int, *, most: int = 8, one_way: float = 0.3, stubs: float = 0.0) -> Estate:
+def random_topology(seed: int, *, most: int = 8, one_way: float = 0.3, stubs: float = 0.0) -> Topology:
     """Return a random topology that may be disconnected and have parallel links, one-way links and groups.
 
     `stubs` is the probability that it has non-transit brokers.
@@ -123,4 +123,4 @@ def random_estate(seed: int, *, most: int = 8, one_way: float = 0.3, stubs: floa
         of_links = draw.sample(range(len(links)), min(len(links), draw.randrange(4)))
         groups.append((tuple(sorted(of_links)), tuple(sorted(draw.sample(range(n), draw.randrange(2))))))
     some = draw.sample(range(n), draw.randrange(1, 1 + n // 2)) if draw.random() < stubs else []
-    return Estate(n, links, sorted(pairs), groups, some)
+    return Topology(n, links, sorted(pairs), groups, some)

@@ -10,8 +10,8 @@ from collections.abc import Iterable, Iterator
 from fractions import Fraction
 from typing import Literal, NamedTuple
 
-from momlint.routed.overlay.form import Overlay
-from momlint.routed.questions.question import Question
+from momlint.analysers.routed.overlay.form import Overlay
+from momlint.analysers.routed.questions.question import Question
 
 End = Literal["arrived", "stopped", "looped"]
 

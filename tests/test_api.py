@@ -14,7 +14,7 @@ import pytest
 import momlint
 from momlint.api import check as documented
 from momlint.report import render
-from tests.cli.estates import BLACK_HOLE, GOOD, WARNING
+from tests.cli.topologies import BLACK_HOLE, GOOD, WARNING
 
 
 @pytest.fixture(autouse=True)
@@ -143,7 +143,10 @@ def test_importing_momlint_loads_nothing() -> None:
         check=True,
         env={"PYTHONPATH": str(Path(__file__).parents[1])},
     )
-    assert done.stdout.splitlines() == ["['momlint', 'momlint.version']", "True False"]
+    assert done.stdout.splitlines() == [
+        "['momlint', 'momlint.compat', 'momlint.compat.moved', 'momlint.version']",
+        "True False",
+    ]
 
 
 def test_json_of_the_api_fits_the_schema() -> None:

@@ -38,7 +38,7 @@ def test_no_circle_between_modules(graph) -> None:
 
 def test_no_circle_between_folders(graph) -> None:
     folders = draw_modules.folders(graph)
-    assert {"momlint", "momlint.routed", "momlint.routed.checks"} <= set(folders)
+    assert {"momlint", "momlint.analysers.routed", "momlint.analysers.routed.checks"} <= set(folders)
     for folder in folders:
         assert list(draw_modules.circles(draw_modules.by_folder(graph, folder))) == [], folder
 

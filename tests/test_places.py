@@ -1,4 +1,4 @@
-"""Places are opaque: what a route looks like is the affair of `momlint.source` and `momlint.estate` alone."""
+"""Places are opaque: what a route looks like is the affair of `momlint.source` and `momlint.topology` alone."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ HOUSE = Path(__file__).parent.parent / "momlint"
 MODULES = sorted(
     path
     for path in HOUSE.rglob("*.py")
-    if path.relative_to(HOUSE).parts[0] not in {"source", "estate"} and path != HOUSE / "findings.py"
+    if path.relative_to(HOUSE).parts[0] not in {"source", "topology"} and path != HOUSE / "findings.py"
 )
 #: What only those may know of a place.
 INSIDE = {"path", "document", "within", "_replace"}

@@ -9,7 +9,7 @@ from typing import Any
 
 import pytest
 
-from momlint import records
+from momlint.base import records
 
 #: One field for each option that affects defaults, comparison, hashing or repr.
 FIELDS: dict[str, Any] = {

@@ -9,8 +9,8 @@ from pathlib import Path
 
 import pytest
 
-from momlint import resources
-from momlint.errors import InternalError
+from momlint.base import resources
+from momlint.base.errors import InternalError
 
 CHECKOUT = Path(resources.__file__).parent.parent
 
@@ -29,8 +29,9 @@ def test_a_missing_file_is_an_internal_error() -> None:
 def installed(folder: Path, *, packed: bool) -> Path:
     """Create an installed package layout next to an unrelated `templates` folder."""
     package = folder / "momlint"
-    package.mkdir()
-    for name in ("__init__.py", "version.py", "resources.py", "errors.py"):
+    for name in ("base", "compat"):
+        shutil.copytree(CHECKOUT / "momlint" / name, package / name)
+    for name in ("__init__.py", "version.py"):
         shutil.copy(CHECKOUT / "momlint" / name, package / name)
     (folder / "templates").mkdir()
     (folder / "templates" / "page.html").write_text("not ours", encoding="utf-8")
@@ -43,7 +44,7 @@ def installed(folder: Path, *, packed: bool) -> Path:
 
 def run(folder: Path, code: str) -> subprocess.CompletedProcess[str]:
     """Run Python code against the momlint package in `folder`."""
-    start = f"import sys; sys.path.insert(0, {str(folder)!r}); from momlint import resources as r; "
+    start = f"import sys; sys.path.insert(0, {str(folder)!r}); from momlint.base import resources as r; "
     return subprocess.run(
         [sys.executable, "-I", "-X", "utf8", "-c", start + code], capture_output=True, text=True, check=False
     )

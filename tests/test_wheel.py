@@ -57,7 +57,7 @@ def test_the_wheel_holds_rules_and_templates(wheel: Path) -> None:
         for file in files:
             assert f"momlint/_data/{folder}/{file.relative_to(CHECKOUT / folder).as_posix()}" in packed
     assert "momlint/py.typed" in packed
-    assert "momlint/estate/compiled.json" in packed
+    assert "momlint/topology/compiled.json" in packed
     assert not [name for name in packed if name.startswith(("tests/", "bench/", "rules/", "templates/"))]
 
 

@@ -31,7 +31,7 @@ def broker_id(name: str) -> str:
     return re.sub(r"[^a-z0-9]+", "-", plain.lower()).strip("-")
 
 
-def estate(key: str, network: dict[str, Any]) -> Iterator[str]:
+def topology(key: str, network: dict[str, Any]) -> Iterator[str]:
     """Yield the YAML lines for a network in topohub's node-link format.
 
     Raise `ValueError` if two nodes would get the same id.
@@ -73,7 +73,7 @@ def main(arguments: list[str] | None = None) -> int:
     options = parser.parse_args(arguments)
     stale = []
     for key in NETWORKS:
-        text = "\n".join(estate(key, topohub.get(key))) + "\n"
+        text = "\n".join(topology(key, topohub.get(key))) + "\n"
         path = Path(__file__).parent / f"{broker_id(key.partition('/')[2])}.yaml"
         if not options.check:
             path.write_text(text, encoding="utf-8", newline="\n")

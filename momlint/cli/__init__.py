@@ -67,9 +67,9 @@ def _run(arguments: list[str]) -> int:
     # OpenBLAS would start one thread per core, which costs more time than it saves here.
     os.environ.setdefault("OPENBLAS_NUM_THREADS", "1")
 
+    from momlint.base.errors import InternalError, MomlintError
+    from momlint.base.signals import Ended
     from momlint.cli.console import Progress
-    from momlint.ending import Ended
-    from momlint.errors import InternalError, MomlintError
 
     try:
         with Progress(_shows_progress(arguments)):

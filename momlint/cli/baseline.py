@@ -4,13 +4,13 @@ from __future__ import annotations
 
 import os
 
-from momlint.baseline import of_findings, written
+from momlint.base.phrasing import counted
 from momlint.cli import exits
 from momlint.cli.check import note_printer
 from momlint.cli.console import Progress, complain, write
+from momlint.report.baseline import of_findings, written
 from momlint.run.arguments import Arguments
 from momlint.run.checking import all_findings
-from momlint.words import counted
 
 
 def write_baseline(arguments: Arguments, output: str) -> int:

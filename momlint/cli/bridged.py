@@ -6,23 +6,23 @@ from collections import defaultdict
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from typing import NamedTuple
 
+from momlint.analysers.bridged.analyser import SECONDS
+from momlint.analysers.bridged.form import Relay, relay_of
+from momlint.analysers.bridged.graph import MAX_COPIES
+from momlint.analysers.bridged.patterns import SEPARATORS, WILDCARDS, TooLarge
+from momlint.analysers.bridged.resilience import Element, elements, without
+from momlint.base.clock import limited
+from momlint.base.errors import UsageError
+from momlint.base.phrasing import arrow, counted, joined
 from momlint.cli import exits
 from momlint.cli.console import complain
 from momlint.cli.query import Query
-from momlint.clock import limited
-from momlint.config import did_you_mean
-from momlint.errors import UsageError
 from momlint.flow.causes import Cause, Explanation, explain
 from momlint.flow.message import REASONS, Delivery, Hop, Message, Stop
 from momlint.flow.spread import travelling
 from momlint.flow.topology import Topology
-from momlint.relayed.discipline import SECONDS
-from momlint.relayed.form import Relay, relay_of
-from momlint.relayed.graph import MAX_COPIES
-from momlint.relayed.patterns import SEPARATORS, WILDCARDS, TooLarge
-from momlint.relayed.resilience import Element, elements, without
 from momlint.report.review import brokers_phrase, topics_phrase
-from momlint.words import arrow, counted, joined
+from momlint.run.config import did_you_mean
 
 #: Limits for text output: rows per table, characters per source line, and stops with the same broker and reason.
 _MAX_ROWS, _MAX_TEXT, _MAX_ALIKE = 200, 60, 3
@@ -60,14 +60,14 @@ def _answer(query: Query, fail: Sequence[str], compute: Callable[[], _Result]) -
         complain("momlint: undecided: there are too many copies or topic names to follow")
         return exits.UNDECIDED
     subject = "topics" if arguments.topic is None else f"a message on {arguments.topic}"
-    title = f"topology {query.estate.name}: {subject} from {arguments.source}"
+    title = f"topology {query.topology.name}: {subject} from {arguments.source}"
     title += (f" to {arguments.dest}" if arguments.dest else "") + (f" ({joined(fail)} failed)" if fail else "")
     query.print([title, *result.lines], result.data)
     return exits.OK if result.success else exits.FINDINGS
 
 
 def _check_topic(query: Query, topic: str) -> None:
-    syntax = query.estate.syntax
+    syntax = query.topology.syntax
     parts = [*topic] if syntax in ("mqtt", "kafka") else topic.split(SEPARATORS[syntax])
     if not topic or ("" in parts and syntax in ("nats", "jms")):
         raise UsageError(f"--topic: `{topic}` is empty or has an empty level")
@@ -79,7 +79,7 @@ def _failed(relay: Relay, name: str) -> Element:
     """Find a broker, or a connection by its name or one of its links. The ``broker.`` prefix is optional."""
     parts = elements(relay)
     connections = {one.connection: one for one in parts}
-    known = {relay.estate.links[arc.link].id: connections[arc.connection] for arc in relay.arcs}
+    known = {relay.topology.links[arc.link].id: connections[arc.connection] for arc in relay.arcs}
     known.update({one.name: one for one in parts})
     if name in known:
         return known[name]
@@ -93,7 +93,7 @@ def _failed(relay: Relay, name: str) -> Element:
 
 def _trace(query: Query, fail: Sequence[str]) -> _Result:
     source, dest, topic = query.arguments.source, query.arguments.dest, query.arguments.topic
-    relay = relay_of(query.estate)
+    relay = relay_of(query.topology)
     relay = without(relay, [_failed(relay, name) for name in fail])
     data: dict[str, object]
     if topic is None:
@@ -112,11 +112,11 @@ def _trace(query: Query, fail: Sequence[str]) -> _Result:
         message = Message(relay, query.start, topic)
         deliveries, loops, (hops, stops) = message.deliveries(), message.loops, message.route()
         reached = {source, *(one.broker for one in deliveries)}
-        lines = [*_route_lines(query.topology, hops, stops, deliveries)]
+        lines = [*_route_lines(query.opened, hops, stops, deliveries)]
         data = {
             "deliveries": [{"broker": one.broker, "topic": one.topic, "copies": one.copies} for one in deliveries],
-            "hops": [_step(query.topology, one) | {"depth": one.depth, "repeats": one.repeats} for one in hops],
-            "stops": [_step(query.topology, one) | {"reason": one.reason} for one in stops],
+            "hops": [_step(query.opened, one) | {"depth": one.depth, "repeats": one.repeats} for one in hops],
+            "stops": [_step(query.opened, one) | {"reason": one.reason} for one in stops],
         }
     arrives = dest in reached and dest not in fail
     if loops:
@@ -171,9 +171,9 @@ def _step(topology: Topology, step: Hop | Stop) -> dict[str, object]:
 
 
 def _why(query: Query, topic: str) -> _Result:
-    message = Message(relay_of(query.estate), query.start, topic)
+    message = Message(relay_of(query.topology), query.start, topic)
     found = Explanation([], [], []) if query.goal is None else explain(message, query.goal)
-    sources = {one: query.topology.line(one.place) for one in (*found.lines, *found.alternatives)}
+    sources = {one: query.opened.line(one.place) for one in (*found.lines, *found.alternatives)}
 
     def rows(causes: Sequence[Cause]) -> list[str]:
         return _table((sources[one].location, one.hop, _shorten(sources[one].text), one.reason) for one in causes)

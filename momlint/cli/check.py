@@ -6,13 +6,13 @@ import os
 from collections.abc import Sequence
 from typing import TYPE_CHECKING, NoReturn
 
-from momlint import config
+from momlint.base.errors import UsageError
 from momlint.cli import exits
 from momlint.cli.console import Progress, clear, complain, read_stdin, refuse_input, write
 from momlint.cli.outputs import extra_outputs, render_report, require_certifiable, require_writable, write_certificate
-from momlint.errors import UsageError
 from momlint.findings import OWN_FAULT, Severity
 from momlint.inputs import discover
+from momlint.run import config
 from momlint.run.arguments import Arguments, paths_of
 from momlint.run.checking import Run
 from momlint.run.options import baseline_path, config_of, policies_of
@@ -20,11 +20,11 @@ from momlint.run.options import baseline_path, config_of, policies_of
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-    from momlint.config import FailOnName, FormatName
+    from momlint.analysers.custom_rules.form import Policy
     from momlint.findings import Report
     from momlint.lint import Options
-    from momlint.policies.form import Policy
     from momlint.report.options import Notes
+    from momlint.run.config import FailOnName, FormatName
 
 
 #: The code of an undecided check, which has its own exit code.
@@ -144,7 +144,7 @@ def _note_unused_rules(policies: Sequence[Policy], report: Report) -> None:
 
 def _note_baseline(baseline: str, report: Report) -> None:
     """Print how many findings the baseline hides and how many of its entries are outdated."""
-    from momlint.words import counted
+    from momlint.base.phrasing import counted
 
     if report.known:
         complain(f"momlint: note: {baseline} hides {counted(len(report.known), 'finding')}")

@@ -8,7 +8,7 @@ from typing import Any
 
 def codes(incomplete: str) -> list[tuple[str, str]]:
     """Complete the last code or prefix in a list such as ``MOM3,MOM6``. Each result has a description."""
-    from momlint.catalog import rule_names
+    from momlint.analysers.catalogue import rule_names
 
     before, comma, last = incomplete.rpartition(",")
     found = [(rule.code, rule.id) for rule in rule_names()]
@@ -18,7 +18,7 @@ def codes(incomplete: str) -> list[tuple[str, str]]:
 
 def rules(incomplete: str) -> list[tuple[str, str]]:
     """Complete a rule code or a rule name."""
-    from momlint.catalog import rule_names
+    from momlint.analysers.catalogue import rule_names
 
     found = [(rule.code, rule.id) for rule in rule_names()]
     by_name = [(id_, code) for code, id_ in found if incomplete and id_.startswith(incomplete)]

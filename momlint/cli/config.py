@@ -5,14 +5,14 @@ from __future__ import annotations
 import json
 from typing import TYPE_CHECKING, Any
 
-from momlint import config
+from momlint.base.escaping import printable
 from momlint.cli import exits
 from momlint.cli.console import write
-from momlint.escaping import printable
-from momlint.secrets import mask
+from momlint.report.masking import mask
+from momlint.run import config
 
 if TYPE_CHECKING:
-    from momlint.config import Config
+    from momlint.run.config import Config
 
 #: The default of each setting, in the form that a configuration file uses.
 DEFAULTS: dict[str, Any] = {

@@ -12,9 +12,9 @@ from collections.abc import Iterable, Iterator
 from types import TracebackType
 from typing import NoReturn, Self, TextIO
 
-from momlint.access import MAX_MEGABYTES, MEGABYTE, read_stream, reason
+from momlint.base.access import MAX_MEGABYTES, MEGABYTE, read_stream, reason
+from momlint.base.escaping import printable
 from momlint.cli.estimates import Estimate
-from momlint.escaping import printable
 
 #: Seconds before the progress line appears.
 PATIENCE = 1.0
@@ -32,8 +32,8 @@ def write(text: str, output: str | None = None) -> None:
     # A file name that is not UTF-8 contains lone surrogates. Escape them so that JSON can restore them.
     data = text.encode("utf-8", "backslashreplace")
     if output is not None:
-        from momlint.errors import UsageError
-        from momlint.writing import write_file
+        from momlint.base.errors import UsageError
+        from momlint.base.writing import write_file
 
         try:
             write_file(output, data)
@@ -59,7 +59,7 @@ def write(text: str, output: str | None = None) -> None:
 
 
 def _unwritten(why: str) -> NoReturn:
-    from momlint.errors import UsageError
+    from momlint.base.errors import UsageError
 
     raise UsageError(f"the report cannot be written: {why}")
 
@@ -69,14 +69,14 @@ def refuse_input(option: str, output: str | None, inputs: Iterable[str]) -> None
     if output is None or not os.path.exists(output):
         return
     if any(os.path.realpath(output) == os.path.realpath(file) for file in inputs):
-        from momlint.errors import UsageError
+        from momlint.base.errors import UsageError
 
         raise UsageError(f"{option}: {output} is read by this run and would be overwritten; choose another file")
 
 
 def read_stdin(most: int = MAX_MEGABYTES * MEGABYTE) -> bytes:
     """Read all of standard input. Raise `UsageError` if it is closed, unreadable or longer than `most` bytes."""
-    from momlint.errors import UsageError
+    from momlint.base.errors import UsageError
 
     try:
         if sys.stdin is None:
@@ -92,7 +92,7 @@ def complain(*lines: str) -> None:
 
     Long lines wrap on a terminal. Write errors are ignored, because there is nowhere left to report them.
     """
-    from momlint.secrets import mask
+    from momlint.report.masking import mask
 
     encoding = getattr(sys.stderr, "encoding", None) or "utf-8"
     with _LINE.hidden(), contextlib.suppress(OSError, ValueError, AttributeError):
@@ -236,7 +236,7 @@ class Progress:
 
     def _text(self) -> str:
         """Format the line. Shorten the activity if needed, so that the times stay visible."""
-        from momlint.secrets import mask
+        from momlint.report.masking import mask
 
         now, width = time.monotonic(), _width_of(sys.stderr) - 1
         times = f" ({int(now - self._started)} s{self._estimate.text(now)})"

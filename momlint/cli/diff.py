@@ -9,12 +9,10 @@ from dataclasses import replace
 from pathlib import Path
 from typing import NamedTuple
 
-from momlint import config
-from momlint.changes import Comparison, Review
-from momlint.cli import estates, exits
+from momlint.analysers.registry import complete
+from momlint.base.errors import UsageError
+from momlint.cli import exits, topologies
 from momlint.cli.console import Progress, refuse_input, write
-from momlint.disciplines import complete
-from momlint.errors import UsageError
 from momlint.flow.matching import Version, match
 from momlint.flow.review import related, review
 from momlint.flow.topology import Topology, topologies_of, unread_input
@@ -22,6 +20,8 @@ from momlint.inputs.discover import STDIN
 from momlint.inputs.opened import Opened
 from momlint.report import changes as routed_report
 from momlint.report import review as review_report
+from momlint.report.change_records import Comparison, Review
+from momlint.run import config
 from momlint.run.reading import Reading
 
 
@@ -31,7 +31,7 @@ class Arguments(NamedTuple):
     paths: Sequence[str]
     base: str | None
     form: str
-    estate: str | None
+    topology: str | None
     output: str | None
     strict: bool
     reading: Reading
@@ -53,11 +53,11 @@ def diff(arguments: Arguments) -> int:
     with Progress() as progress:
         progress("reading both versions")
         old, new = _open_paths(arguments) if arguments.base is None else _open_revision(arguments, arguments.base)
-        refuse_input("--output", arguments.output, estates.files_of([*old.units, *new.units]))
-        result = _compare(old, new, arguments.estate, progress)
+        refuse_input("--output", arguments.output, topologies.files_of([*old.units, *new.units]))
+        result = _compare(old, new, arguments.topology, progress)
     for one in (*old.topologies, *new.topologies):
-        if arguments.estate is None or one.is_called(arguments.estate):
-            estates.note_errors(one)
+        if arguments.topology is None or one.is_called(arguments.topology):
+            topologies.note_errors(one)
     if isinstance(result, Comparison):
         routed = {"text": routed_report.text, "json": routed_report.json_text, "markdown": routed_report.markdown}
         write(routed[form](result), arguments.output)
@@ -73,20 +73,20 @@ def diff(arguments: Arguments) -> int:
 
 
 def _open(paths: Sequence[str], root: str, reading: Reading) -> _Input:
-    units = estates.open_all(paths, reading, allow_empty=True) if paths else []
-    topologies = topologies_of(units)
-    for one in topologies:
-        complete(one.loaded)
-    return _Input(units, topologies, root)
+    units = topologies.open_all(paths, reading, allow_empty=True) if paths else []
+    opened = topologies_of(units)
+    for topology in opened:
+        complete(topology.loaded)
+    return _Input(units, opened, root)
 
 
 def _open_paths(arguments: Arguments) -> tuple[_Input, _Input]:
     if len(arguments.paths) != 2:
         raise UsageError("name two versions, as in `momlint diff OLD NEW`, or use `momlint diff --base GIT_REF [PATH]`")
-    old, new = (_open([path], estates.shown(path), arguments.reading) for path in arguments.paths)
+    old, new = (_open([path], topologies.shown(path), arguments.reading) for path in arguments.paths)
     for one, other in ((old, new), (new, old)):
         if not one.topologies and (one.units or not other.topologies):
-            raise estates.nothing_found(one.root)
+            raise topologies.nothing_found(one.root)
     return old, new
 
 
@@ -127,8 +127,8 @@ def _open_revision(arguments: Arguments, ref: str) -> tuple[_Input, _Input]:
             except UsageError as error:
                 raise UsageError(f"--base: in `{ref}`: {error}") from error
     if not old.topologies and not new.topologies:
-        raise estates.nothing_found(paths[0])
-    folders = {parent for file in estates.files_of(new.units) for parent in Path(file).resolve().parents}
+        raise topologies.nothing_found(paths[0])
+    folders = {parent for file in topologies.files_of(new.units) for parent in Path(file).resolve().parents}
     missing = [f"{os.path.relpath(one)}: submodules are not read" for one in revision.submodules if one in folders]
     return old._replace(missing=missing), new
 
@@ -145,7 +145,7 @@ def _compare(old: _Input, new: _Input, name: str | None, progress: Callable[[str
     olds, news = old.topologies, new.topologies
     matches = match(Version(olds, old.root), Version(news, new.root))
     if name is not None:
-        named = estates.called([*olds, *news], name, new.root)
+        named = topologies.called([*olds, *news], name, new.root)
         selected = {one for group in related([*olds, *news], matches) if {*group} & {*named} for one in group}
         olds, news = [one for one in olds if one in selected], [one for one in news if one in selected]
     before, after = [*old.missing, *unread_input(old.units, olds)], unread_input(new.units, news)
@@ -154,7 +154,7 @@ def _compare(old: _Input, new: _Input, name: str | None, progress: Callable[[str
         if olds[0].bridged != news[0].bridged:
             raise UsageError("a bridged topology cannot be compared with a routed one")
         if not olds[0].bridged:
-            from momlint.routed.difference import compare
+            from momlint.analysers.routed.difference import compare
 
-            return replace(compare(olds[0].estate, news[0].estate, progress), incomplete=tuple(incomplete))
+            return replace(compare(olds[0].topology, news[0].topology, progress), incomplete=tuple(incomplete))
     return replace(review(olds, news, matches, progress), incomplete=incomplete)

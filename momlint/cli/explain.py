@@ -7,13 +7,13 @@ import textwrap
 from collections.abc import Callable, Sequence
 from typing import TYPE_CHECKING
 
-from momlint import config
-from momlint.config import did_you_mean
-from momlint.errors import UsageError
-from momlint.words import joined
+from momlint.base.errors import UsageError
+from momlint.base.phrasing import joined
+from momlint.run import config
+from momlint.run.config import did_you_mean
 
 if TYPE_CHECKING:
-    from momlint.catalog import Rule
+    from momlint.analysers.catalogue import Rule
 
 #: Lines longer than this are hard to read, however wide the terminal is.
 _WIDEST = 100

@@ -8,16 +8,16 @@ from collections.abc import Iterable, Iterator
 from contextlib import ExitStack
 from typing import TYPE_CHECKING
 
-from momlint.access import read_regular
+from momlint.base.access import read_regular
+from momlint.base.errors import UsageError
+from momlint.base.phrasing import counted
 from momlint.cli import exits
 from momlint.cli.check import note_printer
 from momlint.cli.console import Progress, complain, read_stdin, write
-from momlint.errors import UsageError
 from momlint.findings import OWN_FAULT, Severity
 from momlint.inputs import discover
 from momlint.run.arguments import Arguments
 from momlint.run.checking import Run
-from momlint.words import counted
 
 if TYPE_CHECKING:
     from momlint.findings import Finding
@@ -74,7 +74,7 @@ def _changes(results: Iterable[FixResult], options: Options) -> Iterator[tuple[s
 
 def _write_back(changes: Iterable[tuple[str, bytes, bytes]]) -> None:
     """Prepare all files and then replace them, preserving symbolic links, owners, groups and modes."""
-    from momlint.writing import beside, copy_ownership
+    from momlint.base.writing import beside, copy_ownership
 
     file = ""
     try:

@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
+from momlint.base.errors import UsageError
 from momlint.cli import exits
 from momlint.cli.check import note_printer
 from momlint.cli.console import Progress, complain
-from momlint.errors import UsageError
 from momlint.inputs import discover
 from momlint.run.arguments import Arguments
 from momlint.run.checking import Run
@@ -26,9 +26,9 @@ def inventory(
     reading: Reading,
 ) -> int:
     """Write the inventory tables of the inputs at `paths` and return the exit code."""
-    from momlint.fleet.choose import on_spark
-    from momlint.fleet.guard import DEADLINE, ShardLimits
-    from momlint.fleet.inventory import check_output, write_inventory
+    from momlint.workers.choose import on_spark
+    from momlint.workers.guard import DEADLINE, ShardLimits
+    from momlint.workers.inventory import check_output, write_inventory
 
     if discover.STDIN in paths:
         raise UsageError("an inventory cannot read standard input; name files or folders")

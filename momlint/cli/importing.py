@@ -7,17 +7,17 @@ from collections.abc import Sequence
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
-from momlint.access import read_regular, reason
-from momlint.cli import estates, exits
+from momlint.base.access import read_regular, reason
+from momlint.base.errors import UsageError
+from momlint.cli import exits, topologies
 from momlint.cli.console import complain, read_stdin, refuse_input, write
-from momlint.errors import UsageError
 from momlint.flow.topology import Topology, topologies_of, unread_input
 from momlint.inputs import discover
 from momlint.inputs.kinds import classify
 from momlint.inputs.overview import real_location
-from momlint.native.registry import kind_of
+from momlint.products.registry import kind_of
+from momlint.report.masking import mask, mask_lines, mask_problem
 from momlint.run.reading import Reading
-from momlint.secrets import mask, mask_lines, mask_problem
 
 if TYPE_CHECKING:
     from momlint.findings import Problem
@@ -33,7 +33,7 @@ def import_files(
     label: str | None,
     name: str | None,
     output: str | None,
-    estate: str | None = None,
+    topology: str | None = None,
     reading: Reading | None = None,
 ) -> int:
     """Write a topology for each deployment, or for one graph file. Raise `UsageError` for invalid input."""
@@ -41,29 +41,29 @@ def import_files(
     path, data = paths[0], None
     if len(paths) == 1 and (path == discover.STDIN or (os.path.lexists(path) and not os.path.isdir(path))):
         data = _read(path)
-        if not (kind_of(estates.shown(path), data) or classify(path, data)):
-            if estate is not None:
+        if not (kind_of(topologies.shown(path), data) or classify(path, data)):
+            if topology is not None:
                 raise UsageError("--estate does not apply to a graph; --name sets the topology's name")
             write(_graph(path, data, label, name), output)
             return exits.OK
-    units = estates.open_all(paths, reading or Reading(), stdin=data)
-    refuse_input("--output", output, estates.files_of([unit for unit in units if unit.deployment or unit.joined]))
-    topologies = deployments(units, paths, estate)
+    units = topologies.open_all(paths, reading or Reading(), stdin=data)
+    refuse_input("--output", output, topologies.files_of([unit for unit in units if unit.deployment or unit.joined]))
+    selected = deployments(units, paths, topology)
     if label is not None:
         raise UsageError("--label is for graphs; these are broker configuration files")
+    from momlint.analysers.routed.recovery.quoting import yaml_name
     from momlint.lint import Options
-    from momlint.native.language import estate_lines
-    from momlint.routed.recovery.quoting import yaml_name
+    from momlint.products.language import topology_lines
 
     codes = {rule: code for code, rule in Options().names()}
     documents, problems = [], []
-    for one in topologies:
+    for one in selected:
         joined = one.opened.joined[one.loaded.index]._replace(problems=_problems(one))
-        if len(topologies) == 1:
+        if len(selected) == 1:
             title = name or min(native.family.name for native in joined.wiring.files.values())
         else:
-            title = f"{name}/{one.estate.name}" if name else one.estate.name
-        documents.append("".join(estate_lines(joined, title, lambda text: yaml_name(mask(text)), codes)))
+            title = f"{name}/{one.topology.name}" if name else one.topology.name
+        documents.append("".join(topology_lines(joined, title, lambda text: yaml_name(mask(text)), codes)))
         problems += joined.problems
     write("---\n".join(documents), output)
     for problem in problems[:_MAX_NOTES]:
@@ -87,16 +87,16 @@ def deployments(units: Sequence[Opened], paths: Sequence[str], name: str | None)
     units = [unit for unit in units if unit.deployment is not None]
     found = topologies_of(units)
     if not found:
-        raise estates.nothing_found(paths[0], "broker configuration to convert")
+        raise topologies.nothing_found(paths[0], "broker configuration to convert")
     complain(*(f"momlint: note: skipped: {gap}" for gap in unread_input(units, ())))
-    return found if name is None else estates.called(found, name, paths[0])
+    return found if name is None else topologies.called(found, name, paths[0])
 
 
 def _problems(topology: Topology) -> list[Problem]:
     """Return the problems in the configuration and packaging files, at their real locations and with secrets masked."""
     opened = topology.opened
-    packaging = [problem for one in opened.estates if one.index not in opened.joined for problem in one.problems]
-    lines = {source.file: mask_lines(source.lines) for one in opened.estates for source in one.sources}
+    packaging = [problem for one in opened.topologies if one.index not in opened.joined for problem in one.problems]
+    lines = {source.file: mask_lines(source.lines) for one in opened.topologies for source in one.sources}
     problems = []
     for problem in (*opened.joined[topology.loaded.index].problems, *packaging):
         file, span = real_location(opened, problem.file or opened.source.file, problem.span)
@@ -113,11 +113,11 @@ def _read(path: str) -> bytes:
 
 def _graph(path: str, data: bytes, label: str | None, name: str | None) -> str:
     """Convert a graph file to topology YAML. Raise `UsageError` if it is invalid."""
-    from momlint.exchange import estate_text, read_topology
+    from momlint.cli.exchange import read_topology, topology_text
 
     try:
         topology = read_topology(data, label)
     except UsageError as error:
         raise UsageError(f"{path}: {error}") from error
     stem = "imported" if path == discover.STDIN else os.path.basename(path).partition(".")[0]
-    return "".join(estate_text(topology, name or stem or "imported"))
+    return "".join(topology_text(topology, name or stem or "imported"))

@@ -6,15 +6,15 @@ import json
 import os
 from collections.abc import Sequence
 
-from momlint.access import reason
-from momlint.cli import estates
+from momlint.base.access import reason
+from momlint.base.errors import UsageError
+from momlint.base.resources import read_text
+from momlint.base.writing import write_file
+from momlint.cli import topologies
 from momlint.cli.console import complain, write
 from momlint.cli.schema import schema_of
-from momlint.errors import UsageError
 from momlint.inputs.opened import Opened
-from momlint.resources import read_text
 from momlint.run.reading import Reading
-from momlint.writing import write_file
 
 #: The JSON Schema file that is written next to the topology, for editors without ``momlint lsp``.
 SCHEMA = "momlint.schema.json"
@@ -50,11 +50,11 @@ def manifest(kind: str, paths: Sequence[str], name: str | None, reading: Reading
 
     Files that are named one by one share a manifest, so that the user can join them with ``hosts``.
     """
+    from momlint.analysers.routed.recovery.quoting import yaml_name
     from momlint.cli.importing import deployments
     from momlint.flow.topology import unread_input
-    from momlint.native.language import manifest_lines
-    from momlint.native.registry import PRODUCTS
-    from momlint.routed.recovery.quoting import yaml_name
+    from momlint.products.language import manifest_lines
+    from momlint.products.registry import PRODUCTS
 
     if kind not in PRODUCTS:
         raise UsageError(f"--from takes {', '.join(PRODUCTS)}, not {kind}")
@@ -68,13 +68,13 @@ def manifest(kind: str, paths: Sequence[str], name: str | None, reading: Reading
             continue
         if len({native.file for native in natives if native.has_config} - {*one.opened.origins}) < len(natives):
             raise UsageError(
-                f"{one.estate.name}: a manifest needs a separate configuration file for each broker; "
+                f"{one.topology.name}: a manifest needs a separate configuration file for each broker; "
                 "use `momlint import` instead"
             )
         complain(*(f"momlint: note: {gap}" for gap in unread_input([one.opened], [one])))
-        wirings[one.estate.name] = wiring
+        wirings[one.topology.name] = wiring
     if not wirings:
-        raise estates.nothing_found(paths[0], f"{kind} configuration")
+        raise topologies.nothing_found(paths[0], f"{kind} configuration")
     brokers = [wiring.name_of(native) for wiring in wirings.values() for native in wiring.files.values()]
     if len(wirings) == 1 or (len({*brokers}) == len(brokers) and not any(map(os.path.isdir, paths))):
         write("".join(manifest_lines([*wirings.values()], yaml_name)))
@@ -89,7 +89,7 @@ def _open(kind: str, paths: Sequence[str], reading: Reading) -> list[Opened]:
     from momlint.inputs.overview import gaps
     from momlint.inputs.units import units_of
 
-    run = estates.run_of(paths, reading)
+    run = topologies.run_of(paths, reading)
     if run.failures:
         raise UsageError(*run.failures)
     workspace = run.options.workspace()
@@ -98,6 +98,6 @@ def _open(kind: str, paths: Sequence[str], reading: Reading) -> list[Opened]:
         units = [open_unit(unit, workspace) for unit in units_of(run.files, workspace, kinds)]
     except OSError as error:
         raise UsageError(f"{error.filename or paths[0]}: {reason(error)}") from error
-    for gap in (gap for unit in units for gap in gaps(unit, unit.estates) if gap.file in kinds):
+    for gap in (gap for unit in units for gap in gaps(unit, unit.topologies) if gap.file in kinds):
         raise UsageError(f"{gap.file}: it does not look like {kind} configuration: {gap.message}")
     return units

@@ -5,17 +5,17 @@ from __future__ import annotations
 import json
 from collections.abc import Iterator
 
-from momlint import config
+from momlint.base.escaping import json_printable, printable
+from momlint.base.phrasing import counted
 from momlint.cli import exits
 from momlint.cli.check import note_printer
 from momlint.cli.console import complain, read_stdin, write
-from momlint.escaping import json_printable, printable
 from momlint.inputs.overview import InputInfo, Overview, overviews
+from momlint.report.masking import mask, mask_data
+from momlint.run import config
 from momlint.run.arguments import Arguments
 from momlint.run.checking import Run
 from momlint.run.opening import open_units
-from momlint.secrets import mask, mask_data
-from momlint.words import counted
 
 VERSION = 1
 

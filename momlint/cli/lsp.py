@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from momlint.errors import UsageError
+from momlint.base.errors import UsageError
 from momlint.run.arguments import Arguments
 from momlint.run.options import options_of
 

@@ -6,20 +6,20 @@ import os
 from collections.abc import Sequence
 from typing import TYPE_CHECKING
 
-from momlint import config
+from momlint.base.errors import UsageError
 from momlint.cli import exits
 from momlint.cli.console import coloured, columns, complain, write
-from momlint.errors import UsageError
 from momlint.findings import Severity
 from momlint.inputs import discover
+from momlint.run import config
 from momlint.run.arguments import Arguments
 
 if TYPE_CHECKING:
-    from momlint.config import FailOnName, FormatName
+    from momlint.analysers.custom_rules.form import Policy
     from momlint.findings import Report
-    from momlint.policies.form import Policy
     from momlint.report import Rendered
     from momlint.report.options import Notes
+    from momlint.run.config import FailOnName, FormatName
 
 
 #: The environment variables that hold the repository root, for formats whose paths are relative to it.
@@ -41,7 +41,7 @@ def render_report(
     also: str | None = None,
 ) -> Rendered:
     """Render the report for the main output, or for the extra file `also`."""
-    from momlint.catalog import load_rules
+    from momlint.analysers.catalogue import load_rules
     from momlint.report import render
 
     root = next(filter(None, map(os.environ.get, _ROOTS.get(form, ()))), None)
@@ -108,7 +108,7 @@ def write_certificate(certificate: str, report: Report, code: int) -> int:
     if report.uncertified or not report.certificates:
         complain(f"momlint: error: {certificate} is not written: a certificate must cover every topology")
         return exits.FAULT
-    from momlint.routed.certificate.form import write as certificate_of
+    from momlint.analysers.routed.certificate.form import write as certificate_of
 
     write(certificate_of(report.certificates), certificate)
     return code

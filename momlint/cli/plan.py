@@ -6,21 +6,22 @@ import os
 from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING, NamedTuple
 
-from momlint import config
-from momlint.access import read_regular, reason
-from momlint.cli import estates, exits
+from momlint.base.access import read_regular, reason
+from momlint.base.errors import UsageError
+from momlint.base.jobs import parse_jobs
+from momlint.base.phrasing import counted
+from momlint.cli import exits, topologies
 from momlint.cli.console import Progress, complain, refuse_input, write
-from momlint.errors import UsageError
 from momlint.inputs import discover
+from momlint.run import config
 from momlint.run.reading import Reading
-from momlint.words import counted
 
 if TYPE_CHECKING:
-    from momlint.estate import Estate, LoadedEstate
-    from momlint.routed.overlay.super_tables import RecoveryTable
-    from momlint.routed.recovery.planning import Plan
-    from momlint.routed.recovery.show import View
-    from momlint.routed.recovery.write import Form
+    from momlint.analysers.routed.overlay.super_tables import RecoveryTable
+    from momlint.analysers.routed.recovery.planning import Plan
+    from momlint.analysers.routed.recovery.show import View
+    from momlint.analysers.routed.recovery.write import Form
+    from momlint.topology import LoadedTopology, Topology
 
 #: The notations for a route's set of colours.
 FORMS = ("auto", "listed", "except")
@@ -40,7 +41,7 @@ class Arguments:
     show: str | None = None
     broker: str | None = None
     sets: str = "auto"
-    estate: str | None = None
+    topology: str | None = None
     spark: str | None = None
     jobs: str | None = None
     names: bool = False
@@ -63,29 +64,29 @@ def plan(arguments: Arguments) -> int:
         _check_output(output, ending)
     if output is not None and ending in _PARQUET:
         # Report a missing dependency before the slow planning step.
-        from momlint.routed.recovery.write import check_parquet
+        from momlint.analysers.routed.recovery.write import check_parquet
 
         check_parquet(output)
     if arguments.in_place:
         return _in_place(arguments, form)
-    loaded, estate = _load(arguments.path, arguments)
+    loaded, topology = _load(arguments.path, arguments)
     refuse_input("--output", arguments.output, [source.file for source in loaded.sources])
     if parallel:
-        write(_plan_in_parallel(arguments, loaded, estate, form))
+        write(_plan_in_parallel(arguments, loaded, topology, form))
         return exits.OK
     view = _view(arguments.show)
-    chosen = estates.broker(estate, arguments.broker, "--broker") if arguments.broker is not None else None
-    made = _make_plan(arguments, estate)
-    section = _section(arguments, loaded, estate, made, form) if output is not None or view is None else ""
+    chosen = topologies.broker(topology, arguments.broker, "--broker") if arguments.broker is not None else None
+    made = _make_plan(arguments, topology)
+    section = _section(arguments, loaded, topology, made, form) if output is not None or view is None else ""
     if output is not None and ending in _YAML:
         write(section, output)
         _note_written(output, made)
     elif view is None:
         write(section)
     if view is not None:
-        from momlint.routed.recovery.show import show as tables
+        from momlint.analysers.routed.recovery.show import show as tables
 
-        write("".join(tables(view, estate, made.plan, made.table, chosen)))
+        write("".join(tables(view, topology, made.plan, made.table, chosen)))
     return exits.OK
 
 
@@ -96,12 +97,12 @@ class _Planned(NamedTuple):
     table: RecoveryTable
 
 
-def _make_plan(arguments: Arguments, estate: Estate) -> _Planned:
-    from momlint.routed.recovery.planning import plan as make_plan
+def _make_plan(arguments: Arguments, topology: Topology) -> _Planned:
+    from momlint.analysers.routed.recovery.planning import plan as make_plan
 
     with Progress() as progress:
-        progress(f"planning routes for {counted(len(estate.brokers), 'broker')}")
-        made = make_plan(estate, named=arguments.names)
+        progress(f"planning routes for {counted(len(topology.brokers), 'broker')}")
+        made = make_plan(topology, named=arguments.names)
         progress(f"condensing the tables of {counted(len(made.colours), 'colour')}")
         return _Planned(made, made.table())
 
@@ -109,7 +110,7 @@ def _make_plan(arguments: Arguments, estate: Estate) -> _Planned:
 def _view(show: str | None) -> View | None:
     if show is None:
         return None
-    from momlint.routed.recovery.show import VIEWS
+    from momlint.analysers.routed.recovery.show import VIEWS
 
     view: View = config.choice("--show", show, VIEWS)
     return view
@@ -149,24 +150,24 @@ def _in_place(arguments: Arguments, form: Form) -> int:
     found = discover.discover([arguments.path], most=arguments.reading.max_bytes)
     if found.failures:
         raise UsageError(found.failures[0])
-    if len(found.files) > 1 and (arguments.output is not None or arguments.estate is not None):
+    if len(found.files) > 1 and (arguments.output is not None or arguments.topology is not None):
         raise UsageError(f"{arguments.path}: found several topologies; name one file for --output and --estate")
     code = exits.OK
     for number, file in enumerate(found.files, 1):
         one = replace(arguments, path=file)
         where = f"{number} of {len(found.files)}: " if len(found.files) > 1 else ""
         try:
-            loaded, estate = _load(file, arguments)
+            loaded, topology = _load(file, arguments)
             refuse_input("--output", arguments.output, [source.file for source in loaded.sources])
-            if len(found.files) > 1 and estate.tolerate is None and not estate.colours_declared:
+            if len(found.files) > 1 and topology.tolerate is None and not topology.colours_declared:
                 complain(f"momlint: {where}{file}: skipped: it declares no failures to plan for")
                 continue
             if arguments.spark is not None or arguments.jobs is not None:
-                _write_into(loaded, _plan_in_parallel(one, loaded, estate, form))
+                _write_into(loaded, _plan_in_parallel(one, loaded, topology, form))
                 _note_written(where + file)
             else:
-                made = _make_plan(one, estate)
-                _write_into(loaded, _section(one, loaded, estate, made, form))
+                made = _make_plan(one, topology)
+                _write_into(loaded, _section(one, loaded, topology, made, form))
                 _note_written(where + file, made if arguments.output is None else None)
         except UsageError as error:
             if len(found.files) == 1:
@@ -176,11 +177,11 @@ def _in_place(arguments: Arguments, form: Form) -> int:
     return code
 
 
-def _write_into(loaded: LoadedEstate, section: str) -> None:
+def _write_into(loaded: LoadedTopology, section: str) -> None:
     """Replace the ``failures`` section of a topology file. On `UsageError`, the file is unchanged."""
-    from momlint.estate import load_source
     from momlint.source import read_source
     from momlint.source.editing import with_section
+    from momlint.topology import load_source
 
     file = loaded.source.file
     elsewhere = [
@@ -200,7 +201,7 @@ def _write_into(loaded: LoadedEstate, section: str) -> None:
     except UsageError as error:
         raise UsageError(f"{file}: {error}") from error
     again = load_source(read_source(changed, file))[loaded.index]
-    if again.estate is None or again.problems or again.source.problems:
+    if again.topology is None or again.problems or again.source.problems:
         raise UsageError(
             f"{file}: with the new `failures` it could no longer be read (does the old section hold an anchor?)"
         )
@@ -209,7 +210,7 @@ def _write_into(loaded: LoadedEstate, section: str) -> None:
 
 def _replace(file: str, data: bytes) -> None:
     """Write the topology file atomically, preserving symbolic links."""
-    from momlint.writing import write_file
+    from momlint.base.writing import write_file
 
     try:
         write_file(os.path.realpath(file), data)
@@ -223,56 +224,56 @@ def _note_written(target: str, made: _Planned | None = None) -> None:
     complain(f"momlint: wrote {target}: {rows or '`failures`'}")
 
 
-def _section(arguments: Arguments, loaded: LoadedEstate, estate: Estate, made: _Planned, form: Form) -> str:
+def _section(arguments: Arguments, loaded: LoadedTopology, topology: Topology, made: _Planned, form: Form) -> str:
     """Return the ``failures`` section. Also write the routes if they go to a separate file."""
-    from momlint.routed.recovery.write import failures_yaml, write_recovery
+    from momlint.analysers.routed.recovery.write import failures_yaml, write_recovery
 
     output = arguments.output
     with Progress() as progress:
         progress(f"writing {counted(made.table.rows, 'route')}")
         if output is None or _ending(output) in _YAML:
-            return "".join(failures_yaml(estate, made.plan, made.table, form=form))
-        section = "".join(failures_yaml(estate, made.plan, None, _reference(arguments.path, loaded, output)))
+            return "".join(failures_yaml(topology, made.plan, made.table, form=form))
+        section = "".join(failures_yaml(topology, made.plan, None, _reference(arguments.path, loaded, output)))
         colours = [one.name for one in made.plan.colours]
-        write_recovery(output, made.table, [one.id for one in estate.brokers], colours, form)
+        write_recovery(output, made.table, [one.id for one in topology.brokers], colours, form)
     _note_written(output, made)
     return section
 
 
-def _load(path: str, arguments: Arguments) -> tuple[LoadedEstate, Estate]:
-    loaded = estates.load_routed("plan", path, arguments.estate, arguments.reading, tables=False)
-    estate = loaded.estate
-    assert estate is not None
-    _require_valid(estate, loaded.source.file, bool(loaded.source.problems))
-    if estate.table_rows and (estate.colours_declared or estate.tolerate is not None):
+def _load(path: str, arguments: Arguments) -> tuple[LoadedTopology, Topology]:
+    loaded = topologies.load_routed("plan", path, arguments.topology, arguments.reading, tables=False)
+    topology = loaded.topology
+    assert topology is not None
+    _require_valid(topology, loaded.source.file, bool(loaded.source.problems))
+    if topology.table_rows and (topology.colours_declared or topology.tolerate is not None):
         complain(
             f"momlint: note: {loaded.source.file}: the plan uses shortest paths, not the routes in `routing.tables`, "
             "which are ignored once there are recovery routes"
         )
-    return loaded, estate
+    return loaded, topology
 
 
-def _reference(path: str, loaded: LoadedEstate, output: str) -> str:
+def _reference(path: str, loaded: LoadedTopology, output: str) -> str:
     """Return the path of `output` relative to the topology file."""
     folder = os.path.dirname(loaded.source.file) if path != discover.STDIN else ""
     return os.path.relpath(output, folder or ".").replace(os.sep, "/")
 
 
-def _plan_in_parallel(arguments: Arguments, loaded: LoadedEstate, estate: Estate, form: Form) -> str:
+def _plan_in_parallel(arguments: Arguments, loaded: LoadedTopology, topology: Topology, form: Form) -> str:
     """Write the tables to a folder with Spark or worker processes, and return the section that refers to it."""
-    from momlint.fleet.choose import RunnerOptions, choose
-    from momlint.fleet.planning import plan_into
-    from momlint.routed.recovery.write import failures_yaml
+    from momlint.analysers.routed.recovery.write import failures_yaml
+    from momlint.workers.choose import RunnerOptions, choose
+    from momlint.workers.planning import plan_into
 
     output = arguments.output
     assert output is not None
     with Progress() as progress:
-        jobs = config.jobs("--jobs", arguments.jobs) if arguments.jobs is not None else None
+        jobs = parse_jobs("--jobs", arguments.jobs) if arguments.jobs is not None else None
         runner_options = RunnerOptions("spark" if arguments.spark is not None else "process", arguments.spark, jobs)
         with choose([loaded.source.file], runner_options, progress).runner as runner:
-            made = plan_into(estate, output, runner, form, named=arguments.names)
+            made = plan_into(topology, output, runner, form, named=arguments.names)
     complain(f"momlint: wrote {output}: tables in {counted(len(made.colours), 'colour')}")
-    return "".join(failures_yaml(estate, made, None, _reference(arguments.path, loaded, output)))
+    return "".join(failures_yaml(topology, made, None, _reference(arguments.path, loaded, output)))
 
 
 def _check_output(output: str, ending: str) -> None:
@@ -286,9 +287,9 @@ def _check_output(output: str, ending: str) -> None:
         raise UsageError(f"--output: there is no folder {folder}")
 
 
-def _require_valid(estate: Estate, file: str, unread: bool) -> None:
+def _require_valid(topology: Topology, file: str, unread: bool) -> None:
     """Raise `UsageError` if input errors would silently make the plan wrong."""
-    lacking = [section for section in _NEEDED if section in estate.incomplete]
+    lacking = [section for section in _NEEDED if section in topology.incomplete]
     if lacking or unread:
         where = f" with `{'`, `'.join(lacking)}`" if lacking else ""
         raise UsageError(

@@ -6,15 +6,15 @@ import json
 from collections.abc import Iterable, Mapping, Sequence
 from typing import NamedTuple
 
-from momlint import config
-from momlint.cli import estates
+from momlint.analysers.registry import complete
+from momlint.base.errors import UsageError
+from momlint.base.escaping import json_printable, printable
+from momlint.cli import topologies
 from momlint.cli.console import write
-from momlint.disciplines import complete
-from momlint.errors import UsageError
-from momlint.escaping import json_printable, printable
 from momlint.flow.topology import topologies_of, unread_input
+from momlint.report.masking import mask, mask_data
+from momlint.run import config
 from momlint.run.reading import Reading
-from momlint.secrets import mask, mask_data
 
 _GAPS_SHOWN = 10
 
@@ -27,7 +27,7 @@ class Arguments(NamedTuple):
     dest: str | None
     topic: str | None
     colour: str | None
-    estate: str | None
+    topology: str | None
     form: str
     reading: Reading
 
@@ -41,25 +41,25 @@ class Query:
     def __init__(self, arguments: Arguments) -> None:
         self.arguments = arguments
         self._as_json = config.choice("--format", arguments.form, ("text", "json")) == "json"
-        units = estates.open_all(arguments.paths, arguments.reading)
+        units = topologies.open_all(arguments.paths, arguments.reading)
         everything = topologies_of(units)
-        self.topology = estates.containing(everything, arguments.source, arguments.estate, arguments.paths[0])
-        complete(self.topology.loaded)
-        self.estate = self.topology.estate
-        self.start = estates.broker(self.estate, arguments.source, "--from")
+        self.opened = topologies.containing(everything, arguments.source, arguments.topology, arguments.paths[0])
+        complete(self.opened.loaded)
+        self.topology = self.opened.topology
+        self.start = topologies.broker(self.topology, arguments.source, "--from")
         dest, elsewhere = arguments.dest, []
-        if self.topology.bridged:
+        if self.opened.bridged:
             if arguments.colour is not None:
                 raise UsageError("--colour does not apply to bridged topologies; use `momlint trace --fail`")
-            if dest not in self.topology.brokers:
+            if dest not in self.opened.brokers:
                 elsewhere = [one for one in everything if dest in one.brokers]
         elif arguments.topic is not None:
             raise UsageError("--topic does not apply to routed topologies, which forward by destination broker")
         elif dest is None:
             raise UsageError("a routed topology needs --to, because it forwards by destination broker")
-        self.goal = None if dest is None or elsewhere else estates.broker(self.estate, dest, "--to")
-        self.incomplete = unread_input(units, [self.topology, *elsewhere])
-        estates.note_errors(self.topology)
+        self.goal = None if dest is None or elsewhere else topologies.broker(self.topology, dest, "--to")
+        self.incomplete = unread_input(units, [self.opened, *elsewhere])
+        topologies.note_errors(self.opened)
 
     def print(self, lines: Iterable[str], data: Mapping[str, object]) -> None:
         """Print the result as text `lines` or as JSON `data`. Both state any incomplete input."""
@@ -68,7 +68,7 @@ class Query:
             asked = {"from": arguments.source, "to": arguments.dest, "topic": arguments.topic}
             document = {
                 "version": 1,
-                "estate": self.estate.name,
+                "estate": self.topology.name,
                 **{key: value for key, value in asked.items() if value is not None},
                 **data,
                 "complete": not gaps,

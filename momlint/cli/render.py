@@ -4,14 +4,14 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, NamedTuple
 
-from momlint import config
-from momlint.cli import estates, exits
+from momlint.base.errors import UsageError
+from momlint.cli import exits, topologies
 from momlint.cli.console import refuse_input, write
-from momlint.errors import UsageError
+from momlint.run import config
 from momlint.run.reading import Reading
 
 if TYPE_CHECKING:
-    from momlint.estate import Estate, LoadedEstate
+    from momlint.topology import LoadedTopology, Topology
 
 #: The output languages. ``cub`` (Cubicle) describes publish/subscribe clients.
 LANGUAGES = ("smv", "smt2", "graphml", "cub")
@@ -28,7 +28,7 @@ class Arguments(NamedTuple):
     model: str | None = None
     all_pairs: bool = False
     literal: bool = False
-    estate: str | None = None
+    topology: str | None = None
     output: str | None = None
     reading: Reading = Reading()
 
@@ -41,16 +41,18 @@ def render(arguments: Arguments) -> int:
     _reject_unused_options(arguments)
     section = "pubsub" if arguments.to == "cub" else "brokers"
     if arguments.to in ("smv", "smt2"):
-        loaded = estates.load_routed(f"render --to {arguments.to}", arguments.path, arguments.estate, arguments.reading)
+        loaded = topologies.load_routed(
+            f"render --to {arguments.to}", arguments.path, arguments.topology, arguments.reading
+        )
     else:
-        loaded = estates.load(arguments.path, arguments.estate, arguments.reading, section=section)
-    assert loaded.estate is not None
+        loaded = topologies.load(arguments.path, arguments.topology, arguments.reading, section=section)
+    assert loaded.topology is not None
     refuse_input("--output", arguments.output, [source.file for source in loaded.sources])
     if arguments.to == "cub":
         write(_cub(loaded), arguments.output)
         return exits.OK
     make = {"smv": _smv, "smt2": _smt2, "graphml": _graphml}[arguments.to]
-    write(make(loaded.estate, arguments), arguments.output)
+    write(make(loaded.topology, arguments), arguments.output)
     return exits.OK
 
 
@@ -69,59 +71,59 @@ def _reject_unused_options(arguments: Arguments) -> None:
             raise UsageError(f"{option} has no effect with {where}")
 
 
-def _cub(loaded: LoadedEstate) -> str:
-    from momlint.pubsub.cubicle import render as render_cub
-    from momlint.pubsub.read import read
+def _cub(loaded: LoadedTopology) -> str:
+    from momlint.analysers.clients.cubicle import render as render_cub
+    from momlint.analysers.clients.read import read
 
-    assert loaded.estate is not None
+    assert loaded.topology is not None
     clients = read(loaded).clients
     if clients is None:
         file = loaded.source.file
         raise UsageError(f"{file}: its clients cannot be read; run `momlint check` for details")
-    return render_cub(clients, loaded.estate.name)
+    return render_cub(clients, loaded.topology.name)
 
 
-def _smv(estate: Estate, arguments: Arguments) -> str:
-    from momlint.routed.overlay import build_overlay
-    from momlint.routed.smv import OwnSpec, render_addresses, render_overlay, render_takeover
-    from momlint.routed.specs import names_of
+def _smv(topology: Topology, arguments: Arguments) -> str:
+    from momlint.analysers.routed.overlay import build_overlay
+    from momlint.analysers.routed.smv import OwnSpec, render_addresses, render_overlay, render_takeover
+    from momlint.analysers.routed.specs import names_of
 
-    names = names_of(estate)
-    specs = [OwnSpec(spec.name, spec.logic, spec.text) for spec in estate.specs]
+    names = names_of(topology)
+    specs = [OwnSpec(spec.name, spec.logic, spec.text) for spec in topology.specs]
     if arguments.model == "takeover":
-        if not estate.takeover:
+        if not topology.takeover:
             raise UsageError("--model takeover: this topology has no `takeover`")
         return render_takeover(names, literal=arguments.literal, specs=specs)
-    overlay = build_overlay(estate)
+    overlay = build_overlay(topology)
     if arguments.model == "addresses":
         return render_addresses(overlay, names, all_pairs=arguments.all_pairs)
     return render_overlay(overlay, names, literal=arguments.literal, all_pairs=arguments.all_pairs, specs=specs)
 
 
-def _graphml(estate: Estate, arguments: Arguments) -> str:
+def _graphml(topology: Topology, arguments: Arguments) -> str:
     del arguments  # none of the options has an effect
-    from momlint.exchange import graphml
+    from momlint.cli.exchange import graphml
 
-    return graphml(estate)
+    return graphml(topology)
 
 
-def _smt2(estate: Estate, arguments: Arguments) -> str:
+def _smt2(topology: Topology, arguments: Arguments) -> str:
     import numpy as np
 
-    from momlint.routed.overlay import build_overlay
-    from momlint.routed.questions.question import Question
-    from momlint.routed.smt import render as render_smt2
+    from momlint.analysers.routed.overlay import build_overlay
+    from momlint.analysers.routed.questions.question import Question
+    from momlint.analysers.routed.smt import render as render_smt2
 
-    overlay = build_overlay(estate)
+    overlay = build_overlay(topology)
     sources, dests = overlay.pair_source, overlay.pair_dest
     if arguments.dest is not None:
-        wanted = dests == estates.broker(estate, arguments.dest, "--dest")
+        wanted = dests == topologies.broker(topology, arguments.dest, "--dest")
         sources, dests = sources[wanted], dests[wanted]
     question = Question("arrive", sources, dests, np.arange(overlay.colours, dtype=np.int32))
     return render_smt2(
         overlay,
         question,
-        brokers=[one.id for one in estate.brokers],
-        colours=[one.name for one in estate.colours] if estate.colours_declared else (),
-        title=f"{estate.name}: every message arrives",
+        brokers=[one.id for one in topology.brokers],
+        colours=[one.name for one in topology.colours] if topology.colours_declared else (),
+        title=f"{topology.name}: every message arrives",
     )

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from momlint import config
+from momlint.run import config
 
 KINDS = ("estate", "config", "rule", "report", "statistics", "diff", "simulation", "why", "inspect", "trace")
 
@@ -15,11 +15,11 @@ def schema_of(name: str) -> dict[str, Any]:
         case "config":
             return config.json_schema()
         case "rule":
-            from momlint.policies.schema import json_schema as rule_schema
+            from momlint.analysers.custom_rules.schema import json_schema as rule_schema
 
             return rule_schema()
         case "estate":
-            from momlint.estate import json_schema
+            from momlint.topology import json_schema
 
             return json_schema()
     from momlint.report import schema

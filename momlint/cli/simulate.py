@@ -5,13 +5,13 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
-from momlint import config
-from momlint.access import reason
-from momlint.cli import estates, exits
+from momlint.base.access import reason
+from momlint.base.errors import UsageError
+from momlint.base.phrasing import listed
+from momlint.cli import exits, topologies
 from momlint.cli.console import Progress, coloured, columns, complain, refuse_input, write
-from momlint.errors import UsageError
+from momlint.run import config
 from momlint.run.reading import Reading
-from momlint.words import listed
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -46,7 +46,7 @@ class Arguments:
     plot: str | None = None
     jobs: str | None = None
     spark: str | None = None
-    estate: str | None = None
+    topology: str | None = None
     reading: Reading = field(default_factory=Reading)
 
 
@@ -86,7 +86,7 @@ def _scripted(arguments: Arguments, script: str) -> int:
     from momlint.simulation.designs import POLICIES, setting_of
     from momlint.simulation.steps import Names, read_script
 
-    loaded = estates.load(arguments.path, arguments.estate, arguments.reading, section="sites")
+    loaded = topologies.load(arguments.path, arguments.topology, arguments.reading, section="sites")
     read = [*(source.file for source in loaded.sources), script]
     refuse_input("--output", arguments.output, read)
     refuse_input("--plot", arguments.plot, read)
@@ -101,7 +101,7 @@ def _scripted(arguments: Arguments, script: str) -> int:
     if problems:
         return _report(arguments, script, text, problems)
     _warn(setting, steps)
-    from momlint.fleet.simulations import many_runs
+    from momlint.workers.simulations import many_runs
 
     with Progress() as progress:
         done = many_runs(
@@ -134,7 +134,7 @@ def _failing(arguments: Arguments, script: str) -> int:
     protocols = list(dict.fromkeys(protocols))
     if arguments.until is not None and not 0 < arguments.until <= LATEST:
         raise UsageError(f"--until must be above 0 and at most {LATEST:,.0f}, not {arguments.until:g}")
-    loaded = estates.load(arguments.path, arguments.estate, arguments.reading)
+    loaded = topologies.load(arguments.path, arguments.topology, arguments.reading)
     read = [*(source.file for source in loaded.sources), script]
     refuse_input("--output", arguments.output, read)
     refuse_input("--plot", arguments.plot, read)
@@ -146,8 +146,8 @@ def _failing(arguments: Arguments, script: str) -> int:
         return _report(arguments, script, text, problems)
     # By default, run for twice the script's length so that recovery can finish.
     until = arguments.until or (2 * faults[-1].at if faults and faults[-1].at else 100.0)
-    from momlint.fleet.simulations import many_recoveries
     from momlint.simulation import recovery_reports
+    from momlint.workers.simulations import many_recoveries
 
     with Progress() as progress:
         done = many_recoveries(
@@ -176,7 +176,7 @@ def _failing(arguments: Arguments, script: str) -> int:
 
 def _text(file: str, reading: Reading) -> tuple[str, Sequence[Problem]]:
     """Return a script's text and its decoding problems. Raise `UsageError` if it cannot be read."""
-    from momlint.access import Access
+    from momlint.base.access import Access
     from momlint.source.decoding import decode
 
     try:

@@ -4,10 +4,10 @@ from __future__ import annotations
 
 import os
 
+from momlint.base.errors import UsageError
 from momlint.cli import exits
 from momlint.cli.check import prepared
 from momlint.cli.console import Progress, complain, write
-from momlint.errors import UsageError
 from momlint.run.arguments import Arguments
 
 #: The initial content of a new file.
@@ -41,7 +41,7 @@ def studio(arguments: Arguments, port: int, *, opens: bool) -> int:
         raise UsageError(
             f"the studio needs {error.name}; run `pip install '.[studio]'` in the momlint checkout"
         ) from error
-    from momlint.routed.recovery.quoting import yaml_name
+    from momlint.analysers.routed.recovery.quoting import yaml_name
     from momlint.studio.session import Session
 
     name = os.path.basename(file).partition(".")[0]

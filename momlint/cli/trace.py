@@ -5,17 +5,17 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import TYPE_CHECKING
 
-from momlint.cli import estates, exits
+from momlint.base.errors import UsageError
+from momlint.base.phrasing import arrow, joined
+from momlint.cli import exits, topologies
 from momlint.cli.console import columns
 from momlint.cli.query import Arguments, Query
-from momlint.config import did_you_mean
-from momlint.errors import UsageError
-from momlint.secrets import mask_lines
-from momlint.words import arrow, joined
+from momlint.report.masking import mask_lines
+from momlint.run.config import did_you_mean
 
 if TYPE_CHECKING:
-    from momlint.estate import Estate, LoadedEstate
-    from momlint.routed.overlay import Overlay, Walk
+    from momlint.analysers.routed.overlay import Overlay, Walk
+    from momlint.topology import LoadedTopology, Topology
 
 _ROW_SHOWN = 60
 #: A routing entry cut to fewer characters is unrecognisable, so it is omitted.
@@ -25,28 +25,28 @@ _LEAST_SHOWN = 12
 def trace(arguments: Arguments, fail: Sequence[str]) -> int:
     """Print the path of a message while the brokers and links in `fail` are down. Return the exit code."""
     query = Query(arguments)
-    if query.topology.bridged:
+    if query.opened.bridged:
         from momlint.cli import bridged
 
         return bridged.trace(query, fail)
-    from momlint.routed.overlay import walk
-    from momlint.routed.walk_ends import circumstances, end_of, have_failed
+    from momlint.analysers.routed.overlay import walk
+    from momlint.analysers.routed.walk_ends import circumstances, end_of, have_failed
 
-    estate, start, goal = query.estate, query.start, query.goal
+    topology, start, goal = query.topology, query.start, query.goal
     assert goal is not None
-    overlay, scenario = _scenario(estate, arguments.colour, fail)
-    when = circumstances(estate, scenario) or (f" ({joined(fail)} failed)" if fail else "")
-    lines = [f"topology {estate.name}: a message from {arguments.source} to {arguments.dest}{when}"]
-    down = [estate.brokers[one].id for one in dict.fromkeys((start, goal)) if overlay.failed_broker[scenario, one]]
+    overlay, scenario = _scenario(topology, arguments.colour, fail)
+    when = circumstances(topology, scenario) or (f" ({joined(fail)} failed)" if fail else "")
+    lines = [f"topology {topology.name}: a message from {arguments.source} to {arguments.dest}{when}"]
+    down = [topology.brokers[one].id for one in dict.fromkeys((start, goal)) if overlay.failed_broker[scenario, one]]
     end, path = "failed", []
     if down:
         # A failed broker neither sends nor receives, so no route applies.
         lines.append(f"no path: {have_failed(down)}{'' if fail else ' in this colour'}")
     else:
         taken = walk(overlay, scenario, start, goal)
-        lines += _hops(query.topology.loaded, estate, overlay, scenario, taken, goal)
-        lines.append(end_of(estate, overlay, scenario, taken, goal))
-        end, path = taken.end, [estate.brokers[one].id for one in taken.brokers]
+        lines += _hops(query.opened.loaded, topology, overlay, scenario, taken, goal)
+        lines.append(end_of(topology, overlay, scenario, taken, goal))
+        end, path = taken.end, [topology.brokers[one].id for one in taken.brokers]
     arrives = end == "arrived"
     deliveries = [{"broker": arguments.dest, "topic": None, "copies": 1}] if arrives else []
     query.print(
@@ -55,41 +55,46 @@ def trace(arguments: Arguments, fail: Sequence[str]) -> int:
     return exits.OK if arrives else exits.FINDINGS
 
 
-def _scenario(estate: Estate, colour: str | None, fail: Sequence[str]) -> tuple[Overlay, int]:
+def _scenario(topology: Topology, colour: str | None, fail: Sequence[str]) -> tuple[Overlay, int]:
     """Return the overlay and the index of the scenario that ``--colour`` or ``--fail`` selects."""
-    from momlint.routed.overlay.build import build, build_overlay
+    from momlint.analysers.routed.overlay.build import build, build_overlay
 
     if not fail:
-        scenario = estates.colour(estate, colour)
-        return build_overlay(estate), scenario
+        scenario = topologies.colour(topology, colour)
+        return build_overlay(topology), scenario
     if colour is not None:
         raise UsageError("--colour and --fail both select a failure scenario; choose one")
-    names = [*(one.id for one in estate.brokers), *(one.id for one in estate.links)]
+    names = [*(one.id for one in topology.brokers), *(one.id for one in topology.links)]
     for name in fail:
         if name not in names:
             raise UsageError(f"--fail: there is no broker or link `{name}`{did_you_mean(name, names)}")
-    links = tuple(number for number, one in enumerate(estate.links) if one.id in fail)
-    brokers = tuple(number for number, one in enumerate(estate.brokers) if one.id in fail)
-    for number, one in enumerate(estate.colours):
+    links = tuple(number for number, one in enumerate(topology.links) if one.id in fail)
+    brokers = tuple(number for number, one in enumerate(topology.brokers) if one.id in fail)
+    for number, one in enumerate(topology.colours):
         if not one.incomplete and (tuple(one.failed_links), tuple(one.failed_brokers)) == (links, brokers):
-            return build_overlay(estate), number
-    if estate.recovery_rows is not None:
+            return build_overlay(topology), number
+    if topology.recovery_rows is not None:
         raise UsageError(f"--fail: the recovery tables have no colour for the failure of {joined(fail)}")
-    return build(estate, beyond=[(links, brokers)])[0], max(1, len(estate.colours))
+    return build(topology, beyond=[(links, brokers)])[0], max(1, len(topology.colours))
 
 
-def _hops(loaded: LoadedEstate, estate: Estate, overlay: Overlay, scenario: int, taken: Walk, goal: int) -> list[str]:
+def _hops(
+    loaded: LoadedTopology, topology: Topology, overlay: Overlay, scenario: int, taken: Walk, goal: int
+) -> list[str]:
     """Format one line per hop: the brokers, the link, and the location and text of the routing entry."""
-    from momlint.routed.overlay import NO_HOP, NO_ROW
+    from momlint.analysers.routed.overlay import NO_HOP, NO_ROW
 
     stops = [*taken.brokers, taken.refused] if taken.refused != NO_HOP else list(taken.brokers)
     table = []
     for tail, head, row in zip(stops, stops[1:], taken.rows, strict=False):
-        hop = arrow((estate.brokers[tail].id, estate.brokers[head].id)), _link(estate, overlay, scenario, tail, head)
+        hop = (
+            arrow((topology.brokers[tail].id, topology.brokers[head].id)),
+            _link(topology, overlay, scenario, tail, head),
+        )
         if row == NO_ROW:
             table.append((*hop, "shortest path", ""))
         else:
-            table.append((*hop, *_row(loaded, estate, row, goal)))
+            table.append((*hop, *_row(loaded, topology, row, goal)))
     widths = [max((len(line[column]) for line in table), default=0) for column in (0, 1, 2)]
     # Shorten the entry's text so that the terminal does not wrap the line.
     width = columns()
@@ -107,20 +112,20 @@ def _cut(text: str, room: int) -> str:
     return text[: room - 3] + "..." if room >= _LEAST_SHOWN else ""
 
 
-def _link(estate: Estate, overlay: Overlay, scenario: int, tail: int, head: int) -> str:
+def _link(topology: Topology, overlay: Overlay, scenario: int, tail: int, head: int) -> str:
     """Return the label of the link that a hop uses."""
-    from momlint.routed.walk_ends import link_of
+    from momlint.analysers.routed.walk_ends import link_of
 
     link, _ = link_of(overlay, scenario, tail, head)
-    return "no link" if link < 0 else f"link {estate.links[link].id}"
+    return "no link" if link < 0 else f"link {topology.links[link].id}"
 
 
-def _row(loaded: LoadedEstate, estate: Estate, row: int, goal: int) -> tuple[str, str]:
+def _row(loaded: LoadedTopology, topology: Topology, row: int, goal: int) -> tuple[str, str]:
     """Return the ``file:line:column`` and the source text of the routing entry for `goal`."""
-    if estate.recovery_rows is not None:
-        place = estate.recovery_rows[row].place
+    if topology.recovery_rows is not None:
+        place = topology.recovery_rows[row].place
     else:
-        place = estate.table_rows[row].destination_place(goal)
+        place = topology.table_rows[row].destination_place(goal)
     file, span, _ = loaded.locate(place)
     lines = next((one.lines for one in loaded.sources if one.file == file), [])
     text = mask_lines(lines)[span.start.line - 1].strip() if span.start.line <= len(lines) else ""

@@ -6,15 +6,15 @@ import os
 from collections.abc import Mapping
 from typing import TYPE_CHECKING, Any, Final
 
+from momlint.base.errors import UsageError
+from momlint.base.escaping import plain_path, printable
+from momlint.base.phrasing import counted, joined
 from momlint.cli import exits
 from momlint.cli.console import write
-from momlint.errors import UsageError
-from momlint.escaping import plain_path, printable
-from momlint.words import counted, joined
 
 if TYPE_CHECKING:
-    from momlint.routed.certificate.accept import Accepted
-    from momlint.routed.certificate.form import ProvedCounts
+    from momlint.analysers.routed.certificate.accept import Accepted
+    from momlint.analysers.routed.certificate.form import ProvedCounts
 
 #: The solver's resource limit per property. Unlike a timeout, it gives the same result on every machine.
 _RLIMIT: Final = 2_000_000_000
@@ -25,8 +25,8 @@ def verify(path: str) -> int:
 
     Raise `UsageError` if the file is unreadable.
     """
-    from momlint.routed.certificate.accept import read_records
-    from momlint.routed.certificate.form import Refused
+    from momlint.analysers.routed.certificate.accept import read_records
+    from momlint.analysers.routed.certificate.form import Refused
 
     try:
         records = read_records(path)
@@ -37,18 +37,18 @@ def verify(path: str) -> int:
     except OSError as error:
         raise UsageError(f"{path}: {error.strerror or error}") from error
     write("".join(printable(plain_path(line)) + "\n" for line in lines))
-    write(f"Accepted: {counted(len({_estate_of(record) for record in records}), 'topology', 'topologies')}.\n")
+    write(f"Accepted: {counted(len({_topology_of(record) for record in records}), 'topology', 'topologies')}.\n")
     return exits.OK
 
 
-def _estate_of(record: Mapping[str, Any]) -> tuple[str, str]:
+def _topology_of(record: Mapping[str, Any]) -> tuple[str, str]:
     """Return the files and document that identify a record's topology. A topology has one record per analyser."""
     return repr(record.get("sources")), repr(record.get("document"))
 
 
 def _accepted(record: Mapping[str, Any], folder: str) -> list[str]:
     """Check a record and return the lines that describe what it proves. Raise `Refused` if it is invalid."""
-    from momlint.routed.certificate.accept import accept
+    from momlint.analysers.routed.certificate.accept import accept
 
     if record.get("discipline") == "bridged":
         return [_of_bridges(record, folder)]
@@ -57,39 +57,39 @@ def _accepted(record: Mapping[str, Any], folder: str) -> list[str]:
 
 def _of_bridges(record: Mapping[str, Any], folder: str) -> str:
     """Check a record about a bridged topology and return the line that states what it proves."""
-    from momlint.relayed.certificate.checking import Unproved
-    from momlint.relayed.certificate.records import check_record
-    from momlint.routed.certificate.form import Refused
+    from momlint.analysers.bridged.certificate.checking import Unproved
+    from momlint.analysers.bridged.certificate.records import check_record
+    from momlint.analysers.routed.certificate.form import Refused
 
     try:
-        file, estate = check_record(record, folder)
+        file, topology = check_record(record, folder)
     except Unproved as error:
         raise Refused(str(error)) from error
-    size = f"{counted(len(estate.brokers), 'broker')} and {counted(len(estate.links), 'link')}"
-    return f"{file}: `{estate.name}`: no message loops among {size}"
+    size = f"{counted(len(topology.brokers), 'broker')} and {counted(len(topology.links), 'link')}"
+    return f"{file}: `{topology.name}`: no message loops among {size}"
 
 
 def _of_clients(record: Mapping[str, Any], folder: str) -> list[str]:
     """Check a record about publish/subscribe clients and return the lines that list its proved properties."""
-    from momlint.pubsub.certificate.record import Unproved, check_record
-    from momlint.pubsub.read import read
-    from momlint.routed.certificate.accept import opened
-    from momlint.routed.certificate.form import Refused
+    from momlint.analysers.clients.certificate.record import Unproved, check_record
+    from momlint.analysers.clients.read import read
+    from momlint.analysers.routed.certificate.accept import opened
+    from momlint.analysers.routed.certificate.form import Refused
     from momlint.solving.limits import GaveUp, SolverLimits
 
     main, loaded = opened(record, folder)
-    assert loaded.estate is not None
+    assert loaded.topology is not None
     clients = read(loaded).clients
     if clients is None:
         raise Refused(f"`{main}` declares no clients in the certified document")
     try:
         shown = check_record(clients, record, SolverLimits(_RLIMIT))
     except (GaveUp, Unproved) as error:
-        raise Refused(f"{main}: `{loaded.estate.name}`: {error}") from error
+        raise Refused(f"{main}: `{loaded.topology.name}`: {error}") from error
     number = counted(len(shown.properties), "property", "properties")
     holds = "holds" if len(shown.properties) == 1 else "hold"
     whom = "the given clients" if shown.exact else "any number of clients"
-    lines = [f"{main}: `{loaded.estate.name}`: {number} {holds} for {whom}"]
+    lines = [f"{main}: `{loaded.topology.name}`: {number} {holds} for {whom}"]
     for one in shown.properties:
         lines += [f"  {one.title}", *(f"    {sentence}" for sentence in one.words)]
     return lines
@@ -108,7 +108,7 @@ def _sentence(one: Accepted) -> str:
         clauses.append(f"on shortest paths{_to(shown.shortest, shown.brokers)}")
         if shown.smallest:
             clauses.append(f"with ties broken by the smallest next hop{_to(shown.smallest, shown.brokers)}")
-    sentence = f"{one.file}: `{one.estate}`: {', '.join(clauses)}"
+    sentence = f"{one.file}: `{one.topology}`: {', '.join(clauses)}"
     if shown.unspoken == 0:
         return sentence
     lacking = "tolerated states" if shown.unspoken is None else counted(shown.unspoken, "tolerated state")

@@ -4,14 +4,14 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, NamedTuple
 
+from momlint.base.errors import UsageError
+from momlint.base.phrasing import counted
 from momlint.cli import exits
 from momlint.cli.check import prepared
 from momlint.cli.console import Progress, complain, read_stdin, refuse_input, write
-from momlint.config import did_you_mean
-from momlint.errors import UsageError
 from momlint.inputs import discover
 from momlint.run.arguments import Arguments
-from momlint.words import counted
+from momlint.run.config import did_you_mean
 
 if TYPE_CHECKING:
     from momlint.view.form import Picture, Way
@@ -20,7 +20,7 @@ if TYPE_CHECKING:
 class Drawing(NamedTuple):
     """The topology, colour and path that ``--svg`` draws. `None` means that an option was not given."""
 
-    estate: str | None = None
+    topology: str | None = None
     colour: str | None = None
     source: str | None = None
     dest: str | None = None
@@ -69,13 +69,13 @@ def _chosen(pictures: list[Picture], drawing: Drawing) -> Picture:
     names = [picture.name for picture in drawn]
     if not drawn:
         raise UsageError("there is nothing to draw here: no topology has brokers or sites")
-    if drawing.estate is None:
+    if drawing.topology is None:
         if len(drawn) > 1:
             raise UsageError(f"found several topologies; choose one with --estate: {', '.join(names)}")
         return drawn[0]
-    if drawing.estate not in names:
-        raise UsageError(f"there is no topology `{drawing.estate}` to draw{did_you_mean(drawing.estate, names)}")
-    return drawn[names.index(drawing.estate)]
+    if drawing.topology not in names:
+        raise UsageError(f"there is no topology `{drawing.topology}` to draw{did_you_mean(drawing.topology, names)}")
+    return drawn[names.index(drawing.topology)]
 
 
 def _state(picture: Picture, colour: str | None) -> int:

@@ -12,7 +12,7 @@ from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import NoReturn, TypeAlias
 
-from momlint.access import CONFIGURATIONS
+from momlint.base.access import CONFIGURATIONS
 from momlint.inputs import discover
 
 #: The minimum number of seconds between polls. The pause grows so that polling uses at most a tenth of the time.

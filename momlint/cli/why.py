@@ -5,16 +5,16 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator
 from typing import TYPE_CHECKING, Any
 
-from momlint import config
-from momlint.cli import estates, exits
+from momlint.base.errors import UsageError
+from momlint.base.phrasing import arrow, counted
+from momlint.cli import exits, topologies
 from momlint.cli.query import Arguments, Query
-from momlint.errors import UsageError
-from momlint.words import arrow, counted
+from momlint.run import config
 
 if TYPE_CHECKING:
-    from momlint.estate import Estate
-    from momlint.routed.why.answers import Answer, Engine
-    from momlint.routed.why.lines import Line
+    from momlint.analysers.routed.why.answers import Answer, Engine
+    from momlint.analysers.routed.why.lines import Line
+    from momlint.topology import Topology
 
 _ROW_SHOWN = 80
 _ENGINES: tuple[Engine, ...] = ("auto", "graph", "smt")
@@ -24,29 +24,29 @@ def why(arguments: Arguments, engine: str | None) -> int:
     """Print why a message arrives or how to fix its route. Return 0 if it arrives, or else 1."""
     by: Engine = config.choice("--engine", engine or "auto", _ENGINES)
     query = Query(arguments)
-    loaded, estate, start, goal = query.topology.loaded, query.estate, query.start, query.goal
+    loaded, topology, start, goal = query.opened.loaded, query.topology, query.start, query.goal
     if start == goal:
         raise UsageError(f"--from and --to name the same broker `{arguments.source}`; choose two different brokers")
-    if query.topology.bridged:
+    if query.opened.bridged:
         from momlint.cli import bridged
 
         if by == "smt":
             raise UsageError("--engine smt does not apply to `momlint why` on bridged topologies")
         return bridged.why(query)
     assert goal is not None
-    scenario = estates.colour(estate, arguments.colour)
-    from momlint.routed.overlay import build_overlay
-    from momlint.routed.walk_ends import circumstances
-    from momlint.routed.why.answers import answer
-    from momlint.routed.why.question import Question
+    scenario = topologies.colour(topology, arguments.colour)
+    from momlint.analysers.routed.overlay import build_overlay
+    from momlint.analysers.routed.walk_ends import circumstances
+    from momlint.analysers.routed.why.answers import answer
+    from momlint.analysers.routed.why.question import Question
     from momlint.solving.limits import GaveUp
 
     try:
-        found = answer(loaded, Question(estate, build_overlay(estate), scenario, start, goal), by, 60.0)
+        found = answer(loaded, Question(topology, build_overlay(topology), scenario, start, goal), by, 60.0)
     except GaveUp as reason:
         raise UsageError(f"{reason}; `--engine graph` needs no solver") from reason
-    title = f"topology {estate.name}: a message from {arguments.source} to {arguments.dest}"
-    query.print([title + circumstances(estate, scenario), *_as_text(found)], _as_json(estate, scenario, found))
+    title = f"topology {topology.name}: a message from {arguments.source} to {arguments.dest}"
+    query.print([title + circumstances(topology, scenario), *_as_text(found)], _as_json(topology, scenario, found))
     return exits.OK if found.arrives else exits.FINDINGS
 
 
@@ -88,8 +88,8 @@ def _listed(lines: Iterable[Line]) -> list[str]:
     return listed
 
 
-def _as_json(estate: Estate, scenario: int, found: Answer) -> dict[str, Any]:
-    colour = estate.colours[scenario].name if estate.colours_declared and scenario < len(estate.colours) else None
+def _as_json(topology: Topology, scenario: int, found: Answer) -> dict[str, Any]:
+    colour = topology.colours[scenario].name if topology.colours_declared and scenario < len(topology.colours) else None
     return {
         **({"colour": colour} if colour is not None else {}),
         "arrives": found.arrives,

@@ -1,10 +1,8 @@
-"""Keep the identity of a finding stable when its message or code changes.
+"""Keep the identity of a finding stable when its message or code changes. `moved` keeps old import paths working.
 
 Baselines, report fingerprints and ``ignore: about:`` entries store a finding's code and message as first released.
 The tables in ``messages/*.toml`` map each reworded message to its released wording. They are loaded on first use.
 """
-
-from __future__ import annotations
 
 #: A rule that took over some findings of another rule -> that other rule.
 _FORMER_CODES = {"MOM816": "MOM814"}

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from momlint.base.phrasing import counted
 from momlint.fixing.candidates import BRIDGED_CODES, Candidate, candidates
 from momlint.fixing.checker import Snapshot
 from momlint.fixing.deliveries import measure
@@ -19,7 +20,6 @@ from momlint.fixing.verification import (
 )
 from momlint.fixing.writers.form import UnsupportedEdit
 from momlint.source.patching import Unpatchable
-from momlint.words import counted
 
 #: Larger topologies get fewer trials: the total budget in analysis steps, and the minimum number of trials.
 _WORK, _MIN_TRIALS = 80_000, 24
@@ -44,7 +44,7 @@ class BridgedFixer:
             before = state
             if not self.trials.safe:
                 state = apply_repairs(self.trials, state, self._why)
-            for number in range(len(state.opened.estates)):
+            for number in range(len(state.opened.topologies)):
                 state = self._fix_topology(state, number)
             if state is before:
                 break
@@ -83,13 +83,13 @@ class BridgedFixer:
         return state
 
     def _search(self, state: Snapshot, number: int) -> FixSearch | None:
-        if number >= len(state.opened.estates):
+        if number >= len(state.opened.topologies):
             return None
-        loaded = state.opened.estates[number]
+        loaded = state.opened.topologies[number]
         pool = [one for one in candidates(loaded, state.findings) if one.is_safe or not self.trials.safe]
-        if not pool or loaded.estate is None:
+        if not pool or loaded.topology is None:
             return None
-        limit = max(_MIN_TRIALS, min(MAX_TRIALS, _WORK // (measure(loaded.estate).work + 1)))
+        limit = max(_MIN_TRIALS, min(MAX_TRIALS, _WORK // (measure(loaded.topology).work + 1)))
 
         def tries(several: tuple[Candidate, ...]) -> TrialResult | None:
             after = self._apply(state, number, several)
@@ -126,6 +126,6 @@ class BridgedFixer:
 
 def _score(state: Snapshot, number: int) -> tuple[int, int]:
     """Return the number of findings, and the loop and duplicate count of one topology."""
-    estate = state.opened.estates[number].estate
+    topology = state.opened.topologies[number].topology
     found = sum(one.code != SINGLE_POINT_OF_FAILURE for one in state.findings)
-    return found, 0 if estate is None else measure(estate).faults
+    return found, 0 if topology is None else measure(topology).faults

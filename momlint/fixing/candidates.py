@@ -13,18 +13,18 @@ from collections.abc import Callable, Iterator, Sequence
 from functools import cached_property
 from typing import TYPE_CHECKING, NamedTuple
 
-from momlint.estate.rewriting import Rewriting, route_of
+from momlint.analysers.bridged.form import Arc, Need, Relay, relay_of
+from momlint.analysers.bridged.outcomes import Outcomes
+from momlint.analysers.bridged.patterns import Constrained, Sets, TooLarge, whole
+from momlint.analysers.bridged.repairs import repairs
+from momlint.analysers.bridged.undelivered import Missing, missing
 from momlint.findings import Finding, Place, Span
 from momlint.fixing.writers import writer_for
 from momlint.fixing.writers.form import Act, Site
-from momlint.relayed.form import Arc, Need, Relay, relay_of
-from momlint.relayed.outcomes import Outcomes
-from momlint.relayed.patterns import Constrained, Sets, TooLarge, whole
-from momlint.relayed.repairs import repairs
-from momlint.relayed.undelivered import Missing, missing
+from momlint.topology.rewriting import Rewriting, route_of
 
 if TYPE_CHECKING:
-    from momlint.estate.load import LoadedEstate
+    from momlint.topology.load import LoadedTopology
 
 #: The edits that `--safe` allows.
 _SAFE = ("replace", "end_prefix", "join_port")
@@ -87,13 +87,13 @@ class Candidate(NamedTuple):
         return self.lost, len(self.steps)
 
 
-def candidates(loaded: LoadedEstate, findings: Sequence[Finding]) -> list[Candidate]:
+def candidates(loaded: LoadedTopology, findings: Sequence[Finding]) -> list[Candidate]:
     """Return the candidate fixes for each finding of a topology, most likely first."""
-    estate = loaded.estate
+    topology = loaded.topology
     has_fixes = any(one.code == "MOM803" or (one.code in _OF_CODE and one.repair is None) for one in findings)
-    if estate is None or estate.protocol != "relay" or not has_fixes:
+    if topology is None or topology.protocol != "relay" or not has_fixes:
         return []
-    sites = Sites(loaded, relay_of(estate))
+    sites = Sites(loaded, relay_of(topology))
     files = {source.file for source in loaded.sources}
     found: list[Candidate] = []
     for number, finding in enumerate(findings):
@@ -111,7 +111,7 @@ def candidates(loaded: LoadedEstate, findings: Sequence[Finding]) -> list[Candid
 class Sites:
     """Maps each link direction of a bridged topology to its source location."""
 
-    def __init__(self, loaded: LoadedEstate, relay: Relay) -> None:
+    def __init__(self, loaded: LoadedTopology, relay: Relay) -> None:
         self.loaded = loaded
         self.relay = relay
         traits = loaded.configuration.link_traits() if loaded.configuration is not None else {}
@@ -131,7 +131,7 @@ class Sites:
         """Return the source location of a directed link, or of its part at `place`."""
         place = arc.place if place is None else place
         file, span, _ = self.loaded.locate(place)
-        link = self.relay.estate.links[arc.link]
+        link = self.relay.topology.links[arc.link]
         outward: bool | None = None
         if not link.one_way:
             outward = arc.tail == link.tail
@@ -217,7 +217,7 @@ class Sites:
         others: dict[tuple[Site, str, str], Step] = {}
         for one in several:
             for change in one.changes or ():
-                if self.relay.estate.links[change.arc.link].id in self._unmodelled:
+                if self.relay.topology.links[change.arc.link].id in self._unmodelled:
                     return None
                 site = self.site(change.arc, change.place)
                 match change.kind:

@@ -7,7 +7,7 @@ from collections.abc import Collection, Iterator, Mapping
 from dataclasses import replace
 from typing import TYPE_CHECKING, NamedTuple
 
-from momlint.disciplines import complete
+from momlint.analysers.registry import complete
 from momlint.findings import Finding
 from momlint.fixing.deliveries import loses
 from momlint.fixing.verification import is_advisory, is_no_worse
@@ -15,10 +15,10 @@ from momlint.inputs.model import first_file
 from momlint.inputs.opened import Opened
 from momlint.inputs.opening import open_unit
 from momlint.lint import Options, lint_opened, merge
-from momlint.native.registry import kind_of
+from momlint.products.registry import kind_of
 
 if TYPE_CHECKING:
-    from momlint.discipline import EngineChoice
+    from momlint.analysers.interface import EngineChoice
     from momlint.lint import Unit
 
 
@@ -44,7 +44,7 @@ class Checker:
         """Parse a deployment or topology and record its files, or raise `OSError`."""
         opened = self.open(unit, contents)
         self._parsed[unit] = dict(contents), opened
-        names = {source.file for loaded in opened.estates for source in loaded.sources}
+        names = {source.file for loaded in opened.topologies for source in loaded.sources}
         self.files[unit] = frozenset(names | {first_file(unit)})
 
     def check(
@@ -74,10 +74,14 @@ class Checker:
         """Return another input in which the change adds or worsens a finding, or loses a bridged delivery."""
         for other, _ in self.sharing(unit, {name for name, data in after.items() if before.get(name) != data}):
             old, new = self.check(other, before), self.check(other, after)
-            if not is_no_worse(old.findings, new.findings) or len(old.opened.estates) != len(new.opened.estates):
+            if not is_no_worse(old.findings, new.findings) or len(old.opened.topologies) != len(new.opened.topologies):
                 return other
-            for was, now in zip(old.opened.estates, new.opened.estates, strict=True):
-                if was.estate and was.estate.protocol == "relay" and (not now.estate or loses(was.estate, now.estate)):
+            for was, now in zip(old.opened.topologies, new.opened.topologies, strict=True):
+                if (
+                    was.topology
+                    and was.topology.protocol == "relay"
+                    and (not now.topology or loses(was.topology, now.topology))
+                ):
                     return other
         return None
 

@@ -6,13 +6,13 @@ import re
 from collections.abc import Mapping
 from functools import partial
 
-from momlint.estate.rewriting import Rewriting
 from momlint.findings import Finding
 from momlint.fixing.checker import Snapshot
 from momlint.fixing.trials import Trials
 from momlint.fixing.verification import UNUSED_SUPPRESSIONS
 from momlint.fixing.writers import kind_in
 from momlint.source.patching import Patches, Unpatchable
+from momlint.topology.rewriting import Rewriting
 
 _CODES = re.compile(r"\[([^\]]*)\]")
 
@@ -23,7 +23,7 @@ def clean_up(trials: Trials, state: Snapshot) -> Snapshot:
         ("MOM105", _remove_link, UNUSED_SUPPRESSIONS),
         ("MOM109", partial(_without_comment, trials.codes), ()),
     ):
-        for loaded in state.opened.estates:
+        for loaded in state.opened.topologies:
             # An edit moves the source locations, so stop after the first topology that changes.
             files = {source.file for source in loaded.sources}
             found = [one for one in state.findings if one.code == code and one.file in files]

@@ -11,20 +11,20 @@ from collections.abc import Iterable, Iterator
 from dataclasses import replace
 from typing import TYPE_CHECKING, NamedTuple
 
+from momlint.analysers.bridged.classes import Classes, Passed, Rewritten, TopicClass
+from momlint.analysers.bridged.form import Arc, Need, Relay, relay_of
+from momlint.analysers.bridged.graph import compute_outcome
+from momlint.analysers.bridged.outcomes import Outcomes
+from momlint.analysers.bridged.patterns import Tokens, TooLarge
 from momlint.flow.affected import affected_topics
 from momlint.flow.network import Network, comparable_relays
 from momlint.flow.spread import classes_with
-from momlint.relayed.classes import Classes, Passed, Rewritten, TopicClass
-from momlint.relayed.form import Arc, Need, Relay, relay_of
-from momlint.relayed.graph import compute_outcome
-from momlint.relayed.outcomes import Outcomes
-from momlint.relayed.patterns import Tokens, TooLarge
 
 if TYPE_CHECKING:
-    from momlint.estate.resolved import Estate
+    from momlint.topology.resolved import Topology
 
 
-def loses(before: Estate, after: Estate) -> bool:
+def loses(before: Topology, after: Topology) -> bool:
     """Return whether the change loses a delivery. Return True if the comparison is too large to finish."""
     if before.syntax != after.syntax:
         return True
@@ -58,9 +58,9 @@ class Measurement(NamedTuple):
     work: int
 
 
-def measure(estate: Estate) -> Measurement:
+def measure(topology: Topology) -> Measurement:
     """Count the loops and duplicates of a topology, and the work needed to analyse it."""
-    outcomes = Outcomes(relay_of(estate), "graph")
+    outcomes = Outcomes(relay_of(topology), "graph")
     try:
         outcomes.find_faults()
     except TooLarge:
@@ -71,10 +71,10 @@ def measure(estate: Estate) -> Measurement:
     return Measurement(faults, work if outcomes.reduction is None else outcomes.size)
 
 
-def _numbered(new: Relay, before: Estate) -> Relay | None:
+def _numbered(new: Relay, before: Topology) -> Relay | None:
     """Renumber the brokers of `new` to match `before`. Return None if a broker was removed."""
     names = [broker.id for broker in before.brokers]
-    there = [broker.id for broker in new.estate.brokers]
+    there = [broker.id for broker in new.topology.brokers]
     if names == there[: len(names)]:
         return new
     if len(names) == len(there) and len(set(names) - set(there)) == 1:
@@ -159,7 +159,7 @@ def _within(several: tuple[Passed, ...], arcs: range) -> Iterator[Passed]:
 
 def _is_needed(classes: Classes, old: Relay, found: TopicClass, broker: int, topic: Rewritten) -> bool:
     """Return whether `broker` subscribes to the topic. Without declared subscriptions, every delivery counts."""
-    if old.subscriptions_unknown(broker) or old.estate.brokers[broker].external:
+    if old.subscriptions_unknown(broker) or old.topology.brokers[broker].external:
         return True
     return any(need.broker == broker and classes.meets(found, topic, need) for need in old.wanted)
 

@@ -5,15 +5,15 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator, Sequence
 from typing import TYPE_CHECKING, TypeAlias
 
-from momlint.errors import UsageError
+from momlint.analysers.routed.recovery.colours import planned_colours
+from momlint.base.errors import UsageError
 from momlint.findings import Finding
-from momlint.routed.recovery.colours import planned_colours
 from momlint.source.nodes import MappingNode, Node, ScalarNode, SequenceNode
 from momlint.source.patching import Unpatchable
 
 if TYPE_CHECKING:
-    from momlint.estate.resolved import Estate
-    from momlint.estate.rewriting import Rewriting
+    from momlint.topology.resolved import Topology
+    from momlint.topology.rewriting import Rewriting
 
 #: Formats a name as a YAML scalar.
 Quote: TypeAlias = Callable[[str], str]
@@ -23,20 +23,20 @@ _MAX_COLOURS = 200
 _MAX_TARGETS = 8
 
 
-def lacking_colours(estate: Estate) -> list[tuple[str, list[str]]]:
+def lacking_colours(topology: Topology) -> list[tuple[str, list[str]]]:
     """Return (name, failed ids) for each tolerated failure that has no colour. The names match those of `plan`."""
-    named = any(not colour.name.isdigit() for colour in estate.colours)
+    named = any(not colour.name.isdigit() for colour in topology.colours)
     try:
-        planned = planned_colours(estate, len(estate.colours) + _MAX_COLOURS, named=named)
+        planned = planned_colours(topology, len(topology.colours) + _MAX_COLOURS, named=named)
     except UsageError:
         return []
     return [
         (
             one.name,
-            [estate.links[link].id for link in one.failure.links]
-            + [estate.brokers[broker].id for broker in one.failure.brokers],
+            [topology.links[link].id for link in one.failure.links]
+            + [topology.brokers[broker].id for broker in one.failure.brokers],
         )
-        for one in planned[len(estate.colours) :]
+        for one in planned[len(topology.colours) :]
     ]
 
 
@@ -47,20 +47,20 @@ def add_colours(rewriting: Rewriting, colours: Sequence[tuple[str, list[str]]], 
     rewriting.patches(file).change_items(node, (), {len(node.children) // 2 - 1: texts})
 
 
-def takeovers(estate: Estate, finding: Finding) -> Iterator[dict[str, list[str]]]:
+def takeovers(topology: Topology, finding: Finding) -> Iterator[dict[str, list[str]]]:
     """Yield candidate failover targets for all brokers in a finding, neighbours first."""
-    names = [broker.id for broker in estate.brokers]
+    names = [broker.id for broker in topology.brokers]
     lost = finding.data.get("brokers")
     failed = finding.data.get("broker")
     if isinstance(lost, tuple):
         wrong, held = [str(one) for one in lost], {}
     elif isinstance(failed, str) and failed in names:
-        held = {failed: [names[one] for one in estate.takeover.get(names.index(failed), ()) if names[one] != failed]}
+        held = {failed: [names[one] for one in topology.takeover.get(names.index(failed), ()) if names[one] != failed]}
         wrong = [failed]
     else:
         return
     options = {
-        one: [other for other in _near(estate, names.index(one)) if other != one] for one in wrong if one in names
+        one: [other for other in _near(topology, names.index(one)) if other != one] for one in wrong if one in names
     }
     for number in range(_MAX_TARGETS):
         chosen = {}
@@ -74,13 +74,13 @@ def takeovers(estate: Estate, finding: Finding) -> Iterator[dict[str, list[str]]
             yield chosen
 
 
-def _near(estate: Estate, broker: int) -> list[str]:
+def _near(topology: Topology, broker: int) -> list[str]:
     """Return all broker names, with the neighbours of `broker` first."""
     near = {
-        link.head if link.tail == broker else link.tail for link in estate.links if broker in (link.tail, link.head)
+        link.head if link.tail == broker else link.tail for link in topology.links if broker in (link.tail, link.head)
     }
-    order = [*sorted(near), *(other for other in range(len(estate.brokers)) if other not in near)]
-    return [estate.brokers[one].id for one in order]
+    order = [*sorted(near), *(other for other in range(len(topology.brokers)) if other not in near)]
+    return [topology.brokers[one].id for one in order]
 
 
 def write_takeovers(rewriting: Rewriting, targets: dict[str, list[str]], quote: Quote) -> None:

@@ -10,7 +10,8 @@ from collections.abc import Callable, Mapping, Sequence
 from dataclasses import field
 from typing import TYPE_CHECKING
 
-from momlint.access import reason
+from momlint.base.access import reason
+from momlint.base.records import dataclass
 from momlint.findings import Finding
 from momlint.fixing.bridged import BridgedFixer
 from momlint.fixing.checker import Checker, Snapshot
@@ -21,7 +22,6 @@ from momlint.fixing.verification import fixed_findings, is_better
 from momlint.inputs.model import first_file
 from momlint.inputs.units import units_of
 from momlint.lint import Options
-from momlint.records import dataclass
 
 if TYPE_CHECKING:
     from momlint.lint import Unit

@@ -9,13 +9,13 @@ from momlint.fixing.candidates import Candidate
 from momlint.fixing.checker import Snapshot
 from momlint.fixing.deliveries import loses
 from momlint.fixing.trials import Trials
-from momlint.native.placeholders import unknown_names
+from momlint.products.placeholders import unknown_names
 from momlint.source.patching import Unpatchable
 
 
 def apply_candidates(trials: Trials, state: Snapshot, number: int, several: Sequence[Candidate]) -> Snapshot:
     """Apply candidates to the topology with index `number` and check it. Raise `Unpatchable` to refuse them."""
-    loaded = state.opened.estates[number]
+    loaded = state.opened.topologies[number]
     rewriting = trials.rewriting(state, loaded)
     for one in several:
         one.apply(rewriting)
@@ -33,7 +33,7 @@ def apply_candidates(trials: Trials, state: Snapshot, number: int, several: Sequ
     contents = {**state.contents, **made}
     opened = trials.checker.open(trials.unit, contents)
     # Compare deliveries first, because that is much faster than a full check.
-    before, after = loaded.estate, opened.estates[number].estate if len(opened.estates) > number else None
+    before, after = loaded.topology, opened.topologies[number].topology if len(opened.topologies) > number else None
     if before is None or after is None or loses(before, after):
         raise Unpatchable("the candidate fix would stop messages that are delivered now")
     changes = (*state.changes, *((step.site.file, step.description) for step in steps))

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from momlint.estate.rewriting import route_of
 from momlint.findings import Edit, Finding, Place, Repair
 from momlint.fixing.candidates import Candidate, Step
 from momlint.fixing.checker import Snapshot
@@ -14,9 +13,10 @@ from momlint.fixing.verification import UNUSED_SUPPRESSIONS, first_regression, i
 from momlint.fixing.writers.form import Site
 from momlint.inputs.model import first_file
 from momlint.source.patching import Unpatchable
+from momlint.topology.rewriting import route_of
 
 if TYPE_CHECKING:
-    from momlint.estate.load import LoadedEstate
+    from momlint.topology.load import LoadedTopology
 
 #: The maximum number of repairs in one pass.
 _MAX_REPAIRS = 100
@@ -76,11 +76,11 @@ def _within(steps: tuple[Step, ...], files: set[str]) -> set[object]:
 
 def _steps(state: Snapshot, repair: Repair) -> tuple[int, tuple[Step, ...]]:
     """Return the index of the topology that a repair changes, and the file edits that apply the repair."""
-    number = [one.index for one in state.opened.estates].index(repair.topology)
-    return number, tuple(_step(state.opened.estates[number], edit) for edit in repair.edits)
+    number = [one.index for one in state.opened.topologies].index(repair.topology)
+    return number, tuple(_step(state.opened.topologies[number], edit) for edit in repair.edits)
 
 
-def _step(loaded: LoadedEstate, edit: Edit) -> Step:
+def _step(loaded: LoadedTopology, edit: Edit) -> Step:
     def site(place: Place) -> Site:
         return Site(*loaded.locate(place)[:2], edit.outward, *route_of(place))
 

@@ -4,33 +4,33 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from momlint.estate.rewriting import NewRow, Rewriting, route_of
+from momlint.analysers.routed.overlay.super_tables import FileRows
 from momlint.fixing.route_proposals import RouteFix
 from momlint.fixing.tables import Change
 from momlint.fixing.writers.rows import CsvRows
-from momlint.routed.overlay.super_tables import FileRows
+from momlint.topology.rewriting import NewRow, Rewriting, route_of
 
 if TYPE_CHECKING:
-    from momlint.estate.resolved import Estate, RecoveryRow
+    from momlint.topology.resolved import RecoveryRow, Topology
 
 
 def write_routes(rewriting: Rewriting, fix: RouteFix) -> None:
     """Add the patches for the route changes to one destination."""
-    estate = rewriting.loaded.estate
-    assert estate is not None
+    topology = rewriting.loaded.topology
+    assert topology is not None
     changes = fix.changes
-    if estate.recovery_rows is None:
-        changes = _renamed(rewriting, estate, fix)
+    if topology.recovery_rows is None:
+        changes = _renamed(rewriting, topology, fix)
     for change in changes:
-        if estate.recovery_rows is None:
-            _rewrite_given(rewriting, estate, fix.dest, change)
+        if topology.recovery_rows is None:
+            _rewrite_given(rewriting, topology, fix.dest, change)
         else:
-            _rewrite_recovery(rewriting, estate, fix.dest, change)
+            _rewrite_recovery(rewriting, topology, fix.dest, change)
 
 
-def _rewrite_recovery(rewriting: Rewriting, estate: Estate, dest: int, change: Change) -> None:
-    brokers, order = estate.brokers, [colour.name for colour in estate.colours]
-    rows = estate.recovery_rows
+def _rewrite_recovery(rewriting: Rewriting, topology: Topology, dest: int, change: Change) -> None:
+    brokers, order = topology.brokers, [colour.name for colour in topology.colours]
+    rows = topology.recovery_rows
     assert rows is not None
     file = rewriting.loaded.documents[rows.document][0].file if isinstance(rows, FileRows) else None
     in_file = CsvRows(rewriting.patches(file)) if file is not None else None
@@ -71,25 +71,27 @@ def _line(row: RecoveryRow) -> int:
     return int(line)
 
 
-def _renamed(rewriting: Rewriting, estate: Estate, fix: RouteFix) -> tuple[Change, ...]:
+def _renamed(rewriting: Rewriting, topology: Topology, fix: RouteFix) -> tuple[Change, ...]:
     """Change the next hop in place for routes that serve only this destination. Return the remaining changes."""
-    rows = {(row.location, row.via) for row in estate.table_rows}
+    rows = {(row.location, row.via) for row in topology.table_rows}
     left = []
     for change in fix.changes:
-        row = estate.table_rows[change.number] if change.number is not None else None
+        row = topology.table_rows[change.number] if change.number is not None else None
         alone = row is not None and set(row.destinations) == {fix.dest}
         if row is not None and alone and change.via is not None and (change.location, change.via) not in rows:
-            rewriting.rename_row(row, estate.brokers[change.via].id)
+            rewriting.rename_row(row, topology.brokers[change.via].id)
             rows.add((change.location, change.via))
         else:
             left.append(change)
     return tuple(left)
 
 
-def _rewrite_given(rewriting: Rewriting, estate: Estate, dest: int, change: Change) -> None:
+def _rewrite_given(rewriting: Rewriting, topology: Topology, dest: int, change: Change) -> None:
     if change.number is not None:
-        rewriting.remove_destination(estate.table_rows[change.number], dest)
+        rewriting.remove_destination(topology.table_rows[change.number], dest)
     if change.via is not None:
-        row = next((one for one in estate.table_rows if (one.location, one.via) == (change.location, change.via)), None)
-        brokers = estate.brokers
+        row = next(
+            (one for one in topology.table_rows if (one.location, one.via) == (change.location, change.via)), None
+        )
+        brokers = topology.brokers
         rewriting.add_destination(brokers[change.location].id, brokers[change.via].id, row, brokers[dest].id)

@@ -8,15 +8,15 @@ from typing import TYPE_CHECKING, NamedTuple
 
 import numpy as np
 
+from momlint.analysers.routed.overlay.towards import Column, Towards
 from momlint.findings import Finding, Place
 from momlint.fixing.tables import Change, RouteSolver, Row, Tables
-from momlint.routed.overlay.towards import Column, Towards
 from momlint.solving.limits import GaveUp, SolverLimits
 
 if TYPE_CHECKING:
-    from momlint.estate.load import LoadedEstate
-    from momlint.estate.resolved import Estate
-    from momlint.routed.overlay.form import Overlay
+    from momlint.analysers.routed.overlay.form import Overlay
+    from momlint.topology.load import LoadedTopology
+    from momlint.topology.resolved import Topology
 
 #: The rules that a change of routes can fix.
 ROW_CODES = frozenset(f"MOM{number}" for number in (302, 303, 304, 305, 306, 403, 404, 405, 406, 408))
@@ -38,7 +38,7 @@ class Proposals:
 
     def __init__(
         self,
-        loaded: LoadedEstate,
+        loaded: LoadedTopology,
         findings: Sequence[Finding],
         selects: Callable[[str], bool],
         is_silenced: Callable[[str, int], bool],
@@ -58,14 +58,14 @@ class Proposals:
 
     def fixes(self) -> Iterator[RouteFix]:
         """Yield a fix for each destination in the findings that route changes can repair."""
-        estate = self.loaded.estate
-        if estate is None or not self._findings or not _is_whole(estate):
+        topology = self.loaded.topology
+        if topology is None or not self._findings or not _is_whole(topology):
             return
-        dests = sorted(self._destinations(estate))
+        dests = sorted(self._destinations(topology))
         if not dests:
             return
-        overlay = _overlay(estate)
-        rows = _Rows(self.loaded, estate, self._findings, self._is_silenced)
+        overlay = _overlay(topology)
+        rows = _Rows(self.loaded, topology, self._findings, self._is_silenced)
         towards = Towards(overlay)
         ways: dict[int, dict[int, Column]] = {dest: {} for dest in dests}
         for colour in range(overlay.colours):
@@ -73,14 +73,14 @@ class Proposals:
                 ways[dest][colour] = towards.column(colour, dest)
         for dest in dests:
             for only_shortest in (True, False) if self._shortest else (False,):
-                changes = self._solve(estate, overlay, rows, ways[dest], dest, only_shortest=only_shortest)
+                changes = self._solve(topology, overlay, rows, ways[dest], dest, only_shortest=only_shortest)
                 if changes is not None:
                     if changes:
                         yield RouteFix(dest, tuple(changes))
                     break
 
-    def _destinations(self, estate: Estate) -> set[int]:
-        ids = {broker.id: dense for dense, broker in enumerate(estate.brokers)}
+    def _destinations(self, topology: Topology) -> set[int]:
+        ids = {broker.id: dense for dense, broker in enumerate(topology.brokers)}
         names: set[str] = set()
         hops: set[tuple[object, object]] = set()
         for finding in self._findings:
@@ -90,24 +90,24 @@ class Proposals:
                 names.add(finding.witness.destination)
             if not destinations and "broker" not in finding.data:
                 # The finding covers all tables: no broker has a route in this colour.
-                ends = {broker for topic in estate.topics for broker in topic.subscribers}
-                names.update(broker.id for number, broker in enumerate(estate.brokers) if not ends or number in ends)
+                ends = {broker for topic in topology.topics for broker in topic.subscribers}
+                names.update(broker.id for number, broker in enumerate(topology.brokers) if not ends or number in ends)
             elif not destinations:
                 # The finding covers one hop, for every destination.
                 hops.add((finding.data.get("broker"), finding.data.get("via")))
         found = {ids[name] for name in names if name in ids}
-        brokers = estate.brokers
-        for row in estate.table_rows if hops else ():
+        brokers = topology.brokers
+        for row in topology.table_rows if hops else ():
             if (brokers[row.location].id, brokers[row.via].id) in hops:
                 found.update(row.destinations)
-        for one in (estate.recovery_rows or ()) if hops else ():
+        for one in (topology.recovery_rows or ()) if hops else ():
             if (brokers[one.location].id, brokers[one.via].id) in hops:
                 found.add(one.destination)
         return found
 
     def _solve(
         self,
-        estate: Estate,
+        topology: Topology,
         overlay: Overlay,
         rows: _Rows,
         columns: dict[int, Column],
@@ -115,15 +115,15 @@ class Proposals:
         *,
         only_shortest: bool,
     ) -> list[Change] | None:
-        computed = estate.recovery_rows is None and estate.protocol == "shortest-path"
+        computed = topology.recovery_rows is None and topology.protocol == "shortest-path"
         besides: list[Column] = []
-        if estate.recovery_rows is None:
+        if topology.recovery_rows is None:
             # These routes have no colours. Check them in normal operation, and static routes under every failure too.
             failed = np.logical_or(overlay.failed_link.any(axis=1), overlay.failed_broker.any(axis=1))
             normal = int(failed.argmin())
             if failed.all():
                 return None
-            besides = [column for colour, column in columns.items() if colour != normal] if estate.heals else []
+            besides = [column for colour, column in columns.items() if colour != normal] if topology.heals else []
             columns = {normal: columns[normal]}
         own = rows.of(dest, tuple(columns))
         if computed:
@@ -142,13 +142,13 @@ class Proposals:
             only_shortest or computed,
             computed,
             besides if computed else (),
-            estate.withdraws_rows,
+            topology.withdraws_rows,
         )
         limits = SolverLimits(_RLIMIT, time.monotonic() + self._seconds, self._seconds)
         try:
             return RouteSolver(tables).changes(limits)
         except GaveUp as reason:
-            name = estate.brokers[dest].id
+            name = topology.brokers[dest].id
             self.notes.append(f"{self.loaded.source.file}: no fix was found for messages to `{name}`: {reason}")
             return None
 
@@ -158,27 +158,27 @@ class _Rows:
 
     def __init__(
         self,
-        loaded: LoadedEstate,
-        estate: Estate,
+        loaded: LoadedTopology,
+        topology: Topology,
         findings: Iterable[Finding],
         is_silenced: Callable[[str, int], bool],
     ) -> None:
         self._loaded = loaded
-        self._estate = estate
+        self._topology = topology
         self._blamed = {(finding.file, finding.span) for finding in findings}
         self._silenced = is_silenced
 
     def of(self, dest: int, colours: tuple[int, ...]) -> list[Row]:
         """Return the routes to `dest` in the given colours. A route without colours applies to all of them."""
-        estate = self._estate
-        if estate.recovery_rows is None:
+        topology = self._topology
+        if topology.recovery_rows is None:
             return [
                 self._row(index, row.place, row.location, row.via, colours)
-                for index, row in enumerate(estate.table_rows)
+                for index, row in enumerate(topology.table_rows)
                 if dest in row.destinations and row.location != dest
             ]
         found = []
-        for index, one in enumerate(estate.recovery_rows):
+        for index, one in enumerate(topology.recovery_rows):
             if one.destination == dest and one.location != dest:
                 held = tuple(c for c in colours if (c in one.colours) != one.inverted)
                 found.append(self._row(index, one.place, one.location, one.via, held))
@@ -190,15 +190,15 @@ class _Rows:
         return Row(index, location, via, colours, fixed, (file, span) in self._blamed)
 
 
-def _is_whole(estate: Estate) -> bool:
-    if estate.recovery_file is not None and not estate.recovery_file.lower().endswith(".csv"):
+def _is_whole(topology: Topology) -> bool:
+    if topology.recovery_file is not None and not topology.recovery_file.lower().endswith(".csv"):
         return False
-    return not (estate.incomplete & _NEEDED) and not any(colour.incomplete for colour in estate.colours)
+    return not (topology.incomplete & _NEEDED) and not any(colour.incomplete for colour in topology.colours)
 
 
-def _overlay(estate: Estate) -> Overlay:
-    from momlint.routed.overlay.build import build
-    from momlint.routed.recovery.implied import implied_failures
+def _overlay(topology: Topology) -> Overlay:
+    from momlint.analysers.routed.overlay.build import build
+    from momlint.analysers.routed.recovery.implied import implied_failures
 
-    beyond = implied_failures(estate)[0] if estate.colours_declared or estate.tolerate is not None else ()
-    return build(estate, None, beyond)[0]
+    beyond = implied_failures(topology)[0] if topology.colours_declared or topology.tolerate is not None else ()
+    return build(topology, None, beyond)[0]

@@ -5,6 +5,8 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping, Sequence
 from typing import TYPE_CHECKING
 
+from momlint.analysers.routed.query_runner import QUESTION_SECONDS
+from momlint.analysers.routed.recovery.quoting import yaml_name
 from momlint.findings import Finding
 from momlint.fixing.checker import Snapshot
 from momlint.fixing.failures import add_colours, lacking_colours, takeovers, write_takeovers
@@ -12,11 +14,9 @@ from momlint.fixing.route_edits import write_routes
 from momlint.fixing.route_proposals import ROW_CODES, Proposals
 from momlint.fixing.trials import MAX_PASSES, Trials
 from momlint.fixing.verification import UNUSED_SUPPRESSIONS, first_regression, is_better
-from momlint.routed.query_runner import QUESTION_SECONDS
-from momlint.routed.recovery.quoting import yaml_name
 
 if TYPE_CHECKING:
-    from momlint.estate.load import LoadedEstate
+    from momlint.topology.load import LoadedTopology
 
 
 def fix_routed(trials: Trials, state: Snapshot) -> Snapshot:
@@ -43,8 +43,8 @@ def _fix_routes(trials: Trials, state: Snapshot) -> Snapshot:
 
 def _round(trials: Trials, state: Snapshot, also: Sequence[Finding] = ()) -> Snapshot:
     trials.revealed.clear()
-    for loaded in state.opened.estates:
-        if loaded.estate is None or loaded.problems:
+    for loaded in state.opened.topologies:
+        if loaded.topology is None or loaded.problems:
             continue
         proposals = Proposals(
             loaded,
@@ -64,11 +64,11 @@ def _round(trials: Trials, state: Snapshot, also: Sequence[Finding] = ()) -> Sna
 
 def _add_colours(trials: Trials, state: Snapshot) -> Snapshot:
     """Add a colour and its routes for each tolerated failure that has no colour."""
-    for loaded in state.opened.estates:
+    for loaded in state.opened.topologies:
         files = {source.file for source in loaded.sources}
-        if loaded.estate is None or not any(one.code == "MOM402" and one.file in files for one in state.findings):
+        if loaded.topology is None or not any(one.code == "MOM402" and one.file in files for one in state.findings):
             continue
-        lacking = lacking_colours(loaded.estate)
+        lacking = lacking_colours(loaded.topology)
         rows, notes, refusals = trials.rows, list(trials.notes), dict(trials.rejections)
         after = trials.apply(state, loaded, lambda one, new=lacking: add_colours(one, new, yaml_name))  # type: ignore[misc]
         if after is None or not lacking:
@@ -95,12 +95,12 @@ def _fix_failovers(trials: Trials, state: Snapshot) -> Snapshot:
 
 
 def _fix_failover(trials: Trials, state: Snapshot) -> Snapshot:
-    for loaded in state.opened.estates:
+    for loaded in state.opened.topologies:
         files = {source.file for source in loaded.sources}
         for finding in state.findings:
-            if finding.code != "MOM409" or finding.file not in files or loaded.estate is None:
+            if finding.code != "MOM409" or finding.file not in files or loaded.topology is None:
                 continue
-            for targets in takeovers(loaded.estate, finding):
+            for targets in takeovers(loaded.topology, finding):
                 after = trials.apply(
                     state,
                     loaded,
@@ -111,7 +111,7 @@ def _fix_failover(trials: Trials, state: Snapshot) -> Snapshot:
     return state
 
 
-def _silenced(loaded: LoadedEstate, codes: Mapping[str, str]) -> Callable[[str, int], bool]:
+def _silenced(loaded: LoadedTopology, codes: Mapping[str, str]) -> Callable[[str, int], bool]:
     """Return a predicate for whether a comment suppresses routing rules at (file, line).
 
     `codes` maps rule names to codes.

@@ -12,10 +12,10 @@ from collections.abc import Iterable, Sequence
 from dataclasses import field
 from typing import NamedTuple
 
-from momlint.records import dataclass
-from momlint.rendering import template
-from momlint.routed.overlay.form import NO_HOP
-from momlint.routed.overlay.towards import Column
+from momlint.analysers.routed.overlay.form import NO_HOP
+from momlint.analysers.routed.overlay.towards import Column
+from momlint.base.records import dataclass
+from momlint.base.rendering import template
 from momlint.solving.limits import SolverLimits
 
 

@@ -6,18 +6,18 @@ from collections import Counter
 from collections.abc import Callable, Sequence
 from typing import TYPE_CHECKING, TypeVar
 
-from momlint.estate.rewriting import Rewriting
+from momlint.analysers.routed.recovery.quoting import yaml_name
 from momlint.findings import Finding
 from momlint.fixing.checker import Checker, Snapshot
 from momlint.fixing.route_proposals import ROW_CODES
 from momlint.fixing.verification import first_regression, is_better
 from momlint.inputs.model import first_file
-from momlint.routed.recovery.quoting import yaml_name
 from momlint.source.patching import Unpatchable, comments
+from momlint.topology.rewriting import Rewriting
 
 if TYPE_CHECKING:
-    from momlint.estate.load import LoadedEstate
     from momlint.lint import Unit
+    from momlint.topology.load import LoadedTopology
 
 T = TypeVar("T")
 #: The maximum number of passes. One fix may reveal another fault.
@@ -43,11 +43,11 @@ class Trials:
         self.revealed: list[Finding] = []
         self._rejection: str | None = None
 
-    def rewriting(self, state: Snapshot, loaded: LoadedEstate) -> Rewriting:
+    def rewriting(self, state: Snapshot, loaded: LoadedTopology) -> Rewriting:
         """Start a set of edits to a topology of the snapshot."""
         return Rewriting(loaded, lambda file: self.checker.read(file, self.unit, state.contents), yaml_name)
 
-    def apply(self, state: Snapshot, loaded: LoadedEstate, edit: Callable[[Rewriting], None]) -> Snapshot | None:
+    def apply(self, state: Snapshot, loaded: LoadedTopology, edit: Callable[[Rewriting], None]) -> Snapshot | None:
         """Apply an edit and check the result. Return None if the edit cannot be written or changes nothing."""
         rewriting = self.rewriting(state, loaded)
         try:
@@ -72,7 +72,7 @@ class Trials:
     def apply_improving(
         self,
         state: Snapshot,
-        loaded: LoadedEstate,
+        loaded: LoadedTopology,
         items: Sequence[T],
         edit: Callable[[Rewriting, T], None],
         ignored: Sequence[str],
@@ -109,7 +109,7 @@ class Trials:
     def _try_items(
         self,
         state: Snapshot,
-        loaded: LoadedEstate,
+        loaded: LoadedTopology,
         items: Sequence[T],
         edit: Callable[[Rewriting, T], None],
         ignored: Sequence[str],

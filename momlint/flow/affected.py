@@ -10,11 +10,11 @@ from __future__ import annotations
 from collections import Counter, defaultdict
 from collections.abc import Hashable, Iterator, Mapping, Sequence
 
+from momlint.analysers.bridged.form import Entry
+from momlint.analysers.bridged.patterns import Tokens
+from momlint.analysers.bridged.prefixes import prefix_of
 from momlint.flow.filters import compatible
 from momlint.flow.network import NamedArc, Network, Port, behaviour, closure
-from momlint.relayed.form import Entry
-from momlint.relayed.patterns import Tokens
-from momlint.relayed.prefixes import prefix_of
 
 #: The steps of a prefix search, per filter and broker, before it stops distinguishing topics.
 _STEPS = 10

@@ -6,13 +6,13 @@ from collections import defaultdict
 from collections.abc import Collection
 from typing import NamedTuple
 
+from momlint.analysers.bridged.classes import Passed
+from momlint.analysers.bridged.form import Need
+from momlint.analysers.bridged.graph import Copy
+from momlint.analysers.bridged.repairs import repairs
+from momlint.base.phrasing import arrow
 from momlint.findings import Place
 from momlint.flow.message import REASONS, Message
-from momlint.relayed.classes import Passed
-from momlint.relayed.form import Need
-from momlint.relayed.graph import Copy
-from momlint.relayed.repairs import repairs
-from momlint.words import arrow
 
 
 class Cause(NamedTuple):
@@ -40,7 +40,7 @@ def explain(message: Message, goal: int) -> Explanation:
     names = relay.names
     path = _shortest_path(message, goal, ())
     if not path:
-        need = Need(goal, None, "", relay.estate.place)
+        need = Need(goal, None, "", relay.topology.place)
         obstacles = repairs(relay, message.classes.sets, origin, message.topic_class.example, [need]).get(need, ())
         lines = [Cause(one.place, arrow((names[one.tail], names[one.head])), REASONS[one.kind]) for one in obstacles]
         return Explanation([], lines, [])

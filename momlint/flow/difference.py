@@ -11,16 +11,16 @@ from collections import defaultdict
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from typing import NamedTuple
 
-from momlint.changes import FlowChange, FlowKind
-from momlint.estate import Estate
+from momlint.analysers.bridged import prefixes
+from momlint.analysers.bridged.classes import Classes, Rewritten
+from momlint.analysers.bridged.form import Need, Relay
+from momlint.analysers.bridged.patterns import Constrained, Constraint, Tokens, whole
 from momlint.flow.affected import affected_topics
 from momlint.flow.filters import Filters, Partition, intersection, prefix_of
 from momlint.flow.network import Network, comparable_relays
 from momlint.flow.spread import Spread, finite, spreads
-from momlint.relayed import prefixes
-from momlint.relayed.classes import Classes, Rewritten
-from momlint.relayed.form import Need, Relay
-from momlint.relayed.patterns import Constrained, Constraint, Tokens, whole
+from momlint.report.change_records import FlowChange, FlowKind
+from momlint.topology import Topology
 
 
 class _Effect(NamedTuple):
@@ -68,13 +68,13 @@ class _Version:
     def may_subscribe(self, broker: str) -> bool:
         """Return whether a broker's subscriptions are unknown."""
         number = self.index[broker]
-        return self.relay.subscriptions_unknown(number) or self.relay.estate.brokers[number].external
+        return self.relay.subscriptions_unknown(number) or self.relay.topology.brokers[number].external
 
 
 class Difference:
     """Compares two bridged topologies of one topic syntax. `renamed` maps old broker names to new ones."""
 
-    def __init__(self, old: Estate, new: Estate, renamed: Mapping[str, str]) -> None:
+    def __init__(self, old: Topology, new: Topology, renamed: Mapping[str, str]) -> None:
         before, after = comparable_relays(old, new)
         self._old, self._new = _Version(before, renamed), _Version(after, {})
         self._filters = Filters(self._new.relay.language)

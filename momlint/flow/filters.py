@@ -8,10 +8,10 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence, Set
 from functools import cache
 
-from momlint.changes import Topics
-from momlint.relayed.classes import Rewritten
-from momlint.relayed.patterns import Constrained, Constraint, Language, Sets, Tokens, beginning, whole
-from momlint.relayed.prefixes import PrefixIndex
+from momlint.analysers.bridged.classes import Rewritten
+from momlint.analysers.bridged.patterns import Constrained, Constraint, Language, Sets, Tokens, beginning, whole
+from momlint.analysers.bridged.prefixes import PrefixIndex
+from momlint.report.change_records import Topics
 
 #: The wildcards for one level and for many. Kafka's apply to characters.
 _WILDCARDS = {"mqtt": "+#", "amqp": "*#", "nats": "*>", "jms": "*>", "kafka": "?*"}

@@ -33,12 +33,12 @@ Matches: TypeAlias = dict[tuple[Topology, Topology], dict[str, str]]
 
 #: The keys that identify a broker, best first. True allows one broker to match several variants of itself.
 _KEYS: tuple[tuple[Callable[[_Broker], object], bool], ...] = (
-    (lambda one: (one.file, one.name, one.topology.estate.name), False),
-    (lambda one: (one.file, one.name, one.topology.estate.name.partition(":")[2]), False),
+    (lambda one: (one.file, one.name, one.topology.topology.name), False),
+    (lambda one: (one.file, one.name, one.topology.topology.name.partition(":")[2]), False),
     (lambda one: (one.file, one.name), True),
-    (lambda one: (one.name, one.topology.estate.name), False),
+    (lambda one: (one.name, one.topology.topology.name), False),
     (lambda one: (one.name, os.path.dirname(one.file)), False),
-    (lambda one: (one.name, one.topology.bridged, one.topology.estate.syntax), False),
+    (lambda one: (one.name, one.topology.bridged, one.topology.topology.syntax), False),
     # A broker's own configuration file identifies it even if its name changes.
     (lambda one: one.file if one.topology.opened.deployment else one, False),
 )
@@ -67,7 +67,7 @@ def match(old: Version, new: Version) -> Matches:
 
 def _brokers(version: Version) -> Iterator[_Broker]:
     for topology in version.topologies:
-        for broker in topology.estate.brokers:
+        for broker in topology.topology.brokers:
             if not (broker.external and topology.opened.deployment):
                 file, _ = real_location(topology.opened, *topology.loaded.locate(broker.place)[:2])
                 yield _Broker(topology, broker.id, os.path.relpath(file, version.root))

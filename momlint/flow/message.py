@@ -8,11 +8,11 @@ from dataclasses import replace
 from functools import cached_property
 from typing import Literal, NamedTuple
 
+from momlint.analysers.bridged.classes import Classes, Passed, Rewritten
+from momlint.analysers.bridged.form import Need, Relay
+from momlint.analysers.bridged.graph import Copy, Guards, compute_outcome, sends
+from momlint.analysers.bridged.patterns import whole
 from momlint.findings import Place
-from momlint.relayed.classes import Classes, Passed, Rewritten
-from momlint.relayed.form import Need, Relay
-from momlint.relayed.graph import Copy, Guards, compute_outcome, sends
-from momlint.relayed.patterns import whole
 
 #: The reasons why a link does not forward a message.
 REASONS = {
@@ -73,7 +73,7 @@ class Message:
     """A message published at broker index `origin`. The constructor raises `TooLarge`."""
 
     def __init__(self, relay: Relay, origin: int, topic: str) -> None:
-        publication = Need(origin, relay.language.topic(topic), topic, relay.estate.place)
+        publication = Need(origin, relay.language.topic(topic), topic, relay.topology.place)
         self.relay = replace(relay, published=(publication,))
         self.classes = Classes(self.relay)
         (self.topic_class,) = self.classes.of(origin)
@@ -163,18 +163,18 @@ class Message:
             "once": guard.once,
         }
         reason = next(reason for reason, holds in applies.items() if holds)
-        places = {"transit": relay.estate.brokers[copy.broker].place, "hops": arc.place, "demand": arc.place}
+        places = {"transit": relay.topology.brokers[copy.broker].place, "hops": arc.place, "demand": arc.place}
         return places.get(reason, entry.place), reason
 
     def _describe(self, number: int, topic: Rewritten) -> tuple[str, str, str, str]:
         arc, names = self.relay.arcs[number], self.relay.names
-        return names[arc.tail], names[arc.head], self._name(topic), self.relay.estate.links[arc.link].id
+        return names[arc.tail], names[arc.head], self._name(topic), self.relay.topology.links[arc.link].id
 
     def _name(self, topic: Rewritten) -> str:
         return self.relay.language.text(self.topic_class.called(topic))
 
     def _subscribed(self, broker: int, topic: Rewritten) -> bool | None:
-        if self.relay.subscriptions_unknown(broker) or self.relay.estate.brokers[broker].external:
+        if self.relay.subscriptions_unknown(broker) or self.relay.topology.brokers[broker].external:
             return None
         needs = (need for need in self.relay.wanted if need.broker == broker)
         return any(self.classes.meets(self.topic_class, topic, need) for need in needs)

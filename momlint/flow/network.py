@@ -9,12 +9,12 @@ from collections import Counter, defaultdict
 from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
 from typing import NamedTuple, TypeAlias
 
-from momlint.estate import Estate
-from momlint.estate.resolved import NOWHERE
+from momlint.analysers.bridged.form import Arc, Entry, Need, Relay, relay_of
+from momlint.analysers.bridged.patterns import Tokens
+from momlint.analysers.bridged.prefixes import PrefixIndex, prefix_after, prefix_of
 from momlint.flow.filters import compatible
-from momlint.relayed.form import Arc, Entry, Need, Relay, relay_of
-from momlint.relayed.patterns import Tokens
-from momlint.relayed.prefixes import PrefixIndex, prefix_after, prefix_of
+from momlint.topology import Topology
+from momlint.topology.resolved import NOWHERE
 
 #: The topics with a prefix at a named broker.
 Port: TypeAlias = tuple[str, Tokens]
@@ -33,7 +33,7 @@ class NamedArc(NamedTuple):
     entries: tuple[Entry, ...]
 
 
-def comparable_relays(old: Estate, new: Estate) -> list[Relay]:
+def comparable_relays(old: Topology, new: Topology) -> list[Relay]:
     """Build the relays of two versions so that both split topics into tokens in the same way."""
     relays = [relay_of(old), relay_of(new)]
     glued, dollars = any(one.language.glued for one in relays), any(one.language.dollars for one in relays)
@@ -64,7 +64,7 @@ class Network:
             self._arriving[self.arcs[arc].head].add(prefix_after(entry), number)
 
     def _named_arcs(self) -> Iterator[NamedArc]:
-        links = self.relay.estate.links
+        links = self.relay.topology.links
         uses = Counter(link.id for link in links)
         for arc in self.relay.arcs:
             link = links[arc.link]
@@ -78,7 +78,7 @@ class Network:
         number, relay = self.index.get(broker), self.relay
         if number is None:
             return None
-        external = relay.estate.brokers[number].external
+        external = relay.topology.brokers[number].external
         return relay.guards[number], external, relay.subscriptions_unknown(number), relay.asks
 
     def identity(self, broker: str) -> str | None:

@@ -6,14 +6,14 @@ from collections import defaultdict
 from collections.abc import Callable, Iterable, Sequence
 from typing import NamedTuple
 
-from momlint.changes import FLOW_KINDS, DeploymentChanges, FlowChange, Review
-from momlint.clock import limited
+from momlint.analysers.bridged.analyser import SECONDS
+from momlint.analysers.bridged.patterns import TooLarge
+from momlint.base.clock import limited
+from momlint.base.phrasing import listed
 from momlint.flow.difference import Difference
 from momlint.flow.matching import Matches
 from momlint.flow.topology import Topology
-from momlint.relayed.discipline import SECONDS
-from momlint.relayed.patterns import TooLarge
-from momlint.words import listed
+from momlint.report.change_records import FLOW_KINDS, DeploymentChanges, FlowChange, Review
 
 
 class _Task(NamedTuple):
@@ -39,20 +39,20 @@ def review(
     tasks: list[_Task] = []
     for group in related([*olds, *news], matches):
         before, after = [one for one in group if one in olds], [one for one in group if one in news]
-        section = DeploymentChanges((after if len(after) == 1 else before or after)[0].estate.name)
+        section = DeploymentChanges((after if len(after) == 1 else before or after)[0].topology.name)
         result.deployments.append(section)
         pairs = {pair: shared for pair, shared in matches.items() if pair[0] in before}
         differences: dict[Topology, Difference] = {}
         for (old, new), shared in pairs.items():
             if not old.bridged and not new.bridged:
-                from momlint.routed.difference import compare
+                from momlint.analysers.routed.difference import compare
 
-                section.routed.append(compare(old.estate, new.estate, progress))
-            elif old.bridged != new.bridged or old.estate.syntax != new.estate.syntax:
+                section.routed.append(compare(old.topology, new.topology, progress))
+            elif old.bridged != new.bridged or old.topology.syntax != new.topology.syntax:
                 reason = "the routing protocol or topic syntax changed"
                 result.undecided.append(f"messages from {listed([*shared.values()])} in `{section.name}`: {reason}")
             else:
-                difference = differences[old] = differences[new] = Difference(old.estate, new.estate, shared)
+                difference = differences[old] = differences[new] = Difference(old.topology, new.topology, shared)
                 tasks += [
                     _Task(section, difference, name, ignored=_compared_elsewhere(name, old, new, pairs))
                     for name in shared.values()
@@ -68,7 +68,7 @@ def review(
             names = [name for name in one.brokers if name not in matched]
             (section.removed if is_old else section.added).extend(names)
             if names and one.bridged:
-                difference = differences.get(one) or Difference(one.estate, one.estate, {})
+                difference = differences.get(one) or Difference(one.topology, one.topology, {})
                 tasks += [_Task(section, difference, name, is_old, not is_old) for name in names]
     _run(tasks, result, progress)
     return result

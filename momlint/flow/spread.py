@@ -9,12 +9,12 @@ from dataclasses import replace
 from functools import lru_cache
 from typing import NamedTuple
 
-from momlint.changes import Topics
+from momlint.analysers.bridged.classes import Classes, Rewritten, Shape, TopicClass
+from momlint.analysers.bridged.form import Need, Relay
+from momlint.analysers.bridged.graph import compute_outcome
+from momlint.analysers.bridged.patterns import Constrained, Constraint, Item, Pattern, Tokens, whole
 from momlint.flow.filters import Filters, Partition
-from momlint.relayed.classes import Classes, Rewritten, Shape, TopicClass
-from momlint.relayed.form import Need, Relay
-from momlint.relayed.graph import compute_outcome
-from momlint.relayed.patterns import Constrained, Constraint, Item, Pattern, Tokens, whole
+from momlint.report.change_records import Topics
 
 
 class Spread(NamedTuple):
@@ -90,7 +90,7 @@ def finite(copies: float) -> int | None:
 
 def travelling(relay: Relay, origin: int, goal: str | None) -> tuple[list[Travelling], bool]:
     """Return the topics that can travel from `origin` to `goal` or to any other broker, and whether any topic loops."""
-    relay = replace(relay, published=(Need(origin, None, "", relay.estate.place),))
+    relay = replace(relay, published=(Need(origin, None, "", relay.topology.place),))
     parts = [*spreads(Classes(relay), origin, relay.names)]
     groups: dict[tuple[str, Rewritten, float], set[int]] = defaultdict(set)
     for number, part in enumerate(parts):

@@ -6,12 +6,12 @@ from collections.abc import Iterable
 from typing import TYPE_CHECKING, NamedTuple
 
 from momlint.inputs.overview import gaps, real_location
-from momlint.secrets import mask_lines
+from momlint.report.masking import mask_lines
 
 if TYPE_CHECKING:
-    from momlint.estate import LoadedEstate
     from momlint.findings import Place, Span
     from momlint.inputs.opened import Opened
+    from momlint.topology import LoadedTopology
 
 
 class SourceLine(NamedTuple):
@@ -30,18 +30,18 @@ class SourceLine(NamedTuple):
 class Topology:
     """A topology with brokers, and the input that it was read from."""
 
-    def __init__(self, opened: Opened, loaded: LoadedEstate) -> None:
-        assert loaded.estate is not None
+    def __init__(self, opened: Opened, loaded: LoadedTopology) -> None:
+        assert loaded.topology is not None
         self.opened = opened
         self.loaded = loaded
-        self.estate = loaded.estate
-        self.bridged = self.estate.protocol == "relay"
-        self.brokers = [broker.id for broker in self.estate.brokers]
+        self.topology = loaded.topology
+        self.bridged = self.topology.protocol == "relay"
+        self.brokers = [broker.id for broker in self.topology.brokers]
         self._masked: dict[str, list[str]] = {}
 
     def is_called(self, name: str) -> bool:
         """Return whether `name` is the name of the topology or of its deployment."""
-        return name in (self.estate.name, self.opened.deployment and self.opened.deployment.name)
+        return name in (self.topology.name, self.opened.deployment and self.opened.deployment.name)
 
     def line(self, place: Place) -> SourceLine:
         """Return the source line of a topology entry."""
@@ -54,7 +54,7 @@ class Topology:
 
 def topologies_of(units: Iterable[Opened]) -> list[Topology]:
     """Return the topologies that have brokers."""
-    return [Topology(unit, one) for unit in units for one in unit.estates if one.estate and one.estate.brokers]
+    return [Topology(unit, one) for unit in units for one in unit.topologies if one.topology and one.topology.brokers]
 
 
 def unread_input(units: Iterable[Opened], selected: Iterable[Topology]) -> list[str]:
@@ -62,16 +62,18 @@ def unread_input(units: Iterable[Opened], selected: Iterable[Topology]) -> list[
     chosen = {id(one.loaded) for one in selected}
     found: list[str] = []
     for unit in units:
-        own = [one for one in unit.estates if id(one) in chosen]
+        own = [one for one in unit.topologies if id(one) in chosen]
         if not own and topologies_of([unit]):
             continue
-        problems = [*gaps(unit, [*own, *(one for one in unit.estates if not (one.estate and one.estate.brokers))])]
+        problems = [
+            *gaps(unit, [*own, *(one for one in unit.topologies if not (one.topology and one.topology.brokers))])
+        ]
         found += [f"{one.file}:{one.span.start.line}: {one.message}" for one in problems]
         if not problems:
             found += [
                 f"{one.source.file}: `{section}` has errors"
                 for one in own
-                if one.estate is not None
-                for section in sorted(one.estate.incomplete)
+                if one.topology is not None
+                for section in sorted(one.topology.incomplete)
             ]
     return [*dict.fromkeys(found)]

@@ -5,19 +5,19 @@ from __future__ import annotations
 import os
 from collections.abc import Sequence
 
-from momlint.access import Access
-from momlint.inputs.formats.model import Project, Service
-from momlint.inputs.formats.scripts.containers import evaluate_containers
+from momlint.base.access import Access
+from momlint.base.read_cache import Parsed, caching, once_per_run
+from momlint.formats.env_variables import parse_env
+from momlint.formats.model import Project, Service
+from momlint.formats.scripts.containers import evaluate_containers
 from momlint.inputs.kinds import FORMATS
 from momlint.inputs.model import Workspace
-from momlint.inputs.variables import parse_env
-from momlint.native.context import Context
-from momlint.native.example_values import mark_examples
-from momlint.native.form import NativeFile
-from momlint.native.product import load
-from momlint.native.reading import read_config, read_container
-from momlint.native.versions import CURRENT, Version
-from momlint.read_cache import Parsed, caching, once_per_run
+from momlint.products.context import Context
+from momlint.products.example_values import mark_examples
+from momlint.products.form import NativeFile
+from momlint.products.product import load
+from momlint.products.reading import read_config, read_container
+from momlint.products.versions import CURRENT, Version
 from momlint.source.files import File, RecordingFiles, RepositoryFiles
 
 #: What grouping has parsed: projects by package; brokers by file and siblings or package and service.

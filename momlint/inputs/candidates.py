@@ -9,18 +9,18 @@ from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from functools import partial
 
+from momlint.base.read_cache import real_path
+from momlint.formats.model import Project, Service
 from momlint.inputs.brokers import BROKERS, read_loose, read_service
-from momlint.inputs.formats.model import Project, Service
 from momlint.inputs.kinds import DOCUMENT, TOPOLOGY
 from momlint.inputs.model import LooseFile, Package, Workspace, attempt, enclosing_folders
 from momlint.inputs.packages import read_packages
-from momlint.native.addresses import is_loopback
-from momlint.native.endpoints import Endpoint, PeerKey, Placement, Resolution
-from momlint.native.form import NativeFile
-from momlint.native.naming import host_names_of, split_variant, stem_of
-from momlint.native.registry import PRODUCTS, may_be_native
-from momlint.native.resolving import AddressIndex
-from momlint.read_cache import real_path
+from momlint.products.addresses import is_loopback
+from momlint.products.endpoints import Endpoint, PeerKey, Placement, Resolution
+from momlint.products.form import NativeFile
+from momlint.products.naming import host_names_of, split_variant, stem_of
+from momlint.products.registry import PRODUCTS, may_be_native
+from momlint.products.resolving import AddressIndex
 from momlint.source.collector import collector_paused
 
 

@@ -7,24 +7,24 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 from functools import partial
 
-from momlint.estate.load import LoadedEstate, load_configuration
 from momlint.findings import Problem
+from momlint.formats.model import Project
 from momlint.inputs.brokers import BROKERS, PROJECTS, read_loose, read_projects, read_service
-from momlint.inputs.formats.model import Project
 from momlint.inputs.model import Deployment, LooseFile, Package, Workspace
 from momlint.inputs.opened import Assumption, Opened
 from momlint.inputs.optional_fragments import has_optional_fragments, without_optional_fragments
 from momlint.inputs.routers import networks
-from momlint.native.comments import LineComments
-from momlint.native.components import connected
-from momlint.native.endpoints import PeerKey, Resolution
-from momlint.native.form import NativeFile
-from momlint.native.joining import Joined, join
-from momlint.native.registry import as_utf8
+from momlint.products.comments import LineComments
+from momlint.products.components import connected
+from momlint.products.endpoints import PeerKey, Resolution
+from momlint.products.form import NativeFile
+from momlint.products.joining import Joined, join
+from momlint.products.registry import as_utf8
 from momlint.source import Source
 from momlint.source.continuation import continuation
 from momlint.source.decoding import Text, decode
 from momlint.source.suppressions import find_suppressions
+from momlint.topology.load import LoadedTopology, load_configuration
 
 
 def open_deployment(
@@ -55,18 +55,18 @@ def open_deployment(
     origins = {name: origin for project in projects for name, origin in project.origins.items()}
     origins.update(item for native in natives for item in native.origins.items())
     read_only = {*origins, *(file for project in projects for file in project.texts)}
-    estates = []
+    topologies = []
     for index, joined in enumerate(parts):
         name = deployment.name if len(parts) == 1 else f"{deployment.name}/{_part_name(joined, parts)}"
-        estates.append(load_configuration(joined, workspace.access(deployment.files[0]), name, index))
-        estates[-1].kinds.update(dict.fromkeys(read_only, deployment.grouped_by))
-    estates += _packaging(deployment, projects, workspace, len(estates))
-    if estates[-1].estate is None and estates[-1].problems:
-        for loaded in estates:
-            if loaded.estate is not None and loaded.estate.protocol != "relay":
-                loaded.estate.incomplete |= {"links"}  # Unread packaging may link the routers.
+        topologies.append(load_configuration(joined, workspace.access(deployment.files[0]), name, index))
+        topologies[-1].kinds.update(dict.fromkeys(read_only, deployment.grouped_by))
+    topologies += _packaging(deployment, projects, workspace, len(topologies))
+    if topologies[-1].topology is None and topologies[-1].problems:
+        for loaded in topologies:
+            if loaded.topology is not None and loaded.topology.protocol != "relay":
+                loaded.topology.incomplete |= {"links"}  # Unread packaging may link the routers.
     assuming = partial(open_deployment, deployment, workspace, skip_optional=skip_optional)
-    opened = Opened(estates[0].source, estates, [], deployment, dict(enumerate(parts)), origins, assuming)
+    opened = Opened(topologies[0].source, topologies, [], deployment, dict(enumerate(parts)), origins, assuming)
     if not skip_optional and any(map(has_optional_fragments, projects)):
         opened.without_optional = partial(assuming, skip_optional=True)
     return opened
@@ -126,7 +126,7 @@ def _part_name(joined: Joined, parts: Sequence[Joined]) -> str:
 
 def _packaging(
     deployment: Deployment, projects: Sequence[Project], workspace: Workspace, index: int
-) -> Iterator[LoadedEstate]:
+) -> Iterator[LoadedTopology]:
     """Yield a deployment's packaging files, such as Compose files, and their problems.
 
     They form one entry without a topology. Nothing is yielded if there are none.
@@ -137,7 +137,7 @@ def _packaging(
         texts.update(project.texts or {project.file: Text("")})
         problems += [replace(one, file=one.file or project.file) for one in project.problems]
     for file in deployment.unread:
-        from momlint.inputs.formats.documents.unread import find_in_input
+        from momlint.formats.documents.unread import find_in_input
 
         data = as_utf8(workspace.access(file).read(file))
         texts[file] = decode(data)[0]
@@ -145,7 +145,7 @@ def _packaging(
             problems += find_in_input(file, data, built=any(file in project.texts for project in projects))
     sources = [_source(file, text) for file, text in texts.items()]
     if sources:
-        yield LoadedEstate(sources[0], index, workspace.access(sources[0].file), problems=problems, sources=sources)
+        yield LoadedTopology(sources[0], index, workspace.access(sources[0].file), problems=problems, sources=sources)
 
 
 def _source(file: str, text: Text) -> Source:

@@ -12,13 +12,13 @@ import re
 import stat
 from collections.abc import Callable, Iterable, Iterator, Sequence
 
-from momlint.access import MAX_MEGABYTES, MEGABYTE, Access, read_start, reason
+from momlint.base.access import MAX_MEGABYTES, MEGABYTE, Access, read_start, reason
+from momlint.base.read_cache import keep_content, real_path
 from momlint.inputs.ignored import HOW_TO_CHECK, IGNORED, ignored_configs
 from momlint.inputs.kinds import TOPOLOGY, TOPOLOGY_SUFFIXES, UNREAD, classify, has_topology_name, may_be_input
 from momlint.inputs.walking import Walk, slashed
-from momlint.native.nats import may_be_config
-from momlint.native.registry import PRODUCTS, kind_of, may_be_native
-from momlint.read_cache import keep_content, real_path
+from momlint.products.nats import may_be_config
+from momlint.products.registry import PRODUCTS, kind_of, may_be_native
 
 #: The path that stands for standard input.
 STDIN = "-"

@@ -5,10 +5,10 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Sequence
 from itertools import pairwise
 
-from momlint.native.discovery import Member, segments
-from momlint.native.endpoints import Endpoint
-from momlint.native.form import NativeFile
-from momlint.native.naming import stem_of
+from momlint.products.discovery import Member, segments
+from momlint.products.endpoints import Endpoint
+from momlint.products.form import NativeFile
+from momlint.products.naming import stem_of
 
 
 def discovery_edges(endpoints: Iterable[Endpoint]) -> Iterator[tuple[str, str]]:

@@ -11,9 +11,9 @@ from itertools import pairwise
 from momlint.inputs.discovery_edges import discovery_edges
 from momlint.inputs.model import Workspace, enclosing_folders
 from momlint.inputs.routers import router_peers, takes_part
-from momlint.native.endpoints import Endpoint, PeerKey, Resolution
-from momlint.native.labels import VARIANT_WORDS
-from momlint.native.naming import stem_of
+from momlint.products.endpoints import Endpoint, PeerKey, Resolution
+from momlint.products.labels import VARIANT_WORDS
+from momlint.products.naming import stem_of
 
 Peers = Mapping[Endpoint, Mapping[PeerKey, Resolution]]
 

@@ -6,7 +6,7 @@ import contextlib
 import os
 import struct
 
-from momlint.access import MAX_MEGABYTES, MEGABYTE, read_regular
+from momlint.base.access import MAX_MEGABYTES, MEGABYTE, read_regular
 
 _HEADER, _STAT_BYTES = struct.Struct(">4sII"), 40
 _EXTENDED, _NAME_LENGTH = 0x4000, 0xFFF

@@ -13,7 +13,7 @@ from collections.abc import Callable, Container
 from functools import cached_property, lru_cache
 from typing import NamedTuple
 
-from momlint.access import read_regular
+from momlint.base.access import read_regular
 
 #: Limits on a file's size and on the wildcards of one rule. pathspec's regular expressions backtrack at each wildcard.
 MAX_BYTES, MAX_WILDCARDS = 200_000, 3

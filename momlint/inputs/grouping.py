@@ -11,18 +11,18 @@ from collections import Counter, defaultdict
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import replace
 
+from momlint.base.read_cache import real_path
 from momlint.inputs.candidates import Candidate, collect, resolve
 from momlint.inputs.edges import Peers, joined_slots, own_folder
 from momlint.inputs.ignored import IGNORED
 from momlint.inputs.kinds import FORMATS, UNREAD
 from momlint.inputs.model import Deployment, LooseFile, Package, Workspace, attempt, enclosing_folders
-from momlint.native.components import connected
-from momlint.native.endpoints import Endpoint, Resolution
-from momlint.native.form import NativeFile
-from momlint.native.labels import VARIANT_WORDS, reserve
-from momlint.native.naming import COMMON_WORDS, host_names_of, stem_of, unique_names
-from momlint.native.registry import PRODUCTS
-from momlint.read_cache import real_path
+from momlint.products.components import connected
+from momlint.products.endpoints import Endpoint, Resolution
+from momlint.products.form import NativeFile
+from momlint.products.labels import VARIANT_WORDS, reserve
+from momlint.products.naming import COMMON_WORDS, host_names_of, stem_of, unique_names
+from momlint.products.registry import PRODUCTS
 
 
 def deployments_of(kinds: Mapping[str, str], claimed: Collection[str], workspace: Workspace) -> list[Deployment]:
@@ -180,7 +180,7 @@ def _former_names(endpoints: Sequence[Endpoint]) -> dict[str, str]:
 
 def _has_gaps(file: str, workspace: Workspace) -> bool:
     """Return whether a packaging file sets up links in a way that its reader does not cover."""
-    from momlint.inputs.formats.documents.unread import find_in_input
+    from momlint.formats.documents.unread import find_in_input
 
     return attempt(lambda: find_in_input(file, workspace.access(file).read(file)), workspace) != []
 

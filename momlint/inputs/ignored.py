@@ -8,11 +8,11 @@ from collections.abc import Callable, Iterator, Sequence
 from itertools import islice
 from typing import Final
 
-from momlint.access import read_start
+from momlint.base.access import read_start
+from momlint.base.phrasing import listed
 from momlint.inputs.kinds import has_topology_name
 from momlint.inputs.walking import Walk, slashed
-from momlint.native.registry import kind_of, may_be_native
-from momlint.words import listed
+from momlint.products.registry import kind_of, may_be_native
 
 #: The kind of a configuration or topology file that is not checked, because Git ignores it.
 IGNORED: Final = "ignored"

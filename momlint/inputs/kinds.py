@@ -6,9 +6,9 @@ import os
 import re
 from typing import Final, NamedTuple
 
-from momlint.inputs.formats import documents
-from momlint.native.product import load
-from momlint.native.registry import as_utf8, kind_of, may_be_native
+from momlint.formats import documents
+from momlint.products.product import load
+from momlint.products.registry import as_utf8, kind_of, may_be_native
 
 TOPOLOGY: Final = "topology"
 #: The kind of a file that could define links and has no reader.
@@ -38,48 +38,44 @@ _YAML: Final = (".yaml", ".yml")
 FORMATS: Final = {
     "cloudformation": Format(
         (*_YAML, ".json", ".template"),
-        "momlint.inputs.formats.cloudformation:detect",
-        "momlint.inputs.formats.cloudformation.projects:read",
+        "momlint.formats.cloudformation:detect",
+        "momlint.formats.cloudformation.projects:read",
     ),
     "ansible": Format(
         _YAML,
-        "momlint.inputs.formats.ansible:detect",
-        "momlint.inputs.formats.ansible.projects:read",
+        "momlint.formats.ansible:detect",
+        "momlint.formats.ansible.projects:read",
         reads_together=True,
     ),
-    "compose": Format(_YAML, "momlint.inputs.formats.compose:detect", "momlint.inputs.formats.compose.projects:read"),
-    "ecs": Format((".json",), "momlint.inputs.formats.ecs:detect", "momlint.inputs.formats.ecs.projects:read"),
-    "helm": Format(
-        _YAML, "momlint.inputs.formats.helm:detect", "momlint.inputs.formats.helm.releases:read", renders=True
-    ),
+    "compose": Format(_YAML, "momlint.formats.compose:detect", "momlint.formats.compose.projects:read"),
+    "ecs": Format((".json",), "momlint.formats.ecs:detect", "momlint.formats.ecs.projects:read"),
+    "helm": Format(_YAML, "momlint.formats.helm:detect", "momlint.formats.helm.releases:read", renders=True),
     "kubernetes": Format(
         (*_YAML, ".json", "kustomization"),
-        "momlint.inputs.formats.kubernetes:detect",
-        "momlint.inputs.formats.kubernetes.projects:read",
+        "momlint.formats.kubernetes:detect",
+        "momlint.formats.kubernetes.projects:read",
         joins_roots=True,
         reads_together=True,
         renders=True,
     ),
     "terraform": Format(
         (".tf", ".tofu", ".tfvars", ".tfvars.json"),
-        "momlint.inputs.formats.terraform:detect",
-        "momlint.inputs.formats.terraform.reading:read",
+        "momlint.formats.terraform:detect",
+        "momlint.formats.terraform.reading:read",
         joins_roots=True,
         reads_together=True,
     ),
     "helm-values": Format(
         _YAML,
-        "momlint.inputs.formats.kubernetes.operators.nats_chart:detect",
-        "momlint.inputs.formats.kubernetes.operators.nats_chart.projects:read",
+        "momlint.formats.kubernetes.operators.nats_chart:detect",
+        "momlint.formats.kubernetes.operators.nats_chart.projects:read",
     ),
-    DOCUMENT: Format(
-        documents.SUFFIXES, "momlint.inputs.formats.documents:detect", "momlint.inputs.formats.documents.projects:read"
-    ),
+    DOCUMENT: Format(documents.SUFFIXES, "momlint.formats.documents:detect", "momlint.formats.documents.projects:read"),
     # A script may have no suffix.
-    "script": Format(("",), "momlint.inputs.formats.scripts:detect", "momlint.inputs.formats.scripts.projects:read"),
+    "script": Format(("",), "momlint.formats.scripts:detect", "momlint.formats.scripts.projects:read"),
 }
 
-_MAY_BE_UNREAD, _FIND_UNREAD = "momlint.inputs.formats.unread:may_matter", "momlint.inputs.formats.unread:find"
+_MAY_BE_UNREAD, _FIND_UNREAD = "momlint.formats.unread:may_matter", "momlint.formats.unread:find"
 _TOPOLOGY_NAMES = ("topology.yaml", "topology.yml")
 TOPOLOGY_SUFFIXES = (".mom.yaml", ".mom.yml")
 # The first line with content. It sets the indentation of the top level.

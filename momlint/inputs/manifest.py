@@ -6,27 +6,27 @@ from collections.abc import Callable, Mapping
 from dataclasses import replace
 from functools import partial
 
-from momlint.access import Refused
-from momlint.estate.files import directory, is_address
-from momlint.estate.files import join as join_path
-from momlint.estate.load import LoadedEstate, Reject, config_place, version_place
+from momlint.base.access import Refused
 from momlint.findings import Place
 from momlint.inputs.brokers import read_loose
 from momlint.inputs.model import Workspace
 from momlint.inputs.opened import Assumption
 from momlint.inputs.packaged_peers import packaged_peers
-from momlint.native.addresses import read_address
-from momlint.native.endpoints import Endpoint, Resolution
-from momlint.native.form import TOP, NativeFile
-from momlint.native.joining import Joined, endpoint_of, join, resolve_among
-from momlint.native.network import Queue
-from momlint.native.registry import PRODUCTS, kind_of
-from momlint.native.versions import Version, parse_version
-from momlint.native.wiring import Manifest
+from momlint.products.addresses import read_address
+from momlint.products.endpoints import Endpoint, Resolution
+from momlint.products.form import TOP, NativeFile
+from momlint.products.joining import Joined, endpoint_of, join, resolve_among
+from momlint.products.network import Queue
+from momlint.products.registry import PRODUCTS, kind_of
+from momlint.products.versions import Version, parse_version
+from momlint.products.wiring import Manifest
+from momlint.topology.files import directory, is_address
+from momlint.topology.files import join as join_path
+from momlint.topology.load import LoadedTopology, Reject, config_place, version_place
 
 
 def join_manifest(
-    loaded: LoadedEstate, reject: Reject, workspace: Workspace, assumption: Assumption | None
+    loaded: LoadedTopology, reject: Reject, workspace: Workspace, assumption: Assumption | None
 ) -> Joined | None:
     """Join the files in the brokers' ``config`` keys. Return None if none of them can be read."""
     endpoints: dict[str, Endpoint] = {}
@@ -73,7 +73,7 @@ def join_manifest(
     )
 
 
-def _routing_conflict(native: NativeFile, first: Endpoint | None, loaded: LoadedEstate) -> tuple[str, str] | None:
+def _routing_conflict(native: NativeFile, first: Endpoint | None, loaded: LoadedTopology) -> tuple[str, str] | None:
     """Return a message and advice if a broker routes differently from the manifest or from its `first` broker."""
     if first is not None and first.native.family.routed != native.family.routed:
         return "one manifest cannot list both routers and bridged brokers", "write a separate manifest for the routers"
@@ -93,7 +93,7 @@ def _version(text: str | None, place: Place, reject: Reject) -> Version:
 def _read(
     file: str,
     kind: str | None,
-    loaded: LoadedEstate,
+    loaded: LoadedTopology,
     read: Callable[[str], NativeFile],
     reject: Callable[[str, str], None],
 ) -> NativeFile | None:
@@ -116,7 +116,7 @@ def _read(
     return None
 
 
-def _settings(loaded: LoadedEstate, others: tuple[str, ...], prefixes: Mapping[str, str]) -> Manifest:
+def _settings(loaded: LoadedTopology, others: tuple[str, ...], prefixes: Mapping[str, str]) -> Manifest:
     models = [checked.model for checked in loaded.checked if checked.model is not None]
     routing = [(one.order, one.model.routing) for one in loaded.checked if one.model and one.model.routing]
     keys = ("protocol", "syntax", "guard")

@@ -6,14 +6,14 @@ import os
 from collections.abc import Callable, Mapping
 from typing import TYPE_CHECKING, NamedTuple, TypeAlias, TypeVar
 
-from momlint.access import MAX_MEGABYTES, MEGABYTE, Access
-from momlint.clock import limited
-from momlint.errors import MomlintError
-from momlint.patterns import matches
-from momlint.read_cache import once_per_run
+from momlint.base.access import MAX_MEGABYTES, MEGABYTE, Access
+from momlint.base.clock import limited
+from momlint.base.errors import MomlintError
+from momlint.base.globs import matches
+from momlint.base.read_cache import once_per_run
 
 if TYPE_CHECKING:
-    from momlint.native.endpoints import PeerKey, Resolution
+    from momlint.products.endpoints import PeerKey, Resolution
 
 T = TypeVar("T")
 

@@ -7,14 +7,14 @@ from collections.abc import Callable, Sequence
 from dataclasses import field
 from typing import TYPE_CHECKING, Literal, TypeAlias
 
-from momlint.records import dataclass
+from momlint.base.records import dataclass
 
 if TYPE_CHECKING:
-    from momlint.estate.load import LoadedEstate
     from momlint.inputs.model import Deployment
-    from momlint.native.joining import Joined
+    from momlint.products.joining import Joined
     from momlint.source import Source
     from momlint.source.origin import Origin
+    from momlint.topology.load import LoadedTopology
 
 #: A hypothesis about incomplete input: unknown filters pass everything, unevaluated access control blocks all that it
 #: can, similar names are the same broker, or external brokers have subscribers like the checked ones.
@@ -26,12 +26,12 @@ class Opened:
     """An input's first file and its topologies.
 
     `wanted` lists the URLs of recovery tables that must be fetched first. `joined` holds the broker configuration of
-    each topology, by `LoadedEstate.index`. `origins` locates embedded texts. `assuming` opens the unit again under a
+    each topology, by `LoadedTopology.index`. `origins` locates embedded texts. `assuming` opens the unit again under a
     hypothesis; it is None if the unit has no broker configuration.
     """
 
     source: Source
-    estates: list[LoadedEstate]
+    topologies: list[LoadedTopology]
     wanted: list[str] = field(default_factory=list)
     deployment: Deployment | None = None
     joined: dict[int, Joined] = field(default_factory=dict)
@@ -46,7 +46,7 @@ def without_included(units: Sequence[Opened]) -> list[Opened]:
     included = {
         os.path.normpath(source.file)
         for one in units
-        for loaded in one.estates
+        for loaded in one.topologies
         for source in loaded.sources
         if source.file != one.source.file
     }

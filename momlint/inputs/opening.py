@@ -7,23 +7,23 @@ from collections.abc import Callable, Mapping
 from functools import partial
 from typing import TYPE_CHECKING, TypeAlias
 
-from momlint.access import Access
-from momlint.errors import UsageError
-from momlint.estate.load import LoadedEstate, Reject, load_source
+from momlint.base.access import Access
+from momlint.base.errors import UsageError
+from momlint.base.read_cache import Parsed
 from momlint.inputs.kinds import TOPOLOGY, classify
 from momlint.inputs.model import Unit, Workspace
 from momlint.inputs.opened import Assumption, Opened
-from momlint.native.registry import kind_of
-from momlint.read_cache import Parsed
+from momlint.products.registry import kind_of
 from momlint.source.collector import collector_paused
 from momlint.source.readers import Reader, read_any
+from momlint.topology.load import LoadedTopology, Reject, load_source
 
 if TYPE_CHECKING:
-    from momlint.native.joining import Joined
+    from momlint.products.joining import Joined
     from momlint.source import Source
 
 #: Loads a topology's recovery tables. It returns a URL that must be fetched first, or None.
-Complete: TypeAlias = Callable[[LoadedEstate], str | None]
+Complete: TypeAlias = Callable[[LoadedTopology], str | None]
 
 _MANIFESTS: Parsed[Opened] = Parsed()
 
@@ -85,7 +85,7 @@ def open_bytes(
     opened = _MANIFESTS.take(file, (data, reader, workspace))
     opened = opened or _open_topology(reader(data, file), access, workspace, reader, None)
     if complete is not None:
-        opened.wanted = [url for loaded in opened.estates if (url := complete(loaded)) is not None]
+        opened.wanted = [url for loaded in opened.topologies if (url := complete(loaded)) is not None]
     return opened
 
 
@@ -94,7 +94,7 @@ def _open_topology(
 ) -> Opened:
     opened = Opened(source, [])
 
-    def configure(loaded: LoadedEstate, reject: Reject) -> Joined | None:
+    def configure(loaded: LoadedTopology, reject: Reject) -> Joined | None:
         from momlint.inputs.manifest import join_manifest
 
         joined = join_manifest(loaded, reject, workspace, assumption)
@@ -103,5 +103,5 @@ def _open_topology(
             opened.assuming = partial(_open_topology, source, access, workspace, reader)
         return joined
 
-    opened.estates = load_source(source, lambda name: reader(access.read(name), name), None, access, configure)
+    opened.topologies = load_source(source, lambda name: reader(access.read(name), name), None, access, configure)
     return opened

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from dataclasses import replace
 
-from momlint.inputs.formats.filesystem import ContainerFiles, Mount
-from momlint.inputs.formats.model import Project, Service
-from momlint.inputs.formats.scripts.shell.disk import OPTIONAL
+from momlint.formats.filesystem import ContainerFiles, Mount
+from momlint.formats.model import Project, Service
+from momlint.formats.scripts.shell.disk import OPTIONAL
 
 
 def has_optional_fragments(project: Project) -> bool:

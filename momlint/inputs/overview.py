@@ -8,12 +8,12 @@ from functools import cache
 from typing import TYPE_CHECKING, Literal, NamedTuple
 
 from momlint.findings import Severity
-from momlint.secrets import mask_lines, mask_problem
+from momlint.report.masking import mask_lines, mask_problem
 
 if TYPE_CHECKING:
-    from momlint.estate.load import LoadedEstate
     from momlint.findings import Problem, Span
     from momlint.inputs.opened import Opened
+    from momlint.topology.load import LoadedTopology
 
 #: Problems after which a file's content, or part of it, is missing from the topology.
 _FAILED = frozenset({"MOM101", "MOM107", "MOM813"})
@@ -63,7 +63,7 @@ class Overview(NamedTuple):
 
 def deployment_count(opened: Opened) -> int:
     """Count the deployments in an input. Each document of a topology file is one."""
-    return 1 if opened.deployment is not None else max(len(opened.estates), 1)
+    return 1 if opened.deployment is not None else max(len(opened.topologies), 1)
 
 
 def real_location(opened: Opened, file: str, span: Span) -> tuple[str, Span]:
@@ -79,11 +79,11 @@ def real_files(opened: Opened, file: str) -> list[str]:
     return [file] if origin is None else [real for name in origin.texts for real in real_files(opened, name)]
 
 
-def gaps(opened: Opened, estates: Sequence[LoadedEstate]) -> Iterator[Problem]:
-    """Yield the problems that make `estates` incomplete, at their real locations and with secrets masked."""
-    sources = {one.file: one for one in (opened.source, *(one for loaded in estates for one in loaded.sources))}
+def gaps(opened: Opened, topologies: Sequence[LoadedTopology]) -> Iterator[Problem]:
+    """Yield the problems that make `topologies` incomplete, at their real locations and with secrets masked."""
+    sources = {one.file: one for one in (opened.source, *(one for loaded in topologies for one in loaded.sources))}
     lines = cache(lambda file: mask_lines(sources[file].lines) if file in sources else ())
-    for problem in (*opened.source.problems, *(one for loaded in estates for one in loaded.problems)):
+    for problem in (*opened.source.problems, *(one for loaded in topologies for one in loaded.problems)):
         # A refusal that is only a note concerns another version of the broker.
         if (problem.code in _FAILED and problem.severity is not Severity.NOTE) or problem.code in _PARTIAL:
             file, span = real_location(opened, problem.file or opened.source.file, problem.span)
@@ -93,32 +93,32 @@ def gaps(opened: Opened, estates: Sequence[LoadedEstate]) -> Iterator[Problem]:
 def overviews(opened: Opened) -> Iterator[Overview]:
     """Describe each deployment in an input."""
     if opened.deployment is not None:
-        yield _overview(opened, opened.estates, opened.deployment.name, opened.deployment.grouped_by)
+        yield _overview(opened, opened.topologies, opened.deployment.name, opened.deployment.grouped_by)
         return
-    for estates in [[loaded] for loaded in opened.estates] or [[]]:
-        name = next((one.estate.name for one in estates if one.estate is not None), opened.source.file)
-        yield _overview(opened, estates, name, "manifest")
+    for topologies in [[loaded] for loaded in opened.topologies] or [[]]:
+        name = next((one.topology.name for one in topologies if one.topology is not None), opened.source.file)
+        yield _overview(opened, topologies, name, "manifest")
 
 
-def _overview(opened: Opened, estates: Sequence[LoadedEstate], name: str, grouped_by: str) -> Overview:
+def _overview(opened: Opened, topologies: Sequence[LoadedTopology], name: str, grouped_by: str) -> Overview:
     deployment = opened.deployment
-    sources = [opened.source, *(source for loaded in estates for source in loaded.sources)]
+    sources = [opened.source, *(source for loaded in topologies for source in loaded.sources)]
     files = deployment.files if deployment is not None else [source.file for source in sources]
     inputs = {file: InputInfo(file, "read") for file in files}
     packaging = {file for one in deployment.packages for file in one.files} if deployment is not None else set()
     skipped = set(deployment.unread if deployment is not None else ()) - packaging
     # The last assignment wins: a failure before a gap, and an earlier line before a later one.
-    for gap in sorted(gaps(opened, estates), key=lambda one: (one.code not in _FAILED, one.span), reverse=True):
+    for gap in sorted(gaps(opened, topologies), key=lambda one: (one.code not in _FAILED, one.span), reverse=True):
         file, reason = gap.file or "", f"line {gap.span.start.line}: {gap.message}"
         inputs[file] = InputInfo(
             file, "skipped" if file in skipped else "failed" if gap.code in _FAILED else "partial", reason
         )
-    brokers = [one for loaded in estates for one in broker_infos(opened, loaded)]
-    links = [one for loaded in estates for one in _links(opened, loaded)]
+    brokers = [one for loaded in topologies for one in broker_infos(opened, loaded)]
+    links = [one for loaded in topologies for one in _links(opened, loaded)]
     return Overview(name, grouped_by, brokers, links, sorted(inputs.values()))
 
 
-def broker_infos(opened: Opened, loaded: LoadedEstate) -> Iterator[BrokerInfo]:
+def broker_infos(opened: Opened, loaded: LoadedTopology) -> Iterator[BrokerInfo]:
     """Describe the brokers of one topology."""
     configured: dict[str, tuple[str, list[str]]] = {}
     if loaded.index in opened.joined:
@@ -127,16 +127,16 @@ def broker_infos(opened: Opened, loaded: LoadedEstate) -> Iterator[BrokerInfo]:
             files = [real for file, _ in native.texts for real in real_files(opened, file)]
             for broker in native.brokers:
                 configured.setdefault(wiring.name(native.id, broker.key), (native.kind, []))[1].extend(files)
-    for one in loaded.estate.brokers if loaded.estate is not None else ():
+    for one in loaded.topology.brokers if loaded.topology is not None else ():
         declared_in = [] if one.external else [real_location(opened, *loaded.locate(one.place)[:2])[0]]
         kind, files = configured.get(one.id) or (None, declared_in)
         yield BrokerInfo(one.id, kind, one.external, tuple(dict.fromkeys(files)))
 
 
-def _links(opened: Opened, loaded: LoadedEstate) -> Iterator[LinkInfo]:
-    if loaded.estate is not None:
-        names = [broker.id for broker in loaded.estate.brokers]
-        for link in loaded.estate.links:
+def _links(opened: Opened, loaded: LoadedTopology) -> Iterator[LinkInfo]:
+    if loaded.topology is not None:
+        names = [broker.id for broker in loaded.topology.brokers]
+        for link in loaded.topology.links:
             file, span = real_location(opened, *loaded.locate(link.place)[:2])
             yield LinkInfo(names[link.tail], names[link.head], file, span.start.line)
             if not link.one_way:

@@ -7,12 +7,12 @@ import os
 from collections import defaultdict
 from collections.abc import Mapping, Sequence
 
+from momlint.base.read_cache import real_path
 from momlint.inputs.candidates import collect, resolve
 from momlint.inputs.kinds import FORMATS, classify
 from momlint.inputs.model import Workspace
-from momlint.native.endpoints import PeerKey, Resolution
-from momlint.native.form import TOP, NativeFile
-from momlint.read_cache import real_path
+from momlint.products.endpoints import PeerKey, Resolution
+from momlint.products.form import TOP, NativeFile
 
 
 def packaged_peers(

@@ -6,8 +6,8 @@ from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence
 from functools import partial
 
+from momlint.formats.model import Project
 from momlint.inputs.brokers import PROJECTS, read_projects
-from momlint.inputs.formats.model import Project
 from momlint.inputs.kinds import FORMATS
 from momlint.inputs.model import Package, Workspace, attempt
 

@@ -5,11 +5,11 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping, Sequence
 from itertools import pairwise
 
-from momlint.native.addresses import is_loopback
-from momlint.native.components import connected
-from momlint.native.endpoints import EXTERNAL, PeerKey, Resolution
-from momlint.native.form import NativeFile
-from momlint.native.qpid.model import ROUTER_ROLES, router_of
+from momlint.products.addresses import is_loopback
+from momlint.products.components import connected
+from momlint.products.endpoints import EXTERNAL, PeerKey, Resolution
+from momlint.products.form import NativeFile
+from momlint.products.qpid.model import ROUTER_ROLES, router_of
 
 
 def networks(routers: Sequence[NativeFile], peers: Mapping[PeerKey, Resolution]) -> Iterator[list[NativeFile]]:

@@ -6,16 +6,16 @@ import os
 from collections.abc import Mapping, Sequence
 from typing import NamedTuple
 
-from momlint.inputs.formats.model import Project
-from momlint.inputs.formats.request_bodies import plain_value, remote_hosts, uri_hosts
+from momlint.formats.model import Project
+from momlint.formats.request_bodies import plain_value, remote_hosts, uri_hosts
 from momlint.inputs.kinds import DOCUMENT
 from momlint.inputs.model import Package, Workspace, attempt, enclosing_folders
 from momlint.inputs.packages import read_packages
 from momlint.inputs.setup_targets import attachments
 from momlint.inputs.setups import defines_links
-from momlint.native.endpoints import Endpoint
-from momlint.native.placeholders import unknown_names
-from momlint.native.registry import as_utf8
+from momlint.products.endpoints import Endpoint
+from momlint.products.placeholders import unknown_names
+from momlint.products.registry import as_utf8
 
 
 class Instructions(NamedTuple):
@@ -56,7 +56,7 @@ def _adds_federation(text: str, brokers: Sequence[Endpoint]) -> bool:
     """Return whether a document federates brokers that other files link only with shovels."""
     if "federation-upstream" not in text or not uri_hosts(text) & _host_names(brokers):
         return False
-    from momlint.native.rabbitmq.model import Rabbit
+    from momlint.products.rabbitmq.model import Rabbit
 
     servers = [one.native.server for one in brokers if isinstance(one.native.server, Rabbit)]
     return any(one.shovels for one in servers) and not any(one.federations for one in servers)

@@ -6,8 +6,8 @@ import os
 from collections import defaultdict
 from collections.abc import Mapping, Sequence
 
-from momlint.inputs.formats.model import Project
-from momlint.inputs.formats.request_bodies import plain_value
+from momlint.formats.model import Project
+from momlint.formats.request_bodies import plain_value
 from momlint.inputs.model import Attachment, Package
 from momlint.inputs.setups import defines_links
 

@@ -6,15 +6,15 @@ import re
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import replace
 
-from momlint.access import Access
+from momlint.base.access import Access
+from momlint.base.phrasing import listed
 from momlint.findings import Problem
-from momlint.inputs.formats.filesystem import ContainerFiles
-from momlint.inputs.formats.model import Project, Service, Setup
-from momlint.inputs.formats.request_bodies import plain_value
+from momlint.formats.filesystem import ContainerFiles
+from momlint.formats.model import Project, Service, Setup
+from momlint.formats.request_bodies import plain_value
 from momlint.inputs.model import Attachment, Package
-from momlint.native.addresses import is_loopback
-from momlint.native.context import Container, Request
-from momlint.words import listed
+from momlint.products.addresses import is_loopback
+from momlint.products.context import Container, Request
 
 _AMQP_PORT = 5672
 #: By convention, RabbitMQ's management port is this much above its AMQP port.

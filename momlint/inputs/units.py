@@ -6,13 +6,13 @@ import os
 import re
 from collections.abc import Collection, Mapping, Sequence
 
-from momlint.clock import listening
+from momlint.base.clock import listening
+from momlint.base.read_cache import real_path
 from momlint.inputs.discover import STDIN, fallback_kind, kind_on_disk
 from momlint.inputs.ignored import IGNORED
 from momlint.inputs.kinds import TOPOLOGY, classify, has_topology_name
 from momlint.inputs.model import Unit, Workspace, attempt
-from momlint.native.registry import as_utf8
-from momlint.read_cache import real_path
+from momlint.products.registry import as_utf8
 
 #: Marks a Kubernetes object, a Kafka connector or a Terraform file.
 _PACKAGING = rb'(?m)^apiVersion:|"connector\.class"|^output "'
@@ -71,10 +71,10 @@ def _parts(topology: str, workspace: Workspace) -> list[str]:
         files += [
             file for one in opened.joined.values() for native in one.wiring.files.values() for file in native.consulted
         ]
-        for loaded in opened.estates:
+        for loaded in opened.topologies:
             files += [source.file for source in loaded.sources]
-            if loaded.estate is not None and loaded.estate.recovery_file is not None:
-                files.append(loaded.estate.recovery_file)
+            if loaded.topology is not None and loaded.topology.recovery_file is not None:
+                files.append(loaded.topology.recovery_file)
     return files
 
 

@@ -7,9 +7,9 @@ from collections import deque
 from collections.abc import Callable, Iterator
 from typing import TYPE_CHECKING
 
-from momlint.escaping import plain_path
+from momlint.base.escaping import plain_path
+from momlint.formats.searched_folders import is_searched
 from momlint.inputs.kinds import may_be_input
-from momlint.inputs.searched_folders import is_searched
 
 if TYPE_CHECKING:
     from momlint.inputs.gitignore import Ignores

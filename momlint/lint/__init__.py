@@ -1,6 +1,6 @@
 """Checks topology files and deployments and builds the report. A failure in one never affects the others."""
 
-from momlint.discipline import FleetServices, Tables
+from momlint.analysers.interface import FleetServices, Tables
 from momlint.inputs.model import Unit
 from momlint.lint.failures import guarded, undecided_file
 from momlint.lint.merging import merge, report_of_problems

@@ -2,18 +2,18 @@
 
 from __future__ import annotations
 
+from momlint.analysers.bridged.analyser import BRIDGED
+from momlint.analysers.bridged.certificate.checking import Unproved
+from momlint.analysers.bridged.certificate.records import write_record
 from momlint.inputs.model import Workspace, first_file
 from momlint.inputs.opened import Opened
 from momlint.lint.results import FileResult
-from momlint.relayed.certificate.checking import Unproved
-from momlint.relayed.certificate.records import write_record
-from momlint.relayed.discipline import RELAYED
 
 
 def certify_bridges(result: FileResult, opened: Opened, workspace: Workspace, folder: str) -> None:
     """Add a record, or the reason why there is none, for each bridged topology of an input."""
     file = first_file(opened.deployment or opened.source.file)
-    bridged = [loaded for loaded in opened.estates if RELAYED.claims(loaded)]
+    bridged = [loaded for loaded in opened.topologies if BRIDGED.claims(loaded)]
     if opened.deployment is not None and (result.certificates or not bridged):
         result.uncertified.append(f"{file}: only bridged deployments can be certified; run `momlint import` first")
     try:

@@ -5,10 +5,10 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable
 from typing import TYPE_CHECKING
 
-from momlint.clock import listening
-from momlint.discipline import Analysis, FleetServices, Request
-from momlint.disciplines import disciplines_of
-from momlint.errors import InternalError, ReplayError
+from momlint.analysers.interface import Analysis, FleetServices, Request
+from momlint.analysers.registry import analysers_of
+from momlint.base.clock import listening
+from momlint.base.errors import InternalError, ReplayError
 from momlint.findings import (
     Draft,
     Related,
@@ -16,13 +16,13 @@ from momlint.findings import (
     Summary,
 )
 from momlint.lint.options import Options
+from momlint.lint.precedence import Candidate, settle
 from momlint.lint.results import FileResult, add_counts, add_problem, add_proof, make_finding
 from momlint.lint.selection import Selection, apply_ignores, collect_suppressions
-from momlint.precedence import Candidate, settle
 
 if TYPE_CHECKING:
-    from momlint.estate.load import LoadedEstate
     from momlint.inputs.opened import Opened
+    from momlint.topology.load import LoadedTopology
 
 
 def run_checks(opened: Opened, options: Options, services: FleetServices) -> FileResult:
@@ -33,7 +33,7 @@ def run_checks(opened: Opened, options: Options, services: FleetServices) -> Fil
     collect_suppressions(result, source, options)
     for problem in source.problems:
         add_problem(result, problem, source.file, options)
-    for loaded in () if opened.wanted else opened.estates:
+    for loaded in () if opened.wanted else opened.topologies:
         for other in loaded.sources:
             if other.file not in result.sources:
                 result.sources[other.file] = other.lines
@@ -42,19 +42,19 @@ def run_checks(opened: Opened, options: Options, services: FleetServices) -> Fil
             add_problem(result, problem, source.file, options)
             result.summary.undecided += problem.code == "MOM901"
         result.proof.codes |= {problem.code for problem in loaded.problems}
-        if loaded.estate is not None:
-            result.proof.external += tuple(broker.id for broker in loaded.estate.brokers if broker.external)
-            topics = loaded.estate.topics
+        if loaded.topology is not None:
+            result.proof.external += tuple(broker.id for broker in loaded.topology.brokers if broker.external)
+            topics = loaded.topology.topics
             result.matched_rules += [policy.code for policy in options.policies if policy.speaks_of(topics)]
-            _check_estate(result, loaded, options, services)
+            _check_topology(result, loaded, options, services)
         elif options.certificate_folder is not None and (opened.deployment is None or loaded.index in opened.joined):
             result.uncertified.append(f"{source.file}: there is no topology to certify")
         apply_ignores(result, loaded)
     return result
 
 
-def _check_estate(result: FileResult, loaded: LoadedEstate, options: Options, services: FleetServices) -> None:
-    claiming = disciplines_of(loaded)
+def _check_topology(result: FileResult, loaded: LoadedTopology, options: Options, services: FleetServices) -> None:
+    claiming = analysers_of(loaded)
     if not claiming:
         raise InternalError("no analyser accepts this topology")
     request = Request(
@@ -71,11 +71,11 @@ def _check_estate(result: FileResult, loaded: LoadedEstate, options: Options, se
         options.protocol,
     )
     with listening():
-        for discipline in claiming:
-            _add_analysis(result, loaded, discipline.analyse(loaded, request), options)
+        for analyser in claiming:
+            _add_analysis(result, loaded, analyser.analyse(loaded, request), options)
 
 
-def _add_analysis(result: FileResult, loaded: LoadedEstate, analysis: Analysis, options: Options) -> None:
+def _add_analysis(result: FileResult, loaded: LoadedTopology, analysis: Analysis, options: Options) -> None:
     found = list(analysis.drafts())
     for draft in _reported(loaded, found, Selection(options, result.suppressions), analysis.disagreed):
         _add_draft(result, loaded, draft, options)
@@ -90,7 +90,7 @@ def _add_analysis(result: FileResult, loaded: LoadedEstate, analysis: Analysis, 
 
 
 def _reported(
-    loaded: LoadedEstate,
+    loaded: LoadedTopology,
     found: Iterable[Draft],
     selection: Selection,
     disagreed: Callable[[str, ReplayError], None],
@@ -104,7 +104,7 @@ def _reported(
     return settle(candidates, selection.options.yields_to, disagreed)
 
 
-def _add_draft(result: FileResult, loaded: LoadedEstate, draft: Draft, options: Options) -> None:
+def _add_draft(result: FileResult, loaded: LoadedTopology, draft: Draft, options: Options) -> None:
     file, span, via = loaded.locate(draft.place)
     if not options.selects_in(file, draft.code):
         return
@@ -127,6 +127,6 @@ def _add_draft(result: FileResult, loaded: LoadedEstate, draft: Draft, options: 
     )
 
 
-def _related(loaded: LoadedEstate, draft: RelatedDraft) -> Related:
+def _related(loaded: LoadedTopology, draft: RelatedDraft) -> Related:
     file, span, _ = loaded.locate(draft.place)
     return Related(file, span, draft.message)

@@ -4,15 +4,15 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from momlint.baseline import NEVER
-from momlint.discipline import FleetServices
+from momlint.analysers.interface import FleetServices
 from momlint.lint.checks import run_checks
 from momlint.lint.options import Options
 from momlint.lint.results import FileResult
+from momlint.report.baseline import NEVER
 
 if TYPE_CHECKING:
     from momlint.inputs.opened import Opened
-    from momlint.native.wiring import Wiring
+    from momlint.products.wiring import Wiring
 
 
 def add_external_copies(result: FileResult, opened: Opened, options: Options, services: FleetServices) -> None:

@@ -7,8 +7,9 @@ import re
 from collections.abc import Callable
 from typing import TYPE_CHECKING
 
-from momlint.access import reason
-from momlint.errors import InternalError, UsageError
+from momlint.base.access import reason
+from momlint.base.errors import InternalError, UsageError
+from momlint.base.memory import near_the_cap
 from momlint.findings import (
     OWN_FAULT,
     Position,
@@ -18,7 +19,6 @@ from momlint.findings import (
 from momlint.inputs.model import ReadTimeout
 from momlint.lint.options import Options
 from momlint.lint.results import FileResult, make_finding
-from momlint.memory import near_the_cap
 
 if TYPE_CHECKING:
     pass

@@ -5,8 +5,7 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
-from momlint.baseline import NEVER
-from momlint.discipline import FleetServices
+from momlint.analysers.interface import FleetServices
 from momlint.findings import (
     OWN_FAULT,
     Finding,
@@ -19,6 +18,7 @@ from momlint.inputs.overview import gaps
 from momlint.lint.checks import run_checks
 from momlint.lint.options import Options
 from momlint.lint.results import FileResult
+from momlint.report.baseline import NEVER
 
 if TYPE_CHECKING:
     from momlint.inputs.opened import Opened
@@ -36,7 +36,7 @@ _EXTRA_COPIES = _LOOPS | {"MOM804"}
 
 def account_for_gaps(result: FileResult, opened: Opened, options: Options, services: FleetServices) -> None:
     """Record the input that could not be read, and withdraw the findings that depend on it."""
-    result.proof.gaps = tuple(gaps(opened, opened.estates))
+    result.proof.gaps = tuple(gaps(opened, opened.topologies))
     if not result.proof.gaps:
         return
     result.summary.complete = False
@@ -66,7 +66,7 @@ def account_for_gaps(result: FileResult, opened: Opened, options: Options, servi
     if topics:
         _withdraw_sample_findings(result, topics)
         decided = {one for part in parts if part.is_loop_free for one in part.problems}
-        if all(one in decided and one in topics for loaded in opened.estates for one in loaded.problems):
+        if all(one in decided and one in topics for loaded in opened.topologies for one in loaded.problems):
             result.proof.may_loop = int(bool(result.summary.undecided or result.proof.codes & _LOOPS))
     if filters:
         widest = _check_assuming("open-filters", opened, options, services)
@@ -74,7 +74,7 @@ def account_for_gaps(result: FileResult, opened: Opened, options: Options, servi
         is_decided = not widest.summary.undecided and all(one.code != OWN_FAULT for one in widest.findings)
         if (
             is_decided
-            and all(one in filters for loaded in opened.estates for one in loaded.problems)
+            and all(one in filters for loaded in opened.topologies for one in loaded.problems)
             and _LOOPS.isdisjoint(widest.proof.codes)
         ):
             result.proof.may_loop = 0

@@ -8,12 +8,12 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
-from momlint.baseline import NEVER, Baseline, Key
 from momlint.findings import (
     Finding,
     Report,
 )
-from momlint.secrets import mask_finding
+from momlint.report.baseline import NEVER, Baseline, Key
+from momlint.report.masking import mask_finding
 
 if TYPE_CHECKING:
     pass

@@ -7,7 +7,6 @@ from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
-from momlint.baseline import NEVER
 from momlint.findings import (
     Finding,
     Problem,
@@ -19,7 +18,8 @@ from momlint.lint.known import apply_baseline
 from momlint.lint.options import Options
 from momlint.lint.results import FileResult, Suppression, add_counts, add_problem, add_proof
 from momlint.lint.selection import Selection, apply_suppressions
-from momlint.secrets import mask_lines, mask_report
+from momlint.report.baseline import NEVER
+from momlint.report.masking import mask_lines, mask_report
 
 if TYPE_CHECKING:
     pass

@@ -7,20 +7,20 @@ from collections.abc import Iterator, Mapping
 from dataclasses import field
 from typing import TYPE_CHECKING
 
-from momlint.access import MAX_MEGABYTES, MEGABYTE, Access
-from momlint.baseline import Baseline
-from momlint.catalog import is_selected, rule_name, rule_names
-from momlint.discipline import EngineChoice
+from momlint.analysers.catalogue import is_selected, rule_name, rule_names
+from momlint.analysers.interface import EngineChoice
+from momlint.base.access import MAX_MEGABYTES, MEGABYTE, Access
+from momlint.base.globs import matches
+from momlint.base.records import dataclass
 from momlint.findings import (
     OWN_FAULT,
 )
 from momlint.inputs.model import Workspace
-from momlint.patterns import matches
-from momlint.records import dataclass
+from momlint.report.baseline import Baseline
 
 if TYPE_CHECKING:
-    from momlint.catalog import Rule
-    from momlint.policies.form import Policy
+    from momlint.analysers.catalogue import Rule
+    from momlint.analysers.custom_rules.form import Policy
 
 
 #: The name under which standard input is reported.

@@ -6,7 +6,8 @@ from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import field, fields
 from typing import TYPE_CHECKING, TypeAlias
 
-from momlint.catalog import rule_name
+from momlint.analysers.catalogue import rule_name
+from momlint.base.records import dataclass
 from momlint.findings import (
     Draft,
     Finding,
@@ -19,10 +20,9 @@ from momlint.findings import (
     Summary,
 )
 from momlint.lint.options import Options
-from momlint.records import dataclass
 
 if TYPE_CHECKING:
-    from momlint.catalog import Rule
+    from momlint.analysers.catalogue import Rule
 
 
 #: A suppression comment: the line that it applies to, its codes or prefixes, and its own span.

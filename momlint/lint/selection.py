@@ -19,7 +19,7 @@ from momlint.lint.results import FileResult, Suppressions, make_finding
 from momlint.source import Source
 
 if TYPE_CHECKING:
-    from momlint.estate.load import LoadedEstate
+    from momlint.topology.load import LoadedTopology
 
 
 class Selection:
@@ -86,13 +86,13 @@ def apply_suppressions(findings: set[Finding], selection: Selection) -> list[Fin
     return kept
 
 
-def apply_ignores(result: FileResult, loaded: LoadedEstate) -> None:
+def apply_ignores(result: FileResult, loaded: LoadedTopology) -> None:
     """Remove the findings that match the topology's ``ignore`` entries.
 
     The entries exist because some configuration formats have no comments. They apply to the topology file itself only
     if they have ``about``.
     """
-    from momlint.estate.files import directory, join
+    from momlint.topology.files import directory, join
 
     entries = [
         (entry.code, None if entry.file is None else os.path.normpath(join(directory(source.file), entry.file)), entry)
@@ -130,7 +130,7 @@ def _unused_comment(codes: Sequence[str], span: Span, options: Options) -> Probl
     known = [code for code, _ in options.names()]
     unknown = [code for code in codes if not any(one.startswith(code) for one in known)]
     if unknown:
-        from momlint.config import did_you_mean
+        from momlint.topology.nearest import did_you_mean
 
         names = [*known, *(name for _, name in options.names())]
         return Problem("MOM109", span, f"there is no rule `{unknown[0]}`{did_you_mean(unknown[0], names)}", form)

@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections.abc import Callable, Sequence
 from typing import TYPE_CHECKING
 
-from momlint.access import reason
-from momlint.discipline import FleetServices
-from momlint.disciplines import complete
+from momlint.analysers.interface import FleetServices
+from momlint.analysers.registry import complete
+from momlint.base.access import reason
 from momlint.findings import (
     Claim,
     Report,
@@ -47,7 +47,7 @@ def lint_units(
     read_stdin: Callable[[], bytes] | None = None,
     progress: Callable[[str], None] | None = None,
 ) -> Report:
-    """Check deployments and topologies one by one. `momlint.fleet` gives the same report in parallel."""
+    """Check deployments and topologies one by one. `momlint.workers` gives the same report in parallel."""
     results = []
     for number, unit in enumerate(units, 1):
         if progress is not None:

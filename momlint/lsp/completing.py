@@ -11,12 +11,12 @@ import re
 from collections.abc import Iterator, Sequence
 from typing import TYPE_CHECKING, Any, Literal, NamedTuple
 
-from momlint.refactor.names import BROKER_ROUTES, COLOUR_ROUTES, FAILING_ROUTES, TOPIC_ROUTES, Route, scalars
-from momlint.refactor.renaming import written
+from momlint.fixing.refactor.names import BROKER_ROUTES, COLOUR_ROUTES, FAILING_ROUTES, TOPIC_ROUTES, Route, scalars
+from momlint.fixing.refactor.renaming import written
 from momlint.source import Node, ScalarNode, SequenceNode, read_source
 
 if TYPE_CHECKING:
-    from momlint.estate.load import LoadedEstate
+    from momlint.topology.load import LoadedTopology
 
 #: A unique marker for the cursor position.
 _MARK = "momlint-cursor-7f3a"
@@ -109,14 +109,14 @@ def cursors(before: str) -> Iterator[tuple[Cursor, Node]]:
             yield cursor, root
 
 
-def names_in(loaded: LoadedEstate) -> Names:
+def names_in(loaded: LoadedTopology) -> Names:
     """Return the names declared in the readable parts of a topology."""
     roots = [document.root for _, document in loaded.documents if document.root is not None]
 
     def all_of(*route: str) -> list[str]:
         return list(dict.fromkeys(node.text for root in roots for node in scalars(root, route)))
 
-    links = [one.id for one in loaded.estate.links] if loaded.estate is not None else []
+    links = [one.id for one in loaded.topology.links] if loaded.topology is not None else []
     return Names(
         all_of("brokers", "@"), all_of("topics", "@"), links, all_of("failures", "colours", "@"), all_of("groups", "@")
     )
@@ -217,7 +217,7 @@ def _fits(route: Sequence[str | int], routes: Sequence[Route]) -> bool:
 
 @functools.cache
 def _schema() -> dict[str, Any]:
-    from momlint.estate import json_schema
+    from momlint.topology import json_schema
 
     return json_schema()
 

@@ -4,15 +4,15 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 
+from momlint.base.phrasing import counted
+from momlint.base.records import dataclass
 from momlint.findings import Finding
 from momlint.fixing.candidates import BRIDGED_CODES
 from momlint.fixing.cleanup import remove_comment
 from momlint.fixing.fixer import Fixer
 from momlint.fixing.route_proposals import ROW_CODES
 from momlint.lint import Options, Unit
-from momlint.records import dataclass
 from momlint.source.patching import Patches, Unpatchable
-from momlint.words import counted
 
 #: The rules that have automatic fixes.
 _FIXABLE = ROW_CODES | BRIDGED_CODES | {"MOM105", "MOM109", "MOM402", "MOM409"}

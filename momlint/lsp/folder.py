@@ -7,11 +7,12 @@ from collections.abc import Callable, Iterable, Mapping
 from dataclasses import field, replace
 from typing import TYPE_CHECKING, Any
 
-from momlint.access import configured_folder
-from momlint.config import Config
-from momlint.disciplines import complete
-from momlint.errors import UsageError
+from momlint.analysers.registry import complete
+from momlint.base.access import configured_folder
+from momlint.base.errors import UsageError
+from momlint.base.records import dataclass
 from momlint.findings import Report
+from momlint.fixing.refactor.names import Use, uses
 from momlint.inputs import discover
 from momlint.inputs.kinds import TOPOLOGY, classify
 from momlint.inputs.model import first_file
@@ -19,26 +20,25 @@ from momlint.inputs.opening import open_unit
 from momlint.inputs.units import affected_by, units_of
 from momlint.lint import Options, guarded, lint_opened, merge
 from momlint.lsp.texts import Text
-from momlint.records import dataclass
-from momlint.refactor.names import Use, uses
 from momlint.run.arguments import Arguments
+from momlint.run.config import Config
 from momlint.run.options import config_of, exclusion
 from momlint.source.readers import Readings, read_any
 
 if TYPE_CHECKING:
-    from momlint.estate.load import LoadedEstate
     from momlint.inputs.opened import Opened
     from momlint.lint import Unit
+    from momlint.topology.load import LoadedTopology
 
 #: The maximum number of topologies to search for a file's includer, nearest first.
-_MAX_ESTATES = 200
+_MAX_TOPOLOGIES = 200
 
 
 @dataclass(slots=True)
 class _Opened:
     """A parsed deployment or topology, and the real paths of all files that parsing looked up."""
 
-    estate: Opened
+    topology: Opened
     asked: set[str]
     #: The name occurrences of each topology, computed on first use.
     uses: list[list[Use]] | None = None
@@ -136,14 +136,14 @@ class Folder:
 
     def opened(self, unit: Unit) -> Opened:
         """Return the parsed deployment or topology with its includes, or raise `OSError`."""
-        return self._as_opened(unit).estate
+        return self._as_opened(unit).topology
 
-    def uses(self, unit: Unit) -> list[tuple[LoadedEstate, list[Use]]]:
+    def uses(self, unit: Unit) -> list[tuple[LoadedTopology, list[Use]]]:
         """Return each topology of an input with its name occurrences, or raise `OSError`."""
         found = self._as_opened(unit)
         if found.uses is None:
-            found.uses = [uses(loaded) for loaded in found.estate.estates]
-        return list(zip(found.estate.estates, found.uses, strict=True))
+            found.uses = [uses(loaded) for loaded in found.topology.topologies]
+        return list(zip(found.topology.topologies, found.uses, strict=True))
 
     def _as_opened(self, unit: Unit) -> _Opened:
         known = self._known
@@ -181,14 +181,14 @@ class Folder:
             self._options[file] = found
         return found
 
-    def is_estate(self, file: str) -> bool:
+    def is_topology(self, file: str) -> bool:
         """Return whether a file is a topology file."""
         text = self.text(file)
         return text is not None and classify(file, text.data) == TOPOLOGY
 
     def _units(self, file: str) -> list[Unit]:
         owners: list[Unit] = list(self._owners(file))
-        if owners or self.is_estate(file):
+        if owners or self.is_topology(file):
             return owners or [file]
         kinds = self._inputs(file)
         workspace = self.options(file).workspace(self.given())
@@ -222,7 +222,7 @@ class Folder:
     def _near(self, file: str) -> list[str]:
         """Return the other topology files below the file's root, nearest first."""
         found = [name for name, kind in self._inputs(file).items() if kind == TOPOLOGY and name != file]
-        return sorted(found, key=lambda name: -len(os.path.commonpath([name, file])))[:_MAX_ESTATES]
+        return sorted(found, key=lambda name: -len(os.path.commonpath([name, file])))[:_MAX_TOPOLOGIES]
 
     def _root(self, file: str) -> str:
         folder = configured_folder(file)
@@ -239,13 +239,13 @@ class Folder:
                 opened = self.opened(main)
             except (OSError, ValueError):
                 return frozenset()
-            files = {source.file for loaded in opened.estates for source in loaded.sources}
+            files = {source.file for loaded in opened.topologies for source in loaded.sources}
             known.parts[main] = frozenset(os.path.realpath(name) for name in files) - {os.path.realpath(main)}
         return known.parts[main]
 
     def open_with(self, unit: Unit, contents: Mapping[str, bytes]) -> Opened:
         """Parse a deployment or topology with `contents` overriding its files, or raise `OSError`."""
-        return self._open(unit, contents).estate
+        return self._open(unit, contents).topology
 
     def read(self, file: str) -> bytes:
         """Return the current content of a file, or raise `OSError`."""

@@ -5,13 +5,13 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from typing import TYPE_CHECKING
 
-from momlint.catalog import Rule
-from momlint.estate.resolved import Estate
+from momlint.analysers.catalogue import Rule
+from momlint.base.phrasing import arrow, counted, listed
 from momlint.findings import Finding
-from momlint.words import arrow, counted, listed
+from momlint.topology.resolved import Topology
 
 if TYPE_CHECKING:
-    from momlint.routed.overlay import Overlay
+    from momlint.analysers.routed.overlay import Overlay
 
 #: The maximum length of each list in a hover.
 _MOST = 12
@@ -27,29 +27,29 @@ def on_finding(finding: Finding, rule: Rule) -> str:
     return "\n\n".join(filter(None, parts))
 
 
-def on_broker(estate: Estate, name: str) -> str:
+def on_broker(topology: Topology, name: str) -> str:
     """Return Markdown that lists a broker's destinations and next hops in normal operation."""
-    ids = [one.id for one in estate.brokers]
+    ids = [one.id for one in topology.brokers]
     if name not in ids:
         return f"broker {_code(name)} is not declared"
     here = ids.index(name)
-    broker = estate.brokers[here]
+    broker = topology.brokers[here]
     about = [word for word in (broker.address, broker.site) if word]
     parts = [f"**broker {_code(name)}**" + (f" ({', '.join(map(_plain, about))})" if about else "")]
-    if estate.protocol == "relay":
-        parts += _bridged(estate, here)
+    if topology.protocol == "relay":
+        parts += _bridged(topology, here)
     else:
-        parts += _routed(estate, here)
+        parts += _routed(topology, here)
     return "\n\n".join(parts)
 
 
-def on_topic(estate: Estate, name: str) -> str:
+def on_topic(topology: Topology, name: str) -> str:
     """Return Markdown that lists a topic's publishers, subscribers and budgets."""
-    topic = next((one for one in estate.topics if one.name == name), None)
+    topic = next((one for one in topology.topics if one.name == name), None)
     if topic is None:
         return f"topic {_code(name)} is not declared"
-    sending = listed([estate.brokers[one].id for one in topic.publishers], _MOST) or "none"
-    wanting = listed([estate.brokers[one].id for one in topic.subscribers], _MOST) or "none"
+    sending = listed([topology.brokers[one].id for one in topic.publishers], _MOST) or "none"
+    wanting = listed([topology.brokers[one].id for one in topic.subscribers], _MOST) or "none"
     parts = [f"**topic {_code(name)}**", f"publishers: {sending}; subscribers: {wanting}"]
     budgets = []
     if topic.max_hops is not None:
@@ -62,26 +62,26 @@ def on_topic(estate: Estate, name: str) -> str:
 # -- routed ----------------------------------------------------------------------------------------------------------
 
 
-def _routed(estate: Estate, here: int) -> Iterator[str]:
-    from momlint.routed.overlay import build_overlay
+def _routed(topology: Topology, here: int) -> Iterator[str]:
+    from momlint.analysers.routed.overlay import build_overlay
 
-    overlay = build_overlay(estate)
+    overlay = build_overlay(topology)
     colour = _normal_colour(overlay)
     if colour is None:
         yield "no colour describes normal operation"
         return
-    topics = [one for one in estate.topics if here in one.publishers and set(one.subscribers) - {here}]
+    topics = [one for one in topology.topics if here in one.publishers and set(one.subscribers) - {here}]
     for topic in topics[:_MOST]:
-        ways = [_way(estate, overlay, colour, here, one) for one in topic.subscribers if one != here]
+        ways = [_way(topology, overlay, colour, here, one) for one in topic.subscribers if one != here]
         yield _list(f"delivers {_code(topic.name)} to:", ways)
     if len(topics) > _MOST:
         yield f"and {counted(len(topics) - _MOST, 'more topic')}"
-    wanted = [one.name for one in estate.topics if here in one.subscribers]
+    wanted = [one.name for one in topology.topics if here in one.subscribers]
     if wanted:
         yield f"subscribes to {listed(wanted, _MOST)}"
     if not topics:
-        others = [one for one in range(len(estate.brokers)) if one != here]
-        yield _list("publishes nothing; routes to:", [_way(estate, overlay, colour, here, one) for one in others])
+        others = [one for one in range(len(topology.brokers)) if one != here]
+        yield _list("publishes nothing; routes to:", [_way(topology, overlay, colour, here, one) for one in others])
 
 
 def _normal_colour(overlay: Overlay) -> int | None:
@@ -90,15 +90,15 @@ def _normal_colour(overlay: Overlay) -> int | None:
     return None if failed.all() else int(failed.argmin())
 
 
-def _way(estate: Estate, overlay: Overlay, colour: int, here: int, there: int) -> str:
-    from momlint.routed.overlay import walk
+def _way(topology: Topology, overlay: Overlay, colour: int, here: int, there: int) -> str:
+    from momlint.analysers.routed.overlay import walk
 
     taken = walk(overlay, colour, here, there)
-    names = [estate.brokers[one].id for one in taken.brokers]
+    names = [topology.brokers[one].id for one in taken.brokers]
     if taken.end == "arrived":
         by = "directly" if len(names) == 2 else f"through {_code(names[1])}, {counted(len(names) - 1, 'hop')}"
         return f"{_code(names[-1])} {by}"
-    goal = _code(estate.brokers[there].id)
+    goal = _code(topology.brokers[there].id)
     if taken.end == "looped":
         return f"**not** {goal}: the message loops, {_plain(arrow(names))}"
     return f"**not** {goal}: the message stops at {_code(names[-1])}"
@@ -107,13 +107,13 @@ def _way(estate: Estate, overlay: Overlay, colour: int, here: int, there: int) -
 # Bridged topologies
 
 
-def _bridged(estate: Estate, here: int) -> Iterator[str]:
+def _bridged(topology: Topology, here: int) -> Iterator[str]:
     out = []
-    for link in estate.links:
+    for link in topology.links:
         other = link.head if link.tail == here else link.tail
         if link.tail == here or (link.head == here and not link.one_way):
             filters = "everything" if link.passes is None else listed([one.filter for one in link.passes], _MOST)
-            out.append(f"{_code(estate.brokers[other].id)} over {_code(link.id)}: {filters}")
+            out.append(f"{_code(topology.brokers[other].id)} over {_code(link.id)}: {filters}")
     yield _list("forwards to:", out) if out else "forwards no messages"
 
 

@@ -18,11 +18,13 @@ from pygls import uris
 from pygls.exceptions import JsonRpcException
 from pygls.lsp.server import LanguageServer
 
-from momlint import resources
-from momlint.access import CONFIGURATIONS
-from momlint.errors import UsageError
-from momlint.estate.load import LoadedEstate
+from momlint.base import resources
+from momlint.base.access import CONFIGURATIONS
+from momlint.base.errors import UsageError
+from momlint.base.records import dataclass
 from momlint.findings import Finding, Report, Severity, Span
+from momlint.fixing.refactor.names import Use
+from momlint.fixing.refactor.renaming import Refused, rename
 from momlint.lint import Options, Unit
 from momlint.lsp.completing import Names, names_in, offers, word_before
 from momlint.lsp.fixes import Fix, fix_all, is_fixable, without_comment
@@ -30,11 +32,9 @@ from momlint.lsp.folder import Folder
 from momlint.lsp.hovering import on_broker, on_finding, on_topic
 from momlint.lsp.texts import Edit, Spot, Stretch, Text
 from momlint.lsp.working import AGAIN, Job, Worker
-from momlint.native.registry import SUFFIXES
-from momlint.records import dataclass
-from momlint.refactor.names import Use
-from momlint.refactor.renaming import Refused, rename
-from momlint.secrets import mask
+from momlint.products.registry import SUFFIXES
+from momlint.report.masking import mask
+from momlint.topology.load import LoadedTopology
 from momlint.version import __version__
 
 T = TypeVar("T")
@@ -346,14 +346,14 @@ class Server:
             return None
         return file, text, Spot(position.line, position.character)
 
-    def _estates(self, unit: Unit) -> list[LoadedEstate]:
+    def _topologies(self, unit: Unit) -> list[LoadedTopology]:
         """Return the topologies of an input, or an empty list if it is unreadable."""
         try:
-            return self._folder.opened(unit).estates
+            return self._folder.opened(unit).topologies
         except OSError:
             return []
 
-    def _named(self, unit: Unit) -> list[tuple[LoadedEstate, list[Use]]]:
+    def _named(self, unit: Unit) -> list[tuple[LoadedTopology, list[Use]]]:
         """Return the topologies of an input with their name occurrences, or an empty list if it is unreadable."""
         try:
             return self._folder.uses(unit)
@@ -387,9 +387,9 @@ class Server:
             unit, use = found
             stretch = text.stretch(use.span)
             for loaded, names in self._named(unit):
-                if loaded.estate is not None and any((one.file, one.span) == (use.file, use.span) for one in names):
+                if loaded.topology is not None and any((one.file, one.span) == (use.file, use.span) for one in names):
                     describe = on_broker if use.kind == "broker" else on_topic
-                    parts[describe(loaded.estate, use.name)] = None
+                    parts[describe(loaded.topology, use.name)] = None
         for checked in self._checked.values():
             for finding in checked.findings.get(file, ()) if checked.current else ():
                 if finding.span.start <= place <= finding.span.end:
@@ -483,7 +483,7 @@ class Server:
         return Names(*map(list, merged))
 
     def _learn_names(self, unit: Unit) -> None:
-        found = [names_in(loaded) for loaded in self._estates(unit)]
+        found = [names_in(loaded) for loaded in self._topologies(unit)]
         names = Names(
             *(list(dict.fromkeys(name for one in found for name in one[i])) for i in range(len(Names._fields)))
         )

@@ -14,7 +14,7 @@ from concurrent.futures import Future
 from types import FrameType
 from typing import Any, TypeVar
 
-from momlint.clock import is_importing
+from momlint.base.clock import is_importing
 
 T = TypeVar("T")
 

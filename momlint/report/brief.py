@@ -6,10 +6,10 @@ from collections.abc import Iterator, Sequence
 from itertools import islice
 from typing import TYPE_CHECKING
 
-from momlint.escaping import printable
+from momlint.base.escaping import printable
+from momlint.base.phrasing import counted
 from momlint.findings import Severity
 from momlint.report.wording import place, shown_path
-from momlint.words import counted
 
 if TYPE_CHECKING:
     from momlint.findings import Finding

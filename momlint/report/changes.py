@@ -5,13 +5,13 @@ from __future__ import annotations
 import json
 from typing import TYPE_CHECKING, Any
 
-from momlint.escaping import json_printable, printable
+from momlint.base.escaping import json_printable, printable
+from momlint.base.phrasing import arrow, counted, listed
 from momlint.report.markdown import MOST, plain
 from momlint.report.wording import no_command
-from momlint.words import arrow, counted, listed
 
 if TYPE_CHECKING:
-    from momlint.changes import Change, Comparison, FailureScenario, Kind, Way
+    from momlint.report.change_records import Change, Comparison, FailureScenario, Kind, Way
 
 #: Increase this when a JSON key is removed or changes its meaning.
 VERSION = 1

@@ -7,9 +7,9 @@ from collections import Counter
 from collections.abc import Iterator
 from typing import Final
 
-from momlint.escaping import printable
+from momlint.base.escaping import printable
+from momlint.base.phrasing import counted, joined, listed
 from momlint.findings import OWN_FAULT, Proof, Report, Severity, Summary
-from momlint.words import counted, joined, listed
 
 #: The fault that a finding stands for, by rule code or prefix. The longest prefix applies.
 _FAULTS: Final = {

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from momlint.escaping import printable
+from momlint.base.escaping import printable
 from momlint.report.wording import aside, place
 
 if TYPE_CHECKING:

@@ -8,10 +8,10 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from momlint.escaping import printable
+from momlint.base.escaping import printable
+from momlint.base.phrasing import counted, joined
 from momlint.findings import Severity
 from momlint.report.wording import by_severity, details
-from momlint.words import counted, joined
 
 if TYPE_CHECKING:
     from momlint.findings import Finding, Report

@@ -14,12 +14,12 @@ import os
 from collections import Counter
 from typing import TYPE_CHECKING, Any
 
+from momlint.base.escaping import json_printable, printable
+from momlint.base.phrasing import without_lines
 from momlint.compat import released_code, released_message
-from momlint.escaping import json_printable, printable
 from momlint.findings import Severity
 from momlint.report.json import data_object
 from momlint.report.wording import details
-from momlint.words import without_lines
 
 if TYPE_CHECKING:
     from momlint.findings import Finding, Report

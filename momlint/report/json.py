@@ -9,7 +9,7 @@ import dataclasses
 import json
 from typing import TYPE_CHECKING, Any
 
-from momlint.escaping import json_printable
+from momlint.base.escaping import json_printable
 
 if TYPE_CHECKING:
     from momlint.findings import Affected, Data, Finding, Report, Span, Witness

@@ -9,7 +9,7 @@ from __future__ import annotations
 import re
 from typing import TYPE_CHECKING
 
-from momlint.escaping import printable
+from momlint.base.escaping import printable
 from momlint.findings import OWN_FAULT, Severity
 from momlint.report.wording import details, place
 

@@ -9,10 +9,10 @@ from __future__ import annotations
 import re
 from typing import TYPE_CHECKING
 
-from momlint.escaping import printable
+from momlint.base.escaping import printable
+from momlint.base.phrasing import counted
 from momlint.report.closing import totals_line
 from momlint.report.wording import by_severity, details, see, verdict_lines
-from momlint.words import counted
 
 if TYPE_CHECKING:
     from momlint.findings import Finding, Report

@@ -8,13 +8,13 @@ import re
 from collections import defaultdict
 from collections.abc import Iterator, Sequence
 
-from momlint.changes import DeploymentChanges, FlowChange, Review, Topics
-from momlint.escaping import json_printable, printable
+from momlint.base.escaping import json_printable, printable
+from momlint.base.phrasing import counted, joined, listed
 from momlint.report import changes as routed
+from momlint.report.change_records import DeploymentChanges, FlowChange, Review, Topics
 from momlint.report.markdown import MOST, plain
+from momlint.report.masking import mask, mask_data
 from momlint.report.wording import no_command
-from momlint.secrets import mask, mask_data
-from momlint.words import counted, joined, listed
 
 #: At most this many brokers or filters are named in one phrase.
 _NAMED = 3

@@ -14,13 +14,13 @@ from collections.abc import Sequence
 from typing import TYPE_CHECKING, Any
 from urllib.parse import quote
 
+from momlint.base.escaping import json_printable, printable
 from momlint.compat import released_code, released_message
-from momlint.escaping import json_printable, printable
 from momlint.findings import OWN_FAULT, Severity
 from momlint.report.json import affected_object, data_object, witness_object
 from momlint.report.line_hash import line_hashes
+from momlint.report.masking import unmasked
 from momlint.report.wording import by_severity, details
-from momlint.secrets import unmasked
 from momlint.version import __version__
 
 if TYPE_CHECKING:

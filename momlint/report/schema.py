@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from typing import Any, get_args, get_type_hints
 
-from momlint.changes import FLOW_KINDS, KINDS, Way
 from momlint.findings import Severity
+from momlint.report.change_records import FLOW_KINDS, KINDS, Way
 from momlint.report.json import VERSION
 
 _COUNT = {"type": "integer", "minimum": 0}

@@ -8,7 +8,8 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import TYPE_CHECKING
 
-from momlint.escaping import printable
+from momlint.base.escaping import printable
+from momlint.base.phrasing import counted, joined
 from momlint.findings import Severity
 from momlint.report import brief
 from momlint.report.closing import totals_line
@@ -25,7 +26,6 @@ from momlint.report.wording import (
     verdict_lines,
     witness_line,
 )
-from momlint.words import counted, joined
 
 if TYPE_CHECKING:
     from momlint.findings import Finding, Related, Report, Section

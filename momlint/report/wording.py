@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from momlint.escaping import printable
+from momlint.base.escaping import printable
+from momlint.base.phrasing import arrow, counted, listed
 from momlint.report.closing import proof_line
-from momlint.secrets import mask
-from momlint.words import arrow, counted, listed
+from momlint.report.masking import mask
 
 if TYPE_CHECKING:
     from collections.abc import Sequence

@@ -6,7 +6,7 @@ import os
 from collections.abc import Sequence
 from typing import NamedTuple
 
-from momlint.errors import UsageError
+from momlint.base.errors import UsageError
 from momlint.inputs import discover
 
 

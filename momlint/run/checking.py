@@ -8,22 +8,22 @@ from dataclasses import replace
 from functools import partial
 from typing import TYPE_CHECKING
 
-from momlint.baseline import NEVER
-from momlint.errors import UsageError
+from momlint.base.errors import UsageError
+from momlint.base.read_cache import ReadCache
 from momlint.findings import OWN_FAULT
 from momlint.inputs import discover
 from momlint.inputs.ignored import IGNORED, skipped_note
 from momlint.inputs.model import Unit
 from momlint.inputs.units import affected_by, files_of, units_of
-from momlint.read_cache import ReadCache
+from momlint.report.baseline import NEVER
 from momlint.run.arguments import Arguments, paths_of
 from momlint.run.options import baseline_path, build_options, config_of, exclusion, runner_options_of
 
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-    from momlint.config import Config
     from momlint.findings import Finding, Report
+    from momlint.run.config import Config
 
 
 def _discard(_: str) -> None:
@@ -39,7 +39,7 @@ class Run:
     def __init__(
         self, arguments: Arguments, note: Callable[[str], None] = _discard, settings: Config | None = None
     ) -> None:
-        from momlint.catalog import rule_names
+        from momlint.analysers.catalogue import rule_names
 
         self.arguments = arguments
         self.settings = settings or config_of(arguments)
@@ -89,8 +89,8 @@ class Run:
             with self.reading():
                 report = lint_units(self.units(), self.options, read_stdin, progress)
         else:
-            from momlint.fleet.check import check_units
-            from momlint.fleet.choose import choose
+            from momlint.workers.check import check_units
+            from momlint.workers.choose import choose
 
             with self.reading():
                 units = self.units()
@@ -155,7 +155,7 @@ def all_findings(
     A finding can supersede others, which appear once it is in the baseline, so this repeats the check until nothing is
     new. Raise `UsageError` if an input cannot be read.
     """
-    from momlint.baseline import of_findings
+    from momlint.report.baseline import of_findings
 
     run = Run(arguments, note, config_of(arguments)._replace(baseline=None))
     if discover.STDIN in run.files:

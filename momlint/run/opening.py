@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from functools import partial
 
-from momlint.access import reason
+from momlint.base.access import reason
 from momlint.inputs.discover import STDIN
 from momlint.inputs.model import ReadTimeout, first_file
 from momlint.inputs.opened import Opened, without_included

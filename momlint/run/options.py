@@ -6,23 +6,24 @@ import os
 from collections.abc import Sequence
 from typing import TYPE_CHECKING
 
-from momlint import config
-from momlint.access import Access, read_regular, reason
-from momlint.errors import UsageError
+from momlint.base.access import Access, read_regular, reason
+from momlint.base.errors import UsageError
+from momlint.base.jobs import parse_jobs
 from momlint.inputs import discover
 from momlint.inputs.model import Workspace
+from momlint.run import config
 from momlint.run.arguments import Arguments, paths_of
 from momlint.run.reading import Reading
 
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-    from momlint.baseline import Baseline
-    from momlint.catalog import RuleName
-    from momlint.config import Config, EngineName
-    from momlint.fleet.choose import RunnerOptions
+    from momlint.analysers.catalogue import RuleName
+    from momlint.analysers.custom_rules.form import Policy
     from momlint.lint import Options
-    from momlint.policies.form import Policy
+    from momlint.report.baseline import Baseline
+    from momlint.run.config import Config, EngineName
+    from momlint.workers.choose import RunnerOptions
 
 
 #: The smallest memory limit, in MiB, that fits momlint's own imports.
@@ -42,7 +43,7 @@ _BOUNDS = {
 
 def options_of(arguments: Arguments) -> Options:
     """Return the check options from `arguments` and the configuration file. Raise `UsageError` if either is invalid."""
-    from momlint.catalog import rule_names
+    from momlint.analysers.catalogue import rule_names
 
     return build_options(arguments, config_of(arguments), rule_names())
 
@@ -88,7 +89,7 @@ def build_options(arguments: Arguments, settings: Config, rules: Sequence[RuleNa
         timeout=arguments.timeout if arguments.timeout is not None else settings.timeout,
         bound=_bound(arguments.bound if arguments.bound is not None else settings.bound),
         protocol=arguments.protocol or bool(settings.protocol),
-        jobs=config.jobs("--jobs", arguments.jobs) if arguments.jobs is not None else _at_most_auto(settings.jobs or 1),
+        jobs=parse_jobs("--jobs", arguments.jobs) if arguments.jobs is not None else _at_most_auto(settings.jobs or 1),
         per_file_ignores=dict(settings.per_file_ignores),
         base=settings.base,
         root=reading.root_or(None if settings.file is None else settings.base),
@@ -110,7 +111,7 @@ def build_options(arguments: Arguments, settings: Config, rules: Sequence[RuleNa
 
 def runner_options_of(arguments: Arguments, jobs: int) -> RunnerOptions | None:
     """Return the options for parallel workers, or None if the check runs in this process."""
-    from momlint.config import choice
+    from momlint.run.config import choice
 
     seconds, memory = arguments.shard_seconds, arguments.shard_memory
     if seconds is not None and not 0 < seconds < float("inf"):
@@ -126,7 +127,7 @@ def runner_options_of(arguments: Arguments, jobs: int) -> RunnerOptions | None:
         raise UsageError("--spark-conf needs --spark or --runner spark")
     if runner is None and arguments.spark is None and seconds is None and memory is None and jobs == 1:
         return None
-    from momlint.fleet.choose import RunnerOptions
+    from momlint.workers.choose import RunnerOptions
 
     asked = jobs if jobs > 1 or arguments.jobs is not None else None
     if runner is None and arguments.spark is None:
@@ -149,7 +150,7 @@ def policies_of(settings: Config) -> tuple[Policy, ...]:
     """Load the custom rules that the configuration names. Raise `UsageError` if one is invalid."""
     if not settings.rules:
         return ()
-    from momlint.policies.read import read_policies
+    from momlint.analysers.custom_rules.read import read_policies
 
     return read_policies(settings.rules, settings.base, settings.file or "configuration")
 
@@ -195,7 +196,7 @@ def _stdin_name(arguments: Arguments) -> str:
 
 def _baseline(arguments: Arguments, settings: Config) -> Baseline:
     """Load the baseline. A configuration file is untrusted, so it may only name a baseline below its own folder."""
-    from momlint import baseline
+    from momlint.report import baseline
 
     path = baseline_path(arguments, settings)
     if path is None:
@@ -207,7 +208,7 @@ def _baseline(arguments: Arguments, settings: Config) -> Baseline:
 
 def _at_most_auto(jobs: int) -> int:
     """Limit the number of processes that an untrusted configuration file requests to the number of CPUs."""
-    return min(jobs, config.jobs("jobs", "auto"))
+    return min(jobs, parse_jobs("jobs", "auto"))
 
 
 def _nusmv(engine: EngineName, named: str | None) -> str | None:
@@ -255,7 +256,7 @@ def variables_of(settings: Config, files: Sequence[str], assignments: Sequence[s
     """Merge ``vars`` of the configuration, ``--var-file`` and ``--var``. Later values win."""
     values = dict(settings.vars)
     for file in files:
-        from momlint.inputs.variables import parse_env
+        from momlint.formats.env_variables import parse_env
 
         try:
             parsed, invalid = parse_env(read_regular(file))

@@ -13,7 +13,7 @@ from contextlib import contextmanager
 from pathlib import Path
 from typing import NamedTuple
 
-from momlint.errors import UsageError
+from momlint.base.errors import UsageError
 
 _GIT = ("git", "-c", "core.fsmonitor=false", "-c", f"core.hooksPath={os.devnull}")
 #: A partial clone would fetch missing objects, which runs the configured transport.

@@ -5,14 +5,14 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Final
 
-from momlint.delivery.form import Client, Numbering, Order, Site
-from momlint.delivery.paths import Tree, tree_of
-from momlint.delivery.read import read
-from momlint.errors import UsageError
+from momlint.analysers.sites.form import Client, Numbering, Order, Site
+from momlint.analysers.sites.paths import Tree, tree_of
+from momlint.analysers.sites.read import read
+from momlint.base.errors import UsageError
 
 if TYPE_CHECKING:
-    from momlint.estate.delivery_model import DeliveryEntry
-    from momlint.estate.load import LoadedEstate
+    from momlint.topology.delivery_model import DeliveryEntry
+    from momlint.topology.load import LoadedTopology
 
 #: The policy names, in the form routing/order.
 POLICIES: Final = tuple(
@@ -122,7 +122,7 @@ class Setting:
         return [broker for site in self.sites for broker in site.brokers]
 
 
-def setting_of(loaded: LoadedEstate, costs: Costs = Costs()) -> Setting:
+def setting_of(loaded: LoadedTopology, costs: Costs = Costs()) -> Setting:
     """Build the simulation input from a topology. Raises `UsageError` if the topology is invalid or incomplete."""
     file = loaded.source.file
     reading = read(loaded)

@@ -7,9 +7,9 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import NamedTuple
 
-from momlint.estate.nearest import did_you_mean
 from momlint.findings import Problem
 from momlint.simulation.lines import ScriptError, Word, tokenise
+from momlint.topology.nearest import did_you_mean
 
 _FORM = "write `at TIME fail NAME` or `at TIME heal NAME`"
 _LATEST = 1e9

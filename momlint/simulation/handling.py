@@ -107,7 +107,7 @@ class Handler(Sender):
             return ()
         # Use declaration order, so that the result does not depend on when the subscriptions arrived.
         wanting = (client.name for client in self.network.setting.clients)
-        return tuple(name for name in wanting if self.memory.wants(name, event.topic))
+        return tuple(name for name in wanting if self.memory.subscribes_to(name, event.topic))
 
     def handle_request(self, job: Job) -> None:
         """Answer a request for sequence numbers, or forward it towards the sequencer."""
@@ -216,7 +216,7 @@ class Handler(Sender):
                 self._deliver(name, event)
 
     def _deliver(self, name: str, event: Event) -> None:
-        if self.memory.wants(name, event.topic):
+        if self.memory.subscribes_to(name, event.topic):
             self._delivered += 1
             self.network.write_log(f"{self.name} → {name}: {event.topic}{event.number} of {event.publisher}")
             self.network.near(name, Envelope(EventPayload(event), self.name, -1), "deliveries")

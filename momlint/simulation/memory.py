@@ -102,6 +102,6 @@ class Memory:
         numbers = self.given.setdefault(counter, {})
         return numbers.setdefault(key, len(numbers) + 1)
 
-    def wants(self, client: str, topic: str) -> bool:
+    def subscribes_to(self, client: str, topic: str) -> bool:
         """Return whether this broker knows the client to be subscribed to the topic."""
         return self.subscriptions.get((client, topic), (0, False))[1]

@@ -8,7 +8,7 @@ from dataclasses import dataclass
 from itertools import pairwise
 from typing import NamedTuple
 
-from momlint.delivery.form import Order
+from momlint.analysers.sites.form import Order
 from momlint.simulation.wire import Event
 
 

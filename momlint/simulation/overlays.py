@@ -9,14 +9,14 @@ from functools import cached_property
 from math import lcm
 from typing import TYPE_CHECKING, NamedTuple
 
-from momlint.decimals import decimal_of
-from momlint.errors import UsageError
-from momlint.estate.simulation_model import CablesEntry, OspfEntry, PcrtEntry, RrlEntry, SimulationEntry
+from momlint.base.decimals import decimal_of
+from momlint.base.errors import UsageError
 from momlint.simulation.faults import Element
+from momlint.topology.simulation_model import CablesEntry, OspfEntry, PcrtEntry, RrlEntry, SimulationEntry
 
 if TYPE_CHECKING:
-    from momlint.estate.load import LoadedEstate
-    from momlint.estate.resolved import Estate
+    from momlint.topology.load import LoadedTopology
+    from momlint.topology.resolved import Topology as ResolvedTopology
 
 #: For each destination, the next hop of each broker; -1 where there is none, and at the destination.
 Hops = Sequence[Sequence[int]]
@@ -103,19 +103,19 @@ class Topology:
         return found
 
 
-def topology_of(loaded: LoadedEstate, *, colours: bool) -> Topology:
+def topology_of(loaded: LoadedTopology, *, colours: bool) -> Topology:
     """Build the simulation input from a topology.
 
     With `colours`, include the declared colours or plan them from `tolerate`. Raises `UsageError` if the topology
     cannot be simulated.
     """
-    estate, file = loaded.estate, loaded.source.file
-    assert estate is not None
+    topology, file = loaded.topology, loaded.source.file
+    assert topology is not None
     if loaded.problems or loaded.source.problems:
         raise UsageError(f"{file}: this topology has errors; `momlint check` shows them")
-    if estate.protocol == "relay":
+    if topology.protocol == "relay":
         raise UsageError(f"{file}: this topology is bridged, so it has no next hops to simulate")
-    one_way = next((link.id for link in estate.links if link.one_way), None)
+    one_way = next((link.id for link in topology.links if link.one_way), None)
     if one_way is not None:
         raise UsageError(f"{file}: link {one_way} is one-way, so its sender cannot detect that it has failed")
     entries = [one.model.simulation for one in loaded.checked if one.model is not None and one.model.simulation]
@@ -131,14 +131,14 @@ def topology_of(loaded: LoadedEstate, *, colours: bool) -> Topology:
                 for one in (link.latency_ms, link.latency_ms if link.latency_ms_back is None else link.latency_ms_back)
             ),  # type: ignore[arg-type]
         )
-        for link in estate.links
+        for link in topology.links
     )
     return Topology(
-        tuple(broker.id for broker in estate.brokers),
+        tuple(broker.id for broker in topology.brokers),
         cables,
-        tuple(broker.transit for broker in estate.brokers),
-        tuple(_flows(estate, entry, file)),
-        _colours(estate, cables) if colours else (),
+        tuple(broker.transit for broker in topology.brokers),
+        tuple(_flows(topology, entry, file)),
+        _colours(topology, cables) if colours else (),
         entry.links or CablesEntry(),
         entry.pcrt or PcrtEntry(),
         entry.ospf or OspfEntry(),
@@ -147,8 +147,8 @@ def topology_of(loaded: LoadedEstate, *, colours: bool) -> Topology:
     )
 
 
-def _flows(estate: Estate, entry: SimulationEntry, file: str) -> Iterable[Flow]:
-    topics = {topic.name: topic for topic in estate.topics}
+def _flows(topology: ResolvedTopology, entry: SimulationEntry, file: str) -> Iterable[Flow]:
+    topics = {topic.name: topic for topic in topology.topics}
     if entry.traffic is None:
         raise UsageError(f"{file}: there is no traffic; add `simulation: {{traffic: [{{topic: …}}]}}`")
     for one in entry.traffic:
@@ -162,17 +162,17 @@ def _flows(estate: Estate, entry: SimulationEntry, file: str) -> Iterable[Flow]:
                     yield Flow(topic.name, source, dest, one.packet_bits, one.interval, one.since)
 
 
-def _colours(estate: Estate, cables: Sequence[Cable]) -> tuple[Colour, ...]:
+def _colours(topology: ResolvedTopology, cables: Sequence[Cable]) -> tuple[Colour, ...]:
     """Return the colours from the topology's recovery tables, or from `momlint plan` if it has none."""
-    from momlint.routed.overlay import build_overlay
-    from momlint.routed.overlay.tables import usable_hops
-    from momlint.routed.recovery.planning import plan
+    from momlint.analysers.routed.overlay import build_overlay
+    from momlint.analysers.routed.overlay.tables import usable_hops
+    from momlint.analysers.routed.recovery.planning import plan
 
-    if estate.recovery_rows is not None:
-        overlay = build_overlay(estate)
-        names = [colour.name for colour in estate.colours]
+    if topology.recovery_rows is not None:
+        overlay = build_overlay(topology)
+        names = [colour.name for colour in topology.colours]
     else:
-        made = plan(estate)
+        made = plan(topology)
         overlay = made.overlay
         names = [colour.name for colour in made.colours]
     found = []

@@ -5,7 +5,7 @@ from __future__ import annotations
 import math
 from collections.abc import Sequence
 
-from momlint.routed.recovery.colour_map import ColourMap
+from momlint.analysers.routed.recovery.colour_map import ColourMap
 from momlint.simulation.cabling import Control, Fabric, Packet
 from momlint.simulation.overlays import Colour
 from momlint.simulation.routers import HELLO_BITS, NOTICE_BITS, Flooding, Port, World

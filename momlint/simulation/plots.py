@@ -6,7 +6,7 @@ import io
 from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING, Any
 
-from momlint.errors import UsageError
+from momlint.base.errors import UsageError
 
 if TYPE_CHECKING:
     from momlint.simulation.outcomes import Outcome

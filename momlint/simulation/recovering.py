@@ -9,8 +9,8 @@ from itertools import pairwise
 from random import Random
 from typing import Final
 
-from momlint.decimals import decimal_of
-from momlint.routed.recovery.colour_map import ColourMap
+from momlint.analysers.routed.recovery.colour_map import ColourMap
+from momlint.base.decimals import decimal_of
 from momlint.simulation.cabling import Control, Fabric, Packet
 from momlint.simulation.faults import Incident
 from momlint.simulation.moments import wait_until

@@ -9,10 +9,10 @@ from collections.abc import Mapping, Sequence
 from statistics import median
 from typing import Any
 
+from momlint.base.phrasing import counted
 from momlint.simulation.outcomes import Delivered, Disorder, Missing, Outcome
 from momlint.simulation.tables import columns, spread_of
 from momlint.simulation.wire import Event
-from momlint.words import counted
 
 #: The metrics that `--runs` summarises.
 _MEASURES = (

@@ -6,7 +6,7 @@ from collections.abc import Callable, Generator, Sequence
 from fractions import Fraction
 from typing import TYPE_CHECKING, Any
 
-from momlint.decimals import decimal_of
+from momlint.base.decimals import decimal_of
 from momlint.simulation.brokers import BrokerNode
 from momlint.simulation.clients import ClientNode
 from momlint.simulation.designs import Policy, Setting

@@ -6,9 +6,9 @@ from collections.abc import Collection, Mapping
 from dataclasses import dataclass
 from typing import Literal, NamedTuple, TypeAlias
 
-from momlint.estate.nearest import did_you_mean
 from momlint.findings import Problem
 from momlint.simulation.lines import ScriptError, Word, tokenise, whole
+from momlint.topology.nearest import did_you_mean
 
 #: The maximum number of events per script, which keeps the running time practical.
 MAX_EVENTS = 100_000

@@ -6,7 +6,7 @@ import functools
 import importlib.util
 from typing import TYPE_CHECKING
 
-from momlint.errors import UsageError
+from momlint.base.errors import UsageError
 
 if TYPE_CHECKING:
     from momlint.solving.limits import SolverLimits

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Any
 
-from momlint.errors import InternalError
+from momlint.base.errors import InternalError
 from momlint.solving.contexts import OwnContext
 from momlint.solving.limits import GaveUp, SolverLimits
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import time
 
-from momlint.records import dataclass
+from momlint.base.records import dataclass
 
 #: A fixed random seed makes solver runs reproducible.
 SEED = 1

@@ -11,8 +11,8 @@ import tempfile
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 
-from momlint.ending import orderly
-from momlint.errors import InternalError, UsageError
+from momlint.base.errors import InternalError, UsageError
+from momlint.base.signals import orderly
 from momlint.solving.limits import GaveUp
 
 #: The environment variable that names the program.

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import TYPE_CHECKING, Any
 
-from momlint.errors import InternalError
+from momlint.base.errors import InternalError
 from momlint.solving.limits import SEED, SolverLimits
 from momlint.solving.session import Every, No
 

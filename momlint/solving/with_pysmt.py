@@ -6,7 +6,7 @@ import io
 from collections.abc import Sequence
 from typing import TYPE_CHECKING, Any
 
-from momlint.errors import InternalError
+from momlint.base.errors import InternalError
 from momlint.solving.limits import SEED, SolverLimits
 from momlint.solving.session import Every, No
 

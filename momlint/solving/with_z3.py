@@ -10,7 +10,7 @@ import os
 from collections.abc import Sequence
 from typing import TYPE_CHECKING, Any, NamedTuple
 
-from momlint.errors import InternalError
+from momlint.base.errors import InternalError
 from momlint.solving.limits import SEED, GaveUp, SolverLimits
 from momlint.solving.session import Every, No, Some
 

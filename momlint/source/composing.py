@@ -19,7 +19,7 @@ import re
 from collections.abc import Callable
 from typing import TYPE_CHECKING, Any, NamedTuple
 
-from momlint.errors import MomlintError
+from momlint.base.errors import MomlintError
 from momlint.findings import Position, Problem, Related, Span
 from momlint.source.decoding import LINE_BREAK, Text
 from momlint.source.excerpts import excerpt

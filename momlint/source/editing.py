@@ -6,7 +6,7 @@ preserved.
 
 from __future__ import annotations
 
-from momlint.errors import UsageError
+from momlint.base.errors import UsageError
 from momlint.source.decoding import LINE_BREAK, Text, decode
 from momlint.source.nodes import Document, MappingEntry, MappingNode
 

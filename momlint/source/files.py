@@ -7,7 +7,7 @@ import os
 from collections.abc import Iterator
 from typing import NamedTuple, Protocol
 
-from momlint.access import Access, Refused
+from momlint.base.access import Access, Refused
 
 #: The largest number of files that one included folder may hold.
 MAX_INCLUDED = 1_000

@@ -10,7 +10,7 @@ from collections import OrderedDict
 from collections.abc import Callable
 from typing import TypeAlias
 
-from momlint.records import dataclass
+from momlint.base.records import dataclass
 from momlint.source.reader import Source, read_source
 
 #: Parses a file, given its content and name. It must not raise on invalid content.

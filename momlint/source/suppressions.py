@@ -7,8 +7,8 @@ from collections.abc import Iterator
 from functools import cache
 from typing import Final
 
+from momlint.base.records import dataclass
 from momlint.findings import Span
-from momlint.records import dataclass
 from momlint.source.comments import Comments
 from momlint.source.decoding import Text
 

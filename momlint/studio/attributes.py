@@ -5,10 +5,10 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING, TypeAlias
 
-from momlint.routed.recovery.quoting import yaml_name
+from momlint.analysers.routed.recovery.quoting import yaml_name
 
 if TYPE_CHECKING:
-    from momlint.estate.resolved import Broker, Link, Pass, Topic
+    from momlint.topology.resolved import Broker, Link, Pass, Topic
 
 #: YAML values by attribute name. None means that the attribute is omitted.
 Attributes: TypeAlias = "dict[str, str | None]"

@@ -9,30 +9,30 @@ from collections import defaultdict
 from collections.abc import Callable, Mapping, Sequence
 from typing import TYPE_CHECKING
 
-from momlint.errors import UsageError
-from momlint.estate.rewriting import route_of
+from momlint.analysers.routed.recovery.quoting import yaml_name
+from momlint.base.errors import UsageError
 from momlint.findings import Place
-from momlint.routed.recovery.quoting import yaml_name
 from momlint.source.editing import with_section
 from momlint.source.nodes import MappingEntry, MappingNode, Node, ScalarNode, SequenceNode
 from momlint.source.patching import Patches, Unpatchable, has_comment
 from momlint.studio.attributes import filter_attributes, flow, list_of
 from momlint.studio.removing import Naming, Removal, has_id
+from momlint.topology.rewriting import route_of
 
 if TYPE_CHECKING:
-    from momlint.estate.load import LoadedEstate
-    from momlint.estate.resolved import Estate, Interest, Link
     from momlint.studio.removing import Route
+    from momlint.topology.load import LoadedTopology
+    from momlint.topology.resolved import Interest, Link, Topology
 
 
 class Editing:
     """Collect edits to one topology until `made` applies them. Discard the object if it raises `Unpatchable`."""
 
-    def __init__(self, loaded: LoadedEstate, read: Callable[[str], bytes]) -> None:
+    def __init__(self, loaded: LoadedTopology, read: Callable[[str], bytes]) -> None:
         """Start editing `loaded`. `read` returns the content of one of its files."""
-        assert loaded.estate is not None
+        assert loaded.topology is not None
         self.loaded = loaded
-        self.estate: Estate = loaded.estate
+        self.topology: Topology = loaded.topology
         self._read = read
         self._files: dict[str, Patches] = {}
         self._sections: list[tuple[int, str, str]] = []
@@ -76,7 +76,7 @@ class Editing:
 
     def add_broker(self, name: str, attributes: Mapping[str, str | None]) -> Sequence[str]:
         """Add a broker. Attribute values are YAML text, and None omits an attribute."""
-        self._is_new(name, [one.id for one in self.estate.brokers], "broker")
+        self._is_new(name, [one.id for one in self.topology.brokers], "broker")
         self._append("brokers", name, flow(attributes))
         return ()
 
@@ -87,7 +87,7 @@ class Editing:
         if tail == head:
             raise Unpatchable("a link must connect two different brokers")
         called = name or f"{tail}{'->' if one_way else '--'}{head}"
-        self._is_new(called, [one.id for one in self.estate.links], "link")
+        self._is_new(called, [one.id for one in self.topology.links], "link")
         ends = {"from": yaml_name(tail), "to": yaml_name(head)} if one_way else {"between": _both(tail, head)}
         self._append("links", None, flow({"id": yaml_name(name) if name else None, **ends, **attributes}))
 
@@ -99,7 +99,7 @@ class Editing:
         attributes: Mapping[str, str | None] | None = None,
     ) -> None:
         """Add a topic. Attribute values are YAML text, and None omits an attribute."""
-        self._is_new(name, [one.name for one in self.estate.topics], "topic")
+        self._is_new(name, [one.name for one in self.topology.topics], "topic")
         for one in (*publishers, *subscribers):
             self._is_known(one)
         ends = {"publishers": f"[{_names(publishers)}]", "subscribers": f"[{_names(subscribers)}]"}
@@ -116,17 +116,17 @@ class Editing:
 
     def change_broker(self, name: str, attributes: Mapping[str, str | None]) -> None:
         """Set the attributes of a broker. Values are YAML text, and None removes an attribute."""
-        broker = self.estate.brokers[self._broker(name)]
+        broker = self.topology.brokers[self._broker(name)]
         self._set(broker.place, attributes)
 
     def change_topic(
         self, name: str, publishers: Sequence[str], subscribers: Sequence[str], attributes: Mapping[str, str | None]
     ) -> None:
         """Set the publishers, subscribers and attributes of a topic."""
-        topic = self.estate.topics[self._topic(name)]
+        topic = self.topology.topics[self._topic(name)]
         for one in (*publishers, *subscribers):
             self._is_known(one)
-        names = [broker.id for broker in self.estate.brokers]
+        names = [broker.id for broker in self.topology.brokers]
         values = dict(attributes)
         for key, wanted, known in (
             ("publishers", publishers, topic.publishers),
@@ -142,15 +142,15 @@ class Editing:
     ) -> None:
         """Set the ends, id and attributes of a link, and update references to it. An empty `new` removes the id."""
         number = self._link(name)
-        link = self.estate.links[number]
-        names = [broker.id for broker in self.estate.brokers]
+        link = self.topology.links[number]
+        names = [broker.id for broker in self.topology.brokers]
         for one in (tail, head):
             self._is_known(one)
         if tail == head:
             raise Unpatchable("a link must connect two different brokers")
         called = new or f"{tail}{'->' if one_way else '--'}{head}"
         if called != name:
-            self._is_new(called, [one.id for one in self.estate.links], "link")
+            self._is_new(called, [one.id for one in self.topology.links], "link")
         values = dict(attributes)
         if new != (name if has_id(self.loaded, link) else ""):
             values["id"] = yaml_name(new) if new else None
@@ -168,7 +168,7 @@ class Editing:
 
         Only the attributes that differ are rewritten.
         """
-        link = self.estate.links[self._link(name)]
+        link = self.topology.links[self._link(name)]
         document, path = route_of(link.place)
         route = (*path, "topics")
         node = self.loaded.documents[document][1].find(route)
@@ -205,7 +205,7 @@ class Editing:
             raise Unpatchable("a filter cannot be empty")
         interest = self._interests(section, number)
         attributes: dict[str, str | None] = {}
-        if self.estate.brokers[interest.broker].id != broker:
+        if self.topology.brokers[interest.broker].id != broker:
             attributes["at"] = yaml_name(broker)
         if interest.filter != pattern:
             attributes["filter"] = yaml_name(pattern)
@@ -252,29 +252,29 @@ class Editing:
 
     def _broker(self, name: str) -> int:
         self._is_known(name)
-        return [one.id for one in self.estate.brokers].index(name)
+        return [one.id for one in self.topology.brokers].index(name)
 
     def _link(self, name: str) -> int:
-        names = [one.id for one in self.estate.links]
+        names = [one.id for one in self.topology.links]
         if name not in names:
             raise Unpatchable(f"there is no link `{name}`")
         return names.index(name)
 
     def _topic(self, name: str) -> int:
-        names = [one.name for one in self.estate.topics]
+        names = [one.name for one in self.topology.topics]
         if name not in names:
             raise Unpatchable(f"there is no topic `{name}`")
         return names.index(name)
 
     def _interests(self, section: str, number: int) -> Interest:
-        known = {"subscriptions": self.estate.subscriptions, "publications": self.estate.publications}
+        known = {"subscriptions": self.topology.subscriptions, "publications": self.topology.publications}
         interests = known.get(section) or ()
         if not 0 <= number < len(interests):
             raise Unpatchable("there is no such subscription or publication")
         return interests[number]
 
     def _is_known(self, broker: str) -> None:
-        if broker not in [one.id for one in self.estate.brokers]:
+        if broker not in [one.id for one in self.topology.brokers]:
             raise Unpatchable(f"there is no broker `{broker}`")
 
     def _is_new(self, name: str, names: Sequence[str], noun: str) -> None:

@@ -8,14 +8,14 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from typing import TYPE_CHECKING, TypeAlias
 
-from momlint.estate.rewriting import route_of
+from momlint.base.phrasing import counted
 from momlint.source.nodes import MappingNode, ScalarNode, SequenceNode
-from momlint.words import counted
+from momlint.topology.rewriting import route_of
 
 if TYPE_CHECKING:
-    from momlint.estate.load import LoadedEstate
-    from momlint.estate.resolved import Estate, Link
     from momlint.source.nodes import Document, Node
+    from momlint.topology.load import LoadedTopology
+    from momlint.topology.resolved import Link, Topology
 
 #: A document index and a path of keys and list indices in that document.
 Route: TypeAlias = tuple[int, tuple[str | int, ...]]
@@ -42,10 +42,10 @@ class Removal:
     `routes` may be nested in each other. Collections in `hollow` may become empty.
     """
 
-    def __init__(self, loaded: LoadedEstate) -> None:
-        assert loaded.estate is not None
+    def __init__(self, loaded: LoadedTopology) -> None:
+        assert loaded.topology is not None
         self.loaded = loaded
-        self.estate: Estate = loaded.estate
+        self.topology: Topology = loaded.topology
         self.routes: dict[Route, None] = {}
         self.hollow: set[Route] = set()
         #: Lists that must be written as `[]` when empty, because omitting them has a different meaning.
@@ -60,18 +60,18 @@ class Removal:
 
     def broker(self, number: int) -> None:
         """Remove the broker with this index, its links and all references to them."""
-        estate, name = self.estate, self.estate.brokers[number].id
-        self._take(route_of(estate.brokers[number].place))
-        links = [index for index, link in enumerate(estate.links) if number in (link.tail, link.head)]
+        topology, name = self.topology, self.topology.brokers[number].id
+        self._take(route_of(topology.brokers[number].place))
+        links = [index for index, link in enumerate(topology.links) if number in (link.tail, link.head)]
         for index in links:
-            self._take(route_of(estate.links[index].place), "link")
-        for topic in estate.topics:
+            self._take(route_of(topology.links[index].place), "link")
+        for topic in topology.topics:
             self.hollow.add(route_of(topic.place))
             if number in topic.publishers:
                 self._take(route_of(topic.publisher_place(number)), "topic reference")
             if number in topic.subscribers:
                 self._take(route_of(topic.subscriber_place(number)), "topic reference")
-        for section, interests in (("subscription", estate.subscriptions), ("publication", estate.publications)):
+        for section, interests in (("subscription", topology.subscriptions), ("publication", topology.publications)):
             for one in interests or ():
                 if one.broker == number:
                     self._take(route_of(one.place), section)
@@ -85,14 +85,14 @@ class Removal:
 
     def link(self, number: int) -> None:
         """Remove the link with this index and the references to it in colours and groups."""
-        self._take(route_of(self.estate.links[number].place))
+        self._take(route_of(self.topology.links[number].place))
         self._failing({number}, set())
         for at, document in self._documents():
             self._rows(at, document, None)
 
     def topic(self, number: int) -> None:
         """Remove the topic with this index and the references to it in simulated traffic and clients."""
-        topic = self.estate.topics[number]
+        topic = self.topology.topics[number]
         self._take(route_of(topic.place))
         for at, document in self._documents():
             for index, node in _items(document.find(("simulation", "traffic"))):
@@ -107,11 +107,11 @@ class Removal:
 
     def specification(self, number: int) -> None:
         """Remove the specification with this index."""
-        self._take(route_of(self.estate.specs[number].place), "specification")
+        self._take(route_of(self.topology.specs[number].place), "specification")
 
     def interest(self, section: str, number: int) -> None:
         """Remove an entry of ``subscriptions`` or ``publications`` by its index."""
-        interests = self.estate.subscriptions if section == "subscriptions" else self.estate.publications
+        interests = self.topology.subscriptions if section == "subscriptions" else self.topology.publications
         self._take(route_of((interests or ())[number].place))
 
     # -- routed topologies ---------------------------------------------------------------------------------------------
@@ -142,7 +142,7 @@ class Removal:
 
     def _rows(self, at: int, document: Document, name: str | None) -> None:
         """Remove references to the broker `name` and to removed colours from ``failures.recovery``."""
-        if self.estate.recovery_file is not None:
+        if self.topology.recovery_file is not None:
             return
         base = ("failures", "recovery")
         for location, node in _entries(document.find(base)):
@@ -225,7 +225,7 @@ class Removal:
         mentioned = {colour for _, colour, _ in touched}
         failed = {
             one.name: (frozenset(one.failed_links) - links, frozenset(one.failed_brokers) - brokers)
-            for one in self.estate.colours
+            for one in self.topology.colours
             # A colour with an unknown name in it cannot be compared.
             if not one.incomplete
         }
@@ -278,13 +278,13 @@ class Removal:
 class Naming:
     """Resolve the names in colours and groups: first as link ids, then as link ends, then as brokers."""
 
-    def __init__(self, loaded: LoadedEstate) -> None:
-        estate = loaded.estate
-        assert estate is not None
+    def __init__(self, loaded: LoadedTopology) -> None:
+        topology = loaded.topology
+        assert topology is not None
         self._ids: dict[str, list[int]] = {}
         self._ends: dict[str, list[int]] = {}
-        names = [broker.id for broker in estate.brokers]
-        for number, link in enumerate(estate.links):
+        names = [broker.id for broker in topology.brokers]
+        for number, link in enumerate(topology.links):
             tail, head = names[link.tail], names[link.head]
             if has_id(loaded, link):
                 self._ids.setdefault(link.id, []).append(number)
@@ -301,7 +301,7 @@ class Naming:
         return ((), (self._brokers[item],)) if item in self._brokers else None
 
 
-def has_id(loaded: LoadedEstate, link: Link) -> bool:
+def has_id(loaded: LoadedTopology, link: Link) -> bool:
     """Return whether a link has an explicit ``id``."""
     document, path = route_of(link.place)
     return loaded.documents[document][1].find((*path, "id")) is not None

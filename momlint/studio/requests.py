@@ -9,7 +9,7 @@ import math
 from collections.abc import Callable, Mapping, Sequence
 from typing import TYPE_CHECKING, Any, NamedTuple
 
-from momlint.errors import MomlintError
+from momlint.base.errors import MomlintError
 from momlint.studio.attributes import (
     Attributes,
     broker_attributes,
@@ -25,9 +25,9 @@ from momlint.studio.attributes import (
 from momlint.studio.removing import has_id
 
 if TYPE_CHECKING:
-    from momlint.estate.load import LoadedEstate
-    from momlint.estate.resolved import Estate, Link
     from momlint.studio.editing import Editing
+    from momlint.topology.load import LoadedTopology
+    from momlint.topology.resolved import Link, Topology
 
 _MAX_LETTERS = 200
 _INTERESTS = ("subscriptions", "publications")
@@ -83,7 +83,7 @@ def _change_broker(request: Mapping[str, Any]) -> EditRequest:
     old, name, attributes = word(request, "old"), word(request, "name"), _broker_from_request(request)
 
     def do(editing: Editing) -> Sequence[str]:
-        brokers = [one for one in editing.estate.brokers if one.id == name]
+        brokers = [one for one in editing.topology.brokers if one.id == name]
         editing.change_broker(name, _new(attributes, brokers[0] if brokers else None, broker_attributes))
         return ()
 
@@ -124,8 +124,8 @@ def _change_link(request: Mapping[str, Any]) -> EditRequest:
     attributes = _link_from_request(request, tail, head)
 
     def do(editing: Editing) -> Sequence[str]:
-        links = [one for one in editing.estate.links if one.id == old]
-        brokers = [one.id for one in editing.estate.brokers]
+        links = [one for one in editing.topology.links if one.id == old]
+        brokers = [one.id for one in editing.topology.brokers]
         new = _new(attributes, links[0] if links else None, lambda link: link_attributes(link, brokers))
         if new.pop("topics", "") != "":
             editing.change_filters(old, _filters(request))
@@ -203,7 +203,7 @@ def _change_topic(request: Mapping[str, Any]) -> EditRequest:
     )
 
     def do(editing: Editing) -> Sequence[str]:
-        topics = [one for one in editing.estate.topics if one.name == name]
+        topics = [one for one in editing.topology.topics if one.name == name]
         new = _new(attributes, topics[0] if topics else None, topic_attributes)
         editing.change_topic(name, publishers, subscribers, new)
         return ()
@@ -292,12 +292,12 @@ PARSERS: dict[str, Callable[[Mapping[str, Any]], EditRequest]] = {
 # -- form values -------------------------------------------------------------------------------------------------------
 
 
-def forms(loaded: LoadedEstate) -> dict[str, Any]:
+def forms(loaded: LoadedTopology) -> dict[str, Any]:
     """Return the form values for the brokers, links, topics, subscriptions and publications of a topology."""
-    estate = loaded.estate
-    assert estate is not None
+    topology = loaded.topology
+    assert topology is not None
     return {
-        "relayed": estate.protocol == "relay",
+        "relayed": topology.protocol == "relay",
         "brokers": [
             {
                 "site": one.site or "",
@@ -306,34 +306,34 @@ def forms(loaded: LoadedEstate) -> dict[str, Any]:
                 "processing_ms": _shown(one.processing_ms, 0.0),
                 "transit": one.transit,
             }
-            for one in estate.brokers
+            for one in topology.brokers
         ],
-        "links": [_link_form(loaded, one) for one in estate.links],
+        "links": [_link_form(loaded, one) for one in topology.links],
         "topics": [
             {
                 "name": one.name,
-                "publishers": [estate.brokers[broker].id for broker in one.publishers],
-                "subscribers": [estate.brokers[broker].id for broker in one.subscribers],
+                "publishers": [topology.brokers[broker].id for broker in one.publishers],
+                "subscribers": [topology.brokers[broker].id for broker in one.subscribers],
                 "max_latency_ms": _shown(one.max_latency_ms, None),
                 "max_hops": _shown(one.max_hops, None),
             }
-            for one in estate.topics
+            for one in topology.topics
         ],
         "interests": [
-            {"section": section, "number": number, "at": estate.brokers[one.broker].id, "filter": one.filter}
-            for section, several in zip(_INTERESTS, (estate.subscriptions, estate.publications), strict=True)
+            {"section": section, "number": number, "at": topology.brokers[one.broker].id, "filter": one.filter}
+            for section, several in zip(_INTERESTS, (topology.subscriptions, topology.publications), strict=True)
             for number, one in enumerate(several or ())
         ],
     }
 
 
-def _link_form(loaded: LoadedEstate, link: Link) -> dict[str, Any]:
-    estate = loaded.estate
-    assert estate is not None
+def _link_form(loaded: LoadedTopology, link: Link) -> dict[str, Any]:
+    topology = loaded.topology
+    assert topology is not None
     found: dict[str, Any] = {
         "name": link.id if has_id(loaded, link) else "",
-        "from": estate.brokers[link.tail].id,
-        "to": estate.brokers[link.head].id,
+        "from": topology.brokers[link.tail].id,
+        "to": topology.brokers[link.head].id,
         "one_way": link.one_way,
         "cost": _shown(link.cost, 1.0),
         "cost_back": _shown(link.cost_back, link.cost),
@@ -341,7 +341,7 @@ def _link_form(loaded: LoadedEstate, link: Link) -> dict[str, Any]:
         "latency_ms_back": _shown(link.latency_ms_back, link.latency_ms),
         "availability": _shown(link.availability, None),
     }
-    if estate.protocol == "relay":
+    if topology.protocol == "relay":
         found |= {
             "connection": link.connection or "",
             "max_hops": _shown(link.max_hops, None),
@@ -401,12 +401,12 @@ def whole(value: object) -> int:
     return value
 
 
-def lost_specifications(before: Estate, after: Estate) -> list[int]:
+def lost_specifications(before: Topology, after: Topology) -> list[int]:
     """Return the indices of the specifications that were valid before an edit and now name a removed element."""
-    from momlint.routed.specs.parse import parse
-    from momlint.routed.specs.resolve import resolve
-    from momlint.routed.specs.syntax import FormulaError
-    from momlint.routed.specs.vocabulary import names_of as vocabulary
+    from momlint.analysers.routed.specs.parse import parse
+    from momlint.analysers.routed.specs.resolve import resolve
+    from momlint.analysers.routed.specs.syntax import FormulaError
+    from momlint.analysers.routed.specs.vocabulary import names_of as vocabulary
 
     if len(before.specs) != len(after.specs):
         return []

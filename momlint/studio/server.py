@@ -17,8 +17,8 @@ from starlette.requests import Request
 from starlette.responses import HTMLResponse, JSONResponse, PlainTextResponse, Response
 from starlette.routing import Route
 
-from momlint.secrets.placeholders import Placeholders
-from momlint.secrets.text import map_strings, mask
+from momlint.report.masking.placeholders import Placeholders
+from momlint.report.masking.text import map_strings, mask
 from momlint.studio.requests import Refused
 from momlint.studio.session import ACTIONS
 from momlint.view.page import studio_page

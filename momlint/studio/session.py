@@ -11,24 +11,24 @@ from dataclasses import replace
 from functools import partial
 from typing import TYPE_CHECKING, Any
 
-from momlint.access import reason
+from momlint.base.access import reason
+from momlint.base.phrasing import joined
+from momlint.base.writing import write_file
+from momlint.fixing.refactor.names import uses
+from momlint.fixing.refactor.renaming import Refused as NotRenamed
+from momlint.fixing.refactor.renaming import rename
 from momlint.inputs.units import units_of
-from momlint.refactor.names import uses
-from momlint.refactor.renaming import Refused as NotRenamed
-from momlint.refactor.renaming import rename
 from momlint.source.patching import Patches, Unpatchable
 from momlint.studio.editing import Editing
 from momlint.studio.requests import EditRequest, Refused, Renamed, forms, lost_specifications, names, whole, wish, word
 from momlint.view.gathering import PageContent, PageOptions, SimulatedFailure, gather, open_unit, redraw
 from momlint.view.page import data_of
-from momlint.words import joined
-from momlint.writing import write_file
 
 if TYPE_CHECKING:
-    from momlint.access import Access
-    from momlint.estate.load import LoadedEstate
+    from momlint.base.access import Access
     from momlint.inputs.opened import Opened
     from momlint.lint import Options
+    from momlint.topology.load import LoadedTopology
 
 #: The maximum number of undo steps.
 _MAX_UNDONE = 200
@@ -80,8 +80,8 @@ class Session:
             "undo": bool(self._undo),
             "revision": self.revision,
             "says": says,
-            "editable": [loaded.source.file in self._topologies for loaded in self.gathered.estates],
-            "forms": [forms(loaded) for loaded in self.gathered.estates],
+            "editable": [loaded.source.file in self._topologies for loaded in self.gathered.topologies],
+            "forms": [forms(loaded) for loaded in self.gathered.topologies],
         }
         return found
 
@@ -91,7 +91,7 @@ class Session:
 
     def _files(self, gathered: PageContent) -> list[str]:
         found = dict.fromkeys(self._topologies)
-        for loaded in gathered.estates:
+        for loaded in gathered.topologies:
             if loaded.source.file in self._topologies:
                 found.update((source.file, None) for source in loaded.sources)
         access = self.access
@@ -111,9 +111,9 @@ class Session:
         """Apply an edit request as one undo step and return a status message, or raise `Refused`."""
         self._is_current(asked)
         number = whole(asked.get("estate", 0))
-        if not 0 <= number < len(self.gathered.estates):
+        if not 0 <= number < len(self.gathered.topologies):
             raise Refused(422, "the topology cannot be read; fix the YAML source first")
-        if self.gathered.estates[number].source.file not in self._topologies:
+        if self.gathered.topologies[number].source.file not in self._topologies:
             raise Refused(422, "the studio cannot edit broker configuration; edit the files and restart it")
         wanted = wish(asked)
         try:
@@ -129,7 +129,7 @@ class Session:
         Parse the files again after each step. Raise `Unpatchable` or `NotRenamed` if a step fails.
         """
         made: dict[str, bytes] = {}
-        loaded = self.gathered.estates[number]
+        loaded = self.gathered.topologies[number]
 
         def edit(do: Callable[[Editing], Sequence[str]]) -> list[str]:
             editing = Editing(loaded, lambda file: made[file] if file in made else self.read(file))
@@ -139,17 +139,17 @@ class Session:
 
         if wanted.rename is not None and wanted.rename.name != wanted.rename.new:
             made.update(self._renamed(loaded, wanted.rename))
-            loaded = self._estate(number, made)
+            loaded = self._topology(number, made)
         words = edit(wanted.do)
-        if wanted.removes and loaded.estate is not None and loaded.estate.specs:
-            before = loaded.estate
-            loaded = self._estate(number, made)
-            assert loaded.estate is not None
-            lost = lost_specifications(before, loaded.estate)
+        if wanted.removes and loaded.topology is not None and loaded.topology.specs:
+            before = loaded.topology
+            loaded = self._topology(number, made)
+            assert loaded.topology is not None
+            lost = lost_specifications(before, loaded.topology)
             words += edit(lambda editing: editing.remove_specifications(lost))
         return made, words
 
-    def _renamed(self, loaded: LoadedEstate, asked: Renamed) -> dict[str, bytes]:
+    def _renamed(self, loaded: LoadedTopology, asked: Renamed) -> dict[str, bytes]:
         """Return the files with a broker or topic renamed everywhere, or raise `NotRenamed` or `Unpatchable`."""
         use = next((one for one in uses(loaded) if one.declares and (one.kind, one.name) == asked[:2]), None)
         if use is None:
@@ -170,14 +170,14 @@ class Session:
             raise Unpatchable(joined(failures))
         return opened
 
-    def _estate(self, number: int, made: Mapping[str, bytes]) -> LoadedEstate:
+    def _topology(self, number: int, made: Mapping[str, bytes]) -> LoadedTopology:
         """Reload the topology with index `number` after the edits in `made`."""
-        file = self.gathered.estates[number].source.file
-        number = sum(one.source.file == file for one in self.gathered.estates[:number])
-        estates = [one for one in self._opened(file, made).estates if one.estate is not None]
-        if number >= len(estates):
+        file = self.gathered.topologies[number].source.file
+        number = sum(one.source.file == file for one in self.gathered.topologies[:number])
+        topologies = [one for one in self._opened(file, made).topologies if one.topology is not None]
+        if number >= len(topologies):
             raise Unpatchable("the edit would make the topology unreadable")
-        return estates[number]
+        return topologies[number]
 
     def write(self, asked: Mapping[str, Any]) -> str:
         """Replace the text of one of the topology's files, or raise `Refused`."""
@@ -216,20 +216,20 @@ class Session:
 
     def _with_connections(self, number: int, links: tuple[str, ...]) -> tuple[str, ...]:
         """Return the links plus, in a bridged topology, the other links of their connections."""
-        if not 0 <= number < len(self.gathered.estates) or self.gathered.pictures[number].kind != "relayed":
+        if not 0 <= number < len(self.gathered.topologies) or self.gathered.pictures[number].kind != "relayed":
             return links
-        estate = self.gathered.estates[number].estate
-        assert estate is not None
-        failed = {one.connection for one in estate.links if one.id in links} - {None}
-        return (*links, *(one.id for one in estate.links if one.connection in failed and one.id not in links))
+        topology = self.gathered.topologies[number].topology
+        assert topology is not None
+        failed = {one.connection for one in topology.links if one.id in links} - {None}
+        return (*links, *(one.id for one in topology.links if one.connection in failed and one.id not in links))
 
     def _known(self, supposed: SimulatedFailure | None) -> str | None:
         """Return the colour of a failure, an empty string if it has none, or None if the failure is not drawn."""
         if supposed is None:
             return ""
-        if not 0 <= supposed.estate < len(self.gathered.pictures):
+        if not 0 <= supposed.topology < len(self.gathered.pictures):
             raise Refused(422, "there is no such topology")
-        picture = self.gathered.pictures[supposed.estate]
+        picture = self.gathered.pictures[supposed.topology]
         if picture.kind not in ("routed", "relayed"):
             raise Refused(
                 422, "the studio simulates failures only in routed and bridged topologies; use `momlint check`"

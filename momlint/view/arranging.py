@@ -5,8 +5,8 @@ from __future__ import annotations
 import unicodedata
 from collections.abc import Sequence
 
-from momlint.escaping import printable
-from momlint.secrets import mask
+from momlint.base.escaping import printable
+from momlint.report.masking import mask
 from momlint.view.form import Box, Connector, Picture, TextLine
 from momlint.view.grouping import common_text, groups
 from momlint.view.layout import MAX_ROUTED, Edge, Point, lay_out, on_circle

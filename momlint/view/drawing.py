@@ -5,13 +5,13 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import TYPE_CHECKING, Literal
 
-from momlint.secrets import mask
+from momlint.base.phrasing import joined
+from momlint.report.masking import mask
 from momlint.view.form import DrawnBroker, DrawnLink, DrawnTopic, Picture, Places
-from momlint.words import joined
 
 if TYPE_CHECKING:
-    from momlint.estate.load import LoadedEstate
-    from momlint.estate.resolved import Broker, Link, Topic
+    from momlint.topology.load import LoadedTopology
+    from momlint.topology.resolved import Broker, Link, Topic
 
 #: The maximum number of topics in a page.
 MAX_TOPICS = 3_000
@@ -19,17 +19,17 @@ MAX_TOPICS = 3_000
 _MAX_FILTERS = 6
 
 
-def drawn(loaded: LoadedEstate, kind: Literal["routed", "relayed"], places: Places) -> Picture:
+def drawn(loaded: LoadedTopology, kind: Literal["routed", "relayed"], places: Places) -> Picture:
     """Build a diagram of the brokers and links, without positions."""
-    estate = loaded.estate
-    assert estate is not None
-    picture = Picture(estate.name, loaded.source.file, kind)
-    for number, broker in enumerate(estate.brokers):
+    topology = loaded.topology
+    assert topology is not None
+    picture = Picture(topology.name, loaded.source.file, kind)
+    for number, broker in enumerate(topology.brokers):
         at = places.of(loaded, broker.place)
         picture.brokers.append(DrawnBroker(broker.id, _about_broker(broker), at, broker.external))
         for place in (broker.place, broker.place.key):
             picture.broker_sources.setdefault(places.position(loaded, place), set()).add(number)
-    for number, link in enumerate(estate.links):
+    for number, link in enumerate(topology.links):
         at = places.of(loaded, link.place)
         filters = _filters(link) if kind == "relayed" else ()
         picture.links.append(DrawnLink(link.id, link.tail, link.head, link.one_way, _about_link(link), at, filters))
@@ -55,7 +55,7 @@ def _filters(link: Link) -> tuple[str, ...]:
     return tuple(found) or ("no topics",)
 
 
-def add_topics(picture: Picture, loaded: LoadedEstate, topics: Sequence[Topic], places: Places) -> None:
+def add_topics(picture: Picture, loaded: LoadedTopology, topics: Sequence[Topic], places: Places) -> None:
     """Add up to `MAX_TOPICS` topics to `picture`."""
     for topic in topics[:MAX_TOPICS]:
         at = places.of(loaded, topic.place.key)

@@ -5,16 +5,16 @@ from __future__ import annotations
 from collections.abc import Iterable
 from typing import TYPE_CHECKING
 
-from momlint.relayed.classes import Rewritten
-from momlint.relayed.graph import Copy, Guards, sends
-from momlint.secrets import mask
+from momlint.analysers.bridged.classes import Rewritten
+from momlint.analysers.bridged.graph import Copy, Guards, sends
+from momlint.report.masking import mask
 from momlint.view.form import Flow, Flows
 
 if TYPE_CHECKING:
-    from momlint.relayed.classes import TopicClass
-    from momlint.relayed.form import Relay
-    from momlint.relayed.outcomes import Outcomes
-    from momlint.relayed.patterns import Constraint
+    from momlint.analysers.bridged.classes import TopicClass
+    from momlint.analysers.bridged.form import Relay
+    from momlint.analysers.bridged.outcomes import Outcomes
+    from momlint.analysers.bridged.patterns import Constraint
 
 
 def flows_of(outcomes: Outcomes) -> Flows | None:
@@ -22,7 +22,7 @@ def flows_of(outcomes: Outcomes) -> Flows | None:
     relay = outcomes.relay
     # Constraints are split into tokens, in which a secret can no longer be recognised.
     texts = {need.name for need in (*relay.published, *relay.wanted)}
-    for link in relay.estate.links:
+    for link in relay.topology.links:
         texts.update(text for one in link.passes or () for text in (one.filter, one.strip, one.add))
     if any(mask(text) != text for text in texts):
         return None
@@ -55,7 +55,7 @@ def flows_of(outcomes: Outcomes) -> Flows | None:
         relay.language.separator,
         relay.language.glued,
         outcomes.whole,
-        [broker.prefix for broker in relay.estate.brokers],
+        [broker.prefix for broker in relay.topology.brokers],
         [(one.strip, one.pattern.items, sorted(one.places), sorted(one.pattern.ends)) for one in constraints],
         flows,
     )

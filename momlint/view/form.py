@@ -9,13 +9,13 @@ from collections.abc import Sequence
 from dataclasses import field
 from typing import TYPE_CHECKING, Literal, NamedTuple, TypeAlias
 
+from momlint.base.records import dataclass
 from momlint.inputs.overview import real_location
-from momlint.records import dataclass
 
 if TYPE_CHECKING:
-    from momlint.estate.load import LoadedEstate
     from momlint.findings import Place, Position
     from momlint.inputs.opened import Opened
+    from momlint.topology.load import LoadedTopology
 
 #: The outcome for a message: delivered, rerouted, lost, no path left, duplicated or looping.
 Status: TypeAlias = Literal["ok", "moved", "lost", "cut", "many", "endless"]
@@ -237,18 +237,18 @@ class Places:
     """A table of distinct source locations. `spots` holds the file and the 1-based line of each."""
 
     def __init__(self, units: Sequence[Opened] = ()) -> None:
-        self._units = {id(loaded): unit for unit in units for loaded in unit.estates}
+        self._units = {id(loaded): unit for unit in units for loaded in unit.topologies}
         self.spots: list[tuple[str, int]] = []
         self._index: dict[tuple[str, int], int] = {}
 
-    def of(self, loaded: LoadedEstate, place: Place | None) -> int:
+    def of(self, loaded: LoadedTopology, place: Place | None) -> int:
         """Return the index of the source line of `place`, or -1 if `place` is None."""
         if place is None:
             return -1
         file, start = self.position(loaded, place)
         return self.at(file, start.line)
 
-    def position(self, loaded: LoadedEstate, place: Place) -> tuple[str, Position]:
+    def position(self, loaded: LoadedTopology, place: Place) -> tuple[str, Position]:
         """Return where `place` starts. For embedded text, that is a position in the enclosing file."""
         file, span, _ = loaded.locate(place)
         if id(loaded) in self._units:

@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Callable, Collection, Mapping, Sequence
 from typing import TYPE_CHECKING, NamedTuple
 
-from momlint.access import reason
-from momlint.disciplines import complete, disciplines_of
+from momlint.analysers.registry import analysers_of, complete
+from momlint.base.access import reason
 from momlint.inputs import opening
 from momlint.inputs.model import first_file
 from momlint.inputs.opened import without_included
@@ -17,9 +17,9 @@ from momlint.view.form import DrawOptions, Picture, Places
 from momlint.view.showing import mark_faults
 
 if TYPE_CHECKING:
-    from momlint.estate.load import LoadedEstate
     from momlint.findings import Finding, Report, Span
     from momlint.inputs.opened import Opened
+    from momlint.topology.load import LoadedTopology
 
 #: The maximum number of topologies on one page.
 MAX_TOPOLOGIES = 30
@@ -29,7 +29,7 @@ _SECONDS = 60.0
 class SimulatedFailure(NamedTuple):
     """A simulated failure: the index of a topology and the names of its failed links and brokers."""
 
-    estate: int
+    topology: int
     links: tuple[str, ...]
     brokers: tuple[str, ...]
 
@@ -43,16 +43,16 @@ class PageOptions(NamedTuple):
     supposed: SimulatedFailure | None = None
     most: int | None = None
 
-    def sight(self, number: int, loaded: LoadedEstate) -> DrawOptions:
+    def sight(self, number: int, loaded: LoadedTopology) -> DrawOptions:
         """Return the drawing options for the topology with index `number`."""
-        supposed = self.supposed if self.supposed is not None and self.supposed.estate == number else None
+        supposed = self.supposed if self.supposed is not None and self.supposed.topology == number else None
         return DrawOptions(_failure(loaded, supposed), self.most)
 
 
 class PageContent(NamedTuple):
     """The content of a page.
 
-    `findings` holds the diagram index, or None, for each finding of the report. `estates` holds the topology of each
+    `findings` holds the diagram index, or None, for each finding of the report. `topologies` holds the topology of each
     diagram.
     """
 
@@ -60,7 +60,7 @@ class PageContent(NamedTuple):
     pictures: list[Picture]
     findings: list[int | None]
     places: Places
-    estates: list[LoadedEstate]
+    topologies: list[LoadedTopology]
 
 
 def gather(
@@ -90,27 +90,29 @@ def gather(
             results.append(lint_opened(one, options))
             checked.append((one, results[-1]))
     report = merge(results, options)
-    estates = [loaded for one in without_included(opened) for loaded in one.estates if loaded.estate is not None]
-    deployed = _deployment_owners(checked, estates)
-    owners = [deployed.get((one.code, one.file, one.span), _owner(one, estates)) for one in report.findings]
+    topologies = [
+        loaded for one in without_included(opened) for loaded in one.topologies if loaded.topology is not None
+    ]
+    deployed = _deployment_owners(checked, topologies)
+    owners = [deployed.get((one.code, one.file, one.span), _owner(one, topologies)) for one in report.findings]
     places = Places(opened)
     pictures: list[Picture] = []
-    for number, loaded in enumerate(estates[:MAX_TOPOLOGIES]):
-        progress(f"drawing {loaded.estate.name if loaded.estate is not None else ''}")
+    for number, loaded in enumerate(topologies[:MAX_TOPOLOGIES]):
+        progress(f"drawing {loaded.topology.name if loaded.topology is not None else ''}")
         own = [one for one, owner in zip(report.findings, owners, strict=True) if owner == number]
         sight = looking.sight(number, loaded)
         pictures.append(_picture(loaded, own, options.timeout or _SECONDS, pairs, sight, places))
-    if len(estates) > MAX_TOPOLOGIES:
+    if len(topologies) > MAX_TOPOLOGIES:
         pictures[0].notes.append(
-            f"Showing {MAX_TOPOLOGIES} of {len(estates):,} topologies. Pass fewer files to see the others."
+            f"Showing {MAX_TOPOLOGIES} of {len(topologies):,} topologies. Pass fewer files to see the others."
         )
     findings = [owner if owner is not None and owner < MAX_TOPOLOGIES else None for owner in owners]
-    return PageContent(report, pictures, findings, places, estates[:MAX_TOPOLOGIES])
+    return PageContent(report, pictures, findings, places, topologies[:MAX_TOPOLOGIES])
 
 
 def redraw(gathered: PageContent, number: int, options: Options, looking: PageOptions) -> None:
     """Redraw an unchanged topology with new drawing options."""
-    loaded = gathered.estates[number]
+    loaded = gathered.topologies[number]
     own = [one for one, owner in zip(gathered.report.findings, gathered.findings, strict=True) if owner == number]
     sight = looking.sight(number, loaded)._replace(before=gathered.pictures[number])
     gathered.pictures[number] = _picture(loaded, own, options.timeout or _SECONDS, (), sight, gathered.places)
@@ -128,19 +130,21 @@ def open_unit(unit: Unit, options: Options, given: Mapping[str, bytes]) -> tuple
 
 
 def _deployment_owners(
-    checked: Sequence[tuple[Opened, FileResult]], estates: Sequence[LoadedEstate]
+    checked: Sequence[tuple[Opened, FileResult]], topologies: Sequence[LoadedTopology]
 ) -> dict[tuple[str, str, Span], int]:
     """Map the code and location of each finding in a deployment to the index of its topology.
 
     The location is not enough, because several topologies can share a Compose file. A deployment has a topology per
     protocol family, so the brokers that the finding names decide between them.
     """
-    numbers = {id(loaded): number for number, loaded in enumerate(estates)}
+    numbers = {id(loaded): number for number, loaded in enumerate(topologies)}
     owners = {}
     for unit, result in checked:
         if unit.deployment is None:
             continue
-        brokers = {numbers[id(one)]: {broker.id for broker in one.estate.brokers} for one in unit.estates if one.estate}
+        brokers = {
+            numbers[id(one)]: {broker.id for broker in one.topology.brokers} for one in unit.topologies if one.topology
+        }
         for finding in result.findings:
             witness = finding.witness
             named = {finding.data.get("broker"), *((witness.destination, *witness.walk) if witness else ())}
@@ -150,10 +154,10 @@ def _deployment_owners(
     return owners
 
 
-def _owner(finding: Finding, estates: Sequence[LoadedEstate]) -> int | None:
+def _owner(finding: Finding, topologies: Sequence[LoadedTopology]) -> int | None:
     """Return the index of a finding's topology: the last one that starts before the finding in its file."""
     found = None
-    for number, loaded in enumerate(estates):
+    for number, loaded in enumerate(topologies):
         starts = [document.span.start for source, document in loaded.documents if source.file == finding.file]
         if starts and (found is None or min(starts) <= finding.span.start):
             found = number
@@ -161,7 +165,7 @@ def _owner(finding: Finding, estates: Sequence[LoadedEstate]) -> int | None:
 
 
 def _picture(
-    loaded: LoadedEstate,
+    loaded: LoadedTopology,
     findings: Sequence[Finding],
     seconds: float,
     wanted: Collection[tuple[str, str]],
@@ -176,20 +180,20 @@ def _picture(
 
 
 def _content(
-    loaded: LoadedEstate,
+    loaded: LoadedTopology,
     findings: Sequence[Finding],
     seconds: float,
     wanted: Collection[tuple[str, str]],
     sight: DrawOptions,
     places: Places,
 ) -> Picture:
-    estate = loaded.estate
-    assert estate is not None
-    names = [discipline.name for discipline in disciplines_of(loaded)]
+    topology = loaded.topology
+    assert topology is not None
+    names = [analyser.name for analyser in analysers_of(loaded)]
     if "relayed" in names:
-        from momlint.view import relayed
+        from momlint.view import bridged
 
-        return relayed.draw(loaded, findings, seconds, places, sight)
+        return bridged.draw(loaded, findings, seconds, places, sight)
     if "routed" in names:
         from momlint.view import routed
 
@@ -206,16 +210,18 @@ def _content(
         picture = sites.draw(loaded, places)
         if picture is not None:
             return picture
-    return Picture(estate.name, loaded.source.file, "none")
+    return Picture(topology.name, loaded.source.file, "none")
 
 
-def _failure(loaded: LoadedEstate, supposed: SimulatedFailure | None) -> tuple[tuple[int, ...], tuple[int, ...]] | None:
+def _failure(
+    loaded: LoadedTopology, supposed: SimulatedFailure | None
+) -> tuple[tuple[int, ...], tuple[int, ...]] | None:
     """Return the indices of the failed links and brokers, or None if there is no failure or a name is unknown."""
-    estate = loaded.estate
-    if supposed is None or estate is None:
+    topology = loaded.topology
+    if supposed is None or topology is None:
         return None
-    links = {link.id: number for number, link in enumerate(estate.links)}
-    brokers = {broker.id: number for number, broker in enumerate(estate.brokers)}
+    links = {link.id: number for number, link in enumerate(topology.links)}
+    brokers = {broker.id: number for number, broker in enumerate(topology.brokers)}
     if not (set(supposed.links) <= links.keys() and set(supposed.brokers) <= brokers.keys()):
         return None
     return tuple(sorted(links[one] for one in supposed.links)), tuple(sorted(brokers[one] for one in supposed.brokers))

@@ -14,10 +14,10 @@ from dataclasses import replace
 from functools import cache
 from typing import TYPE_CHECKING, Any
 
-from momlint import resources
-from momlint.rendering import template
+from momlint.base import resources
+from momlint.base.rendering import template
+from momlint.report.masking import mask, mask_lines
 from momlint.report.wording import verdict_lines
-from momlint.secrets import mask, mask_lines
 from momlint.version import __version__
 from momlint.view.showing import Index, shown
 
@@ -98,8 +98,8 @@ def data_of(gathered: PageContent, title: str) -> dict[str, Any]:
         _finding(finding, owner, pictures, indices)
         for finding, owner in zip(gathered.report.findings, gathered.findings, strict=True)
     ]
-    estates = [_estate(picture) for picture in pictures]
-    _add_coverage(estates, gathered)
+    topologies = [_topology(picture) for picture in pictures]
+    _add_coverage(topologies, gathered)
     spots = gathered.places.spots
     return {
         "title": title,
@@ -110,7 +110,7 @@ def data_of(gathered: PageContent, title: str) -> dict[str, Any]:
         "findings": findings,
         "places": spots,
         "lines": _lines(gathered.report, spots),
-        "estates": estates,
+        "estates": topologies,
     }
 
 
@@ -138,7 +138,7 @@ def _summary(report: Report) -> dict[str, int]:
     }
 
 
-def _estate(picture: Picture) -> dict[str, Any]:
+def _topology(picture: Picture) -> dict[str, Any]:
     return {
         "name": picture.name,
         "file": picture.file,
@@ -176,15 +176,15 @@ def _state(state: State) -> dict[str, Any]:
     return {key: value for key, value in found.items() if value is not None and value is not False}
 
 
-def _add_coverage(estates: Sequence[dict[str, Any]], gathered: PageContent) -> None:
+def _add_coverage(topologies: Sequence[dict[str, Any]], gathered: PageContent) -> None:
     """Add the results of `check --coverage` to the page data of each topology."""
     by_topology = {
         (one.data["file"], one.data["estate"]): one.data for one in gathered.report.sections if one.data is not None
     }
-    for estate in estates:
-        coverage = by_topology.get((estate["file"], estate["name"]))
+    for topology in topologies:
+        coverage = by_topology.get((topology["file"], topology["name"]))
         if coverage is not None:
-            estate["coverage"] = {
+            topology["coverage"] = {
                 "files": [
                     [one["file"], *([one[kind]["covered"], one[kind]["all"]] for kind in ("rows", "links", "colours"))]
                     for one in coverage["files"]

@@ -12,20 +12,20 @@ from typing import TYPE_CHECKING
 
 import numpy as np
 
-from momlint.routed.overlay import NO_HOP, NO_ROW, Overlay, walk
-from momlint.routed.overlay.build import build
-from momlint.routed.overlay.following import reached_from
-from momlint.routed.overlay.needs import Needs
-from momlint.routed.recovery.colours import Failure, count_tolerated, groups_of, tolerated
-from momlint.routed.walk_ends import end_of, have_failed, link_of
+from momlint.analysers.routed.overlay import NO_HOP, NO_ROW, Overlay, walk
+from momlint.analysers.routed.overlay.build import build
+from momlint.analysers.routed.overlay.following import reached_from
+from momlint.analysers.routed.overlay.needs import Needs
+from momlint.analysers.routed.recovery.colours import Failure, count_tolerated, groups_of, tolerated
+from momlint.analysers.routed.walk_ends import end_of, have_failed, link_of
 from momlint.view.drawing import add_topics, drawn
 from momlint.view.form import Delivery, DrawOptions, Pair, Picture, Places, State, Way
 
 if TYPE_CHECKING:
     from numpy.typing import NDArray
 
-    from momlint.estate.load import LoadedEstate
-    from momlint.estate.resolved import Estate
+    from momlint.topology.load import LoadedTopology
+    from momlint.topology.resolved import Topology
 
 #: The maximum number of pairs in a page, and of pairs times scenarios.
 MAX_PAIRS = 4_000
@@ -41,7 +41,7 @@ MAX_PROMISED = 2_000
 
 
 def draw(
-    loaded: LoadedEstate,
+    loaded: LoadedTopology,
     witnessed: Collection[tuple[str, str]],
     places: Places,
     sight: DrawOptions = DrawOptions(),  # noqa: B008 - it is a tuple
@@ -50,43 +50,43 @@ def draw(
 
     The failure in `sight` gets a scenario, unless the topology has recovery routes that do not cover it.
     """
-    estate = loaded.estate
-    assert estate is not None
+    topology = loaded.topology
+    assert topology is not None
     picture = drawn(loaded, "routed", places)
-    add_topics(picture, loaded, estate.topics, places)
-    needs = Needs.of(len(estate.brokers), estate.topics)
+    add_topics(picture, loaded, topology.topics, places)
+    needs = Needs.of(len(topology.brokers), topology.topics)
     supposed = None if sight.failure is None else Failure(*sight.failure)
     states, beyond, start = _states(loaded, picture, needs, places, supposed, sight.most)
     # Normal operation is the first scenario.
     order = [start, *(number for number in range(len(states)) if number != start)]
     picture.states = [states[number] for number in order]
-    picture.needed = bool(estate.topics)
-    if sight.most is not None and len(states) * _most_pairs(estate, needs) > sight.most:
+    picture.needed = bool(topology.topics)
+    if sight.most is not None and len(states) * _most_pairs(topology, needs) > sight.most:
         chosen = (one for one in order[1:] if supposed == Failure(states[one].links, states[one].brokers))
         followed = [start, *([one] if (one := next(chosen, None)) is not None else [])]
         picture.states = [
             one._replace(is_open=at not in followed) for at, one in zip(order, picture.states, strict=True)
         ]
-        if estate.recovery_rows is None:
+        if topology.recovery_rows is None:
             # Compute next hops only for the scenarios that are traced.
-            estate = replace(estate, colours=(), colours_declared=False)
-            overlay = build(estate, needs, [] if len(followed) == 1 else [Failure(*states[followed[1]][2:4])])[0]
+            topology = replace(topology, colours=(), colours_declared=False)
+            overlay = build(topology, needs, [] if len(followed) == 1 else [Failure(*states[followed[1]][2:4])])[0]
             colours = [followed.index(number) if number in followed else -1 for number in order]
         else:
-            overlay = build(estate, needs)[0]
+            overlay = build(topology, needs)[0]
             colours = [number if number in followed else -1 for number in order]
     else:
-        overlay, colours = build(estate, needs, beyond)[0], order
+        overlay, colours = build(topology, needs, beyond)[0], order
     _Walks(loaded, picture, overlay, needs, colours, places, sight.most).run(witnessed, sight.before)
     return picture
 
 
-def _most_pairs(estate: Estate, needs: Needs) -> int:
-    return max(1, min(MAX_PAIRS, len(needs.pairs) if estate.topics else len(estate.brokers) ** 2))
+def _most_pairs(topology: Topology, needs: Needs) -> int:
+    return max(1, min(MAX_PAIRS, len(needs.pairs) if topology.topics else len(topology.brokers) ** 2))
 
 
 def _states(
-    loaded: LoadedEstate,
+    loaded: LoadedTopology,
     picture: Picture,
     needs: Needs,
     places: Places,
@@ -94,8 +94,8 @@ def _states(
     most: int | None,
 ) -> tuple[list[State], list[Failure], int]:
     """Return the scenarios in colour order, the failures without a colour, and the index of normal operation."""
-    estate = loaded.estate
-    assert estate is not None
+    topology = loaded.topology
+    assert topology is not None
     states = [
         State(
             colour.name,
@@ -104,24 +104,24 @@ def _states(
             tuple(colour.failed_brokers),
             places.of(loaded, colour.place.key),
         )
-        for colour in (estate.colours if estate.colours_declared else ())
+        for colour in (topology.colours if topology.colours_declared else ())
     ] or [State("", "supposed", (), ())]
     known = {Failure(one.links, one.brokers) for one in states}
     extra: list[Failure] = []
-    if estate.recovery_rows is None:
+    if topology.recovery_rows is None:
         if supposed is not None and supposed not in known:
             known.add(supposed)
             extra.append(supposed)
-            states.append(State(_named(estate, supposed), "supposed", *supposed))
+            states.append(State(_named(topology, supposed), "supposed", *supposed))
         deliveries = MAX_DELIVERIES if most is None else most
-        most_states = min(deliveries // _most_pairs(estate, needs), MAX_ENTRIES // max(1, len(estate.brokers)) ** 2)
-        promised = [one for one in _promised(estate, picture) if one not in known]
+        most_states = min(deliveries // _most_pairs(topology, needs), MAX_ENTRIES // max(1, len(topology.brokers)) ** 2)
+        promised = [one for one in _promised(topology, picture) if one not in known]
         if Failure() in promised or Failure() not in known:
             extra.append(Failure())
             states.append(State("", "supposed", (), ()))
             promised = [one for one in promised if one != Failure()]
-        single = [Failure((link,)) for link in range(len(estate.links))]
-        single += [Failure((), (broker,)) for broker in range(len(estate.brokers))]
+        single = [Failure((link,)) for link in range(len(topology.links))]
+        single += [Failure((), (broker,)) for broker in range(len(topology.brokers))]
         for kind, failures in (
             ("promised", promised),
             ("supposed", [one for one in single if one not in {*known, *promised}]),
@@ -137,26 +137,26 @@ def _states(
                 continue
             extra += failures
             states += [
-                State(_named(estate, one), "promised" if kind == "promised" else "supposed", *one) for one in failures
+                State(_named(topology, one), "promised" if kind == "promised" else "supposed", *one) for one in failures
             ]
     usual = next((number for number, one in enumerate(states) if not one.links and not one.brokers), 0)
     return states, extra, usual
 
 
-def _promised(estate: Estate, picture: Picture) -> list[Failure]:
-    promise = estate.tolerate
+def _promised(topology: Topology, picture: Picture) -> list[Failure]:
+    promise = topology.tolerate
     if promise is None:
         return []
-    number = count_tolerated(len(estate.links), len(estate.brokers), promise, len(estate.groups))
+    number = count_tolerated(len(topology.links), len(topology.brokers), promise, len(topology.groups))
     if number > MAX_PROMISED:
         picture.notes.append(f"{number:,} failure scenarios from `tolerate` are not shown: there are too many.")
         return []
-    return list(tolerated(len(estate.links), len(estate.brokers), promise, groups_of(estate)))
+    return list(tolerated(len(topology.links), len(topology.brokers), promise, groups_of(topology)))
 
 
-def _named(estate: Estate, failure: Failure) -> str:
+def _named(topology: Topology, failure: Failure) -> str:
     return " + ".join(
-        [estate.links[one].id for one in failure.links] + [estate.brokers[one].id for one in failure.brokers]
+        [topology.links[one].id for one in failure.links] + [topology.brokers[one].id for one in failure.brokers]
     )
 
 
@@ -165,7 +165,7 @@ class _Walks:
 
     def __init__(
         self,
-        loaded: LoadedEstate,
+        loaded: LoadedTopology,
         picture: Picture,
         overlay: Overlay,
         needs: Needs,
@@ -173,9 +173,9 @@ class _Walks:
         places: Places,
         most: int | None,
     ) -> None:
-        assert loaded.estate is not None
+        assert loaded.topology is not None
         self.loaded = loaded
-        self.estate = loaded.estate
+        self.topology = loaded.topology
         self.picture = picture
         self.overlay = overlay
         self.needs = needs
@@ -210,7 +210,7 @@ class _Walks:
                 f"This page shows paths for {most:,} of {needed:,} pairs. Use `momlint trace` for the others."
             )
         seen = set(pairs)
-        index = {broker.id: number for number, broker in enumerate(self.estate.brokers)}
+        index = {broker.id: number for number, broker in enumerate(self.topology.brokers)}
         for source, dest in sorted(witnessed):
             pair = (index.get(source, -1), index.get(dest, -1))
             if -1 not in pair and pair[0] != pair[1] and pair not in seen:
@@ -222,7 +222,7 @@ class _Walks:
         return pairs
 
     def _pair(self, tail: int, head: int) -> Pair:
-        topics = self.needs.topics_of_pair(tail * self.overlay.n + head).tolist() if self.estate.topics else []
+        topics = self.needs.topics_of_pair(tail * self.overlay.n + head).tolist() if self.topology.topics else []
         shown = tuple(topic for topic in topics if topic < len(self.picture.topics))
         return Pair(tail, head, "", shown, self._delivery(self.order[0], tail, head, None))
 
@@ -266,7 +266,7 @@ class _Walks:
     def _delivery(self, colour: int, tail: int, head: int, usual: Delivery | None) -> Delivery:
         """Trace a message in `colour`, and compare its path with the `usual` one."""
         overlay = self.overlay
-        down = [self.estate.brokers[one].id for one in (tail, head) if overlay.failed_broker[colour, one]]
+        down = [self.topology.brokers[one].id for one in (tail, head) if overlay.failed_broker[colour, one]]
         if down:
             # A failed broker neither sends nor receives, whatever its routing table contains.
             return Delivery("cut", (self.picture.way(Way((), (), (), f"no path: {have_failed(down)}", False)),))
@@ -276,7 +276,7 @@ class _Walks:
             link_of(overlay, colour, one, other)[0] for one, other in zip(taken.brokers, stops[1:], strict=False)
         )
         lines = tuple(self._line(row, head) for row in taken.rows[: len(cables)])
-        says = end_of(self.estate, overlay, colour, taken, head)
+        says = end_of(self.topology, overlay, colour, taken, head)
         way = self.picture.way(Way(stops, cables, lines, says, taken.end == "arrived", taken.refused != NO_HOP))
         if taken.end != "arrived":
             return Delivery("lost" if head in self._reach(colour, tail) else "cut", (way,))
@@ -294,9 +294,9 @@ class _Walks:
         if row == NO_ROW:
             return -1
         if (row, goal) not in self._lines:
-            if self.estate.recovery_rows is not None:
-                place = self.estate.recovery_rows[row].place
+            if self.topology.recovery_rows is not None:
+                place = self.topology.recovery_rows[row].place
             else:
-                place = self.estate.table_rows[row].destination_place(goal)
+                place = self.topology.table_rows[row].destination_place(goal)
             self._lines[row, goal] = self.places.of(self.loaded, place)
         return self._lines[row, goal]

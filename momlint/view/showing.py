@@ -6,8 +6,8 @@ from collections.abc import Iterable, Sequence
 from itertools import pairwise
 from typing import TYPE_CHECKING, NamedTuple
 
-from momlint.secrets import mask
-from momlint.words import arrow
+from momlint.base.phrasing import arrow
+from momlint.report.masking import mask
 
 if TYPE_CHECKING:
     from momlint.findings import Finding, Related

@@ -4,23 +4,23 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from momlint.delivery.read import read
+from momlint.analysers.sites.read import read
+from momlint.base.phrasing import joined
 from momlint.view.form import DrawnBroker, DrawnLink, DrawnTopic, Picture, Places, State
-from momlint.words import joined
 
 if TYPE_CHECKING:
-    from momlint.estate.load import LoadedEstate
+    from momlint.topology.load import LoadedTopology
 
 
-def draw(loaded: LoadedEstate, places: Places) -> Picture | None:
+def draw(loaded: LoadedTopology, places: Places) -> Picture | None:
     """Build the diagram of a site tree. Return None if the sites could not be read."""
-    estate = loaded.estate
-    assert estate is not None
+    topology = loaded.topology
+    assert topology is not None
     design = read(loaded).design
     if design.sites is None:
         return None
     ends = [(site.parent, index) for index, site in enumerate(design.sites) if site.parent is not None]
-    picture = Picture(estate.name, loaded.source.file, "sites")
+    picture = Picture(topology.name, loaded.source.file, "sites")
     picture.states = [State("", "supposed", (), ())]
     clients = design.clients or ()
     for index, site in enumerate(design.sites):

@@ -6,14 +6,14 @@ import tempfile
 from collections.abc import Mapping, Sequence
 from pathlib import Path
 
-from momlint.access import Access
+from momlint.analysers.bridged.classes import Classes, TopicClass
+from momlint.analysers.bridged.form import relay_of
+from momlint.analysers.bridged.graph import compute_outcome
+from momlint.analysers.bridged.patterns import Tokens
+from momlint.base.access import Access
 from momlint.inputs.opening import Opened, open_bytes
-from momlint.relayed.classes import Classes, TopicClass
-from momlint.relayed.form import relay_of
-from momlint.relayed.graph import compute_outcome
-from momlint.relayed.patterns import Tokens
 from tests.flow.traced import traced
-from tests.native.loading import load_files
+from tests.products.loading import load_files
 
 
 class Predicted:
@@ -27,14 +27,14 @@ class Predicted:
         self, files: Mapping[str, str], everywhere: Sequence[str] = (), folder: Path | None = None, version: str = ""
     ) -> None:
         if folder is not None:
-            (self.loaded,) = _in_folder(files, folder, version).estates
+            (self.loaded,) = _in_folder(files, folder, version).topologies
         elif everywhere:
-            (self.loaded,) = _by_manifest(files, everywhere).estates
+            (self.loaded,) = _by_manifest(files, everywhere).topologies
         else:
             self.loaded = load_files({f"{name}.conf": text.encode() for name, text in files.items()})
-        assert self.loaded.estate is not None
-        self.estate = self.loaded.estate
-        self.relay = relay_of(self.estate)
+        assert self.loaded.topology is not None
+        self.topology = self.loaded.topology
+        self.relay = relay_of(self.topology)
         self.names = self.relay.names
         classes = Classes(self.relay)
         self.sets = classes.sets

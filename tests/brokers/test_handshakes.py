@@ -12,7 +12,7 @@ from tests.brokers.activemq import driver
 from tests.brokers.processes import free_ports, program, running
 from tests.brokers.rabbitmq import server
 from tests.budget import ALL
-from tests.native.test_handshakes import (
+from tests.products.test_handshakes import (
     LOGIN,
     RIGHT,
     WRONG,
@@ -23,7 +23,7 @@ from tests.native.test_handshakes import (
     rabbit_project,
     shovel,
 )
-from tests.native.test_reported_faults import REFUSED, found
+from tests.products.test_reported_faults import REFUSED, found
 
 pytestmark = pytest.mark.slow
 full_run_only = pytest.mark.skipif(not ALL, reason="set MOMLINT_TEST_ALL=1 to start this broker with TLS")

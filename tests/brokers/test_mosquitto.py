@@ -13,7 +13,7 @@ from tests.brokers.predicted import Predicted
 from tests.budget import examples
 
 OVERLAYS = 60
-CASES = Path(__file__).parents[1] / "native" / "cases"
+CASES = Path(__file__).parents[1] / "products" / "cases"
 PATTERNS = ["#", "a/#", "a/+", "b", "+/c", "a/b/c"]
 PREFIXES = ['""', '""', '""', "p/", "q/", "p/q/", "a/"]
 

@@ -8,7 +8,7 @@ import pytest
 
 from tests.brokers.mosquitto import installed_version
 from tests.brokers.processes import free_ports, program, running
-from tests.native.test_reported_faults import REFUSED, compose, found
+from tests.products.test_reported_faults import REFUSED, compose, found
 
 pytestmark = pytest.mark.slow
 OPEN = "allow_anonymous true\n"

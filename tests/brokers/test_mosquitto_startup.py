@@ -8,13 +8,13 @@ import threading
 
 import pytest
 
-from momlint.native.context import Context
-from momlint.native.reading import read_config
-from momlint.native.versions import parse_version
+from momlint.products.context import Context
+from momlint.products.reading import read_config
+from momlint.products.versions import parse_version
 from momlint.source.files import File
 from tests.brokers.mosquitto import installed_version
 from tests.brokers.processes import free_ports, program
-from tests.native.memory_files import MemoryFiles
+from tests.products.memory_files import MemoryFiles
 
 CONFIGS = 500
 GENERAL = [

@@ -11,10 +11,10 @@ import pytest
 from tests.brokers.nats import observe, on_loopback
 from tests.brokers.predicted import Predicted
 from tests.brokers.processes import program, refusal, running
-from tests.native.told import verdict
+from tests.products.told import verdict
 
 OVERLAYS = 30
-CASES = Path(__file__).parents[1] / "native" / "cases"
+CASES = Path(__file__).parents[1] / "products" / "cases"
 DENIED = ["a.>", "a.b", "b", "*.c"]
 #: The subscriptions of `observe` that interact with deny lists.
 SUBSCRIBED = ["a", "a.>", "b", "b.>"]

@@ -6,15 +6,15 @@ import subprocess
 
 import pytest
 
-from momlint.access import Access
+from momlint.analysers.bridged.form import relay_of
+from momlint.base.access import Access
 from momlint.inputs.opening import open_bytes
-from momlint.relayed.form import relay_of
 from tests.brokers.nats import on_loopback
 from tests.brokers.nats_accounts import deliveries
 from tests.brokers.processes import program
 from tests.budget import ALL
 from tests.inputs.support import check, codes, write
-from tests.native.judging import copies
+from tests.products.judging import copies
 
 pytestmark = pytest.mark.slow
 
@@ -106,9 +106,9 @@ def predicted(folder, files, brokers, filters):
     configs = {name: {"config": f"{name}.conf"} for name in files}
     subscriptions = [{"at": name, "filter": one} for name in brokers for one in filters]
     manifest, path = f"momlint: 1\nbrokers: {configs}\nsubscriptions: {subscriptions}", str(folder / "m.yaml")
-    (loaded,) = open_bytes(manifest.encode(), path, Access.of(path)).estates
+    (loaded,) = open_bytes(manifest.encode(), path, Access.of(path)).topologies
     assert not loaded.problems
-    relay = relay_of(loaded.estate)
+    relay = relay_of(loaded.topology)
     return {
         (origin, subject, *arrival): count
         for origin in brokers

@@ -1,6 +1,6 @@
 """A real RabbitMQ with random federations and shovels: every queue gets what momlint says, as often.
 
-Each estate is some virtual hosts of one server, the same on every run. Slow, since links take their time.
+Each topology is some virtual hosts of one server, the same on every run. Slow, since links take their time.
 """
 
 from __future__ import annotations
@@ -16,19 +16,19 @@ from pathlib import Path
 
 import pytest
 
-from momlint.access import Access
+from momlint.analysers.bridged.form import relay_of
+from momlint.base.access import Access
 from momlint.inputs.opening import open_bytes
-from momlint.relayed.form import relay_of
 from tests.brokers.mosquitto import on_loopback
 from tests.brokers.processes import program, running
 from tests.brokers.rabbitmq import Rabbit, server
 from tests.flow.traced import traced
-from tests.native.judging import copies
-from tests.native.rabbit_model import KEYS, Clusters, definitions, random_clusters, routed
-from tests.native.test_rabbitmq_random import Judged, name_of
+from tests.products.judging import copies
+from tests.products.rabbit_model import KEYS, Clusters, definitions, random_clusters, routed
+from tests.products.test_rabbitmq_random import Judged, name_of
 
 #: What they pull from each other is of the same types; in one more, which has no shovels, of several.
-ESTATES = 5
+TOPOLOGIES = 5
 
 
 @pytest.fixture(scope="module")
@@ -109,10 +109,10 @@ def test_bridges_of_mqtt(rabbit: Rabbit, tmp_path: Path) -> None:
         (tmp_path / "hq.json").write_text(json.dumps(hq))
         (tmp_path / "north.conf").write_text(text)
         path = str(tmp_path / "estate.yaml")
-        (loaded,) = open_bytes(MANIFEST.encode(), path, Access.of(path)).estates
-        assert loaded.estate is not None
+        (loaded,) = open_bytes(MANIFEST.encode(), path, Access.of(path)).topologies
+        assert loaded.topology is not None
         assert loaded.problems == []
-        relay = relay_of(loaded.estate)
+        relay = relay_of(loaded.topology)
         expected = {topic: copies(relay, origin, topic, twice=True) for origin, topic in probes}
         assert (expected["plant/a/temp"][0] == "loops") == loops
         got: Counter[str] = Counter()
@@ -165,10 +165,10 @@ def bridged(text: str, port: int, folder: Path, got: Counter[str]) -> Iterator[C
 
 
 @pytest.mark.slow
-def test_random_estates(rabbit: Rabbit) -> None:
+def test_random_topologies(rabbit: Rabbit) -> None:
     seen: Counter[str] = Counter()
-    for seed in range(ESTATES + 1):
-        alike = seed < ESTATES
+    for seed in range(TOPOLOGIES + 1):
+        alike = seed < TOPOLOGIES
         rng = random.Random(f"real {seed}" if alike else "types 1")
         clusters = random_clusters(rng, one_cluster=True, queues=False, alike=alike, prefix=f"s{seed}v")
         if not alike:

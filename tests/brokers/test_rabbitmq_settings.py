@@ -1,4 +1,4 @@
-"""A real RabbitMQ 4 confirms the outcomes that `tests/native/test_rabbitmq_checks.py` expects from momlint."""
+"""A real RabbitMQ 4 confirms the outcomes that `tests/products/test_rabbitmq_checks.py` expects from momlint."""
 
 import json
 import time
@@ -7,7 +7,7 @@ from urllib.error import HTTPError
 import pytest
 
 from tests.brokers.rabbitmq import server
-from tests.native.rabbit_scenarios import REFUSED, SCENARIOS, STATIC, document, queue_chain
+from tests.products.rabbit_scenarios import REFUSED, SCENARIOS, STATIC, document, queue_chain
 
 pytestmark = pytest.mark.slow
 #: Two messages that produce this many copies are in a loop.

@@ -7,13 +7,13 @@ from pathlib import Path
 
 import pytest
 
-from momlint.access import Access
-from momlint.inputs.formats.filesystem import ContainerFiles
-from momlint.inputs.formats.request_bodies import plain_value
-from momlint.inputs.formats.scripts.projects import read
-from momlint.native.context import Container, Context
-from momlint.native.rabbitmq.model import rabbit
-from momlint.native.reading import read_container
+from momlint.base.access import Access
+from momlint.formats.filesystem import ContainerFiles
+from momlint.formats.request_bodies import plain_value
+from momlint.formats.scripts.projects import read
+from momlint.products.context import Container, Context
+from momlint.products.rabbitmq.model import rabbit
+from momlint.products.reading import read_container
 from tests.brokers.rabbitmq import server
 
 pytestmark = pytest.mark.slow

@@ -11,7 +11,7 @@ from typing import NamedTuple
 import pytest
 
 from momlint.cli import main
-from tests.cli.estates import BLACK_HOLE, GOOD, WARNING
+from tests.cli.topologies import BLACK_HOLE, GOOD, WARNING
 
 
 class Ran(NamedTuple):

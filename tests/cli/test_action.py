@@ -15,8 +15,8 @@ from typing import Any
 import pytest
 import yaml
 
-from tests.cli.estates import BLACK_HOLE, GOOD
 from tests.cli.test_flow import bridge, commit, site
+from tests.cli.topologies import BLACK_HOLE, GOOD
 
 ROOT = Path(__file__).parents[2]
 ACTION: dict[str, Any] = yaml.safe_load((ROOT / "action.yml").read_text())

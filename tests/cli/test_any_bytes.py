@@ -13,7 +13,7 @@ from hypothesis import strategies as st
 
 from momlint.cli import main
 from tests.budget import examples
-from tests.cli.estates import BLACK_HOLE, GOOD
+from tests.cli.topologies import BLACK_HOLE, GOOD
 
 FULL = (
     GOOD

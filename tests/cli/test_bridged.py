@@ -9,8 +9,8 @@ import jsonschema
 import pytest
 
 from tests.cli.conftest import Run
-from tests.cli.estates import GOOD, LOOP
 from tests.cli.test_changed import BRIDGE, write_files
+from tests.cli.topologies import GOOD, LOOP
 
 
 @pytest.fixture(autouse=True)
@@ -65,7 +65,7 @@ def test_routing_table_commands_refuse_bridged_topologies(run: Run, command: str
     assert "does not support bridged topologies" in ran.err
 
 
-def test_deployment_is_an_alias_of_estate(run: Run) -> None:
+def test_deployment_is_an_alias_of_topology(run: Run) -> None:
     ran = run("trace", "-", "--from", "1", "--to", "3", "--deployment", "loop", stdin=f"{GOOD}---\n{LOOP}".encode())
     assert ran.out.startswith("topology loop: ")
 

@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 
 from tests.cli.conftest import Run
-from tests.cli.estates import LOOP
+from tests.cli.topologies import LOOP
 
 BRIDGE = "listener 1883\nconnection to-{0}\naddress {0}:1883\ntopic # both 0\n"
 ARTEMIS = """\

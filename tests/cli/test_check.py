@@ -11,11 +11,11 @@ from xml.etree import ElementTree
 
 import pytest
 
+from momlint.analysers.routed import specs as ctl
 from momlint.cli.check import exit_code
 from momlint.findings import Report, Summary
-from momlint.routed import specs as ctl
 from tests.cli.conftest import Run
-from tests.cli.estates import BLACK_HOLE, GOOD, LOOP
+from tests.cli.topologies import BLACK_HOLE, GOOD, LOOP
 from tests.report.sample import BLACK_HOLE as ERROR
 from tests.report.sample import ISOLATED as A_WARNING
 from tests.report.sample import SINGLE_POINT as NOTE

@@ -9,8 +9,8 @@ from pathlib import Path
 import jsonschema
 import pytest
 
-from momlint import config
-from momlint.errors import UsageError
+from momlint.base.errors import UsageError
+from momlint.run import config
 from tests.cli.conftest import Run
 
 FULL = """\

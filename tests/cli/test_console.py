@@ -14,7 +14,7 @@ import pytest
 
 from momlint.cli import console, main
 from momlint.cli.estimates import Estimate
-from tests.cli.estates import BLACK_HOLE
+from tests.cli.topologies import BLACK_HOLE
 
 
 class Terminal(io.StringIO):

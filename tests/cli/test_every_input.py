@@ -10,7 +10,7 @@ import pytest
 import typer
 
 from momlint.cli.app import app
-from momlint.fleet.inventory import tables_of
+from momlint.workers.inventory import tables_of
 from tests.cli.conftest import Run
 from tests.cli.test_changed import write_files
 from tests.cli.test_flow import PLAIN, bridge, commit
@@ -129,9 +129,9 @@ def test_every_command(run: Run, folder: Path, monkeypatch: pytest.MonkeyPatch, 
     commit(folder)
     # The studio would otherwise serve until it is interrupted.
     monkeypatch.setattr("momlint.studio.server.serve", lambda *_: None)
-    # The inventory builds its rows in this process. tests/fleet covers writing them with Spark.
-    monkeypatch.setattr("momlint.fleet.choose.on_spark", lambda *_: nullcontext())
-    monkeypatch.setattr("momlint.fleet.inventory.write_inventory", print_inventory)
+    # The inventory builds its rows in this process. tests/workers covers writing them with Spark.
+    monkeypatch.setattr("momlint.workers.choose.on_spark", lambda *_: nullcontext())
+    monkeypatch.setattr("momlint.workers.inventory.write_inventory", print_inventory)
     a, b, topic = message.split()
     wrong = []
     for command, (accepted, text) in COMMANDS.items():

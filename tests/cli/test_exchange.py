@@ -12,12 +12,12 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from momlint.access import Access
-from momlint.errors import UsageError
-from momlint.estate import Estate, load_source
-from momlint.exchange import estate_text, graphml, read_topology
+from momlint.base.access import Access
+from momlint.base.errors import UsageError
+from momlint.cli.exchange import graphml, read_topology, topology_text
 from momlint.inputs.opening import open_file
 from momlint.source import read_source
+from momlint.topology import Topology, load_source
 from tests.budget import examples
 from tests.cli.conftest import Run
 
@@ -40,11 +40,11 @@ GRAPHML = """<?xml version="1.0" encoding="UTF-8"?>
 """
 
 
-def estate_of(text: str) -> Estate:
+def topology_of(text: str) -> Topology:
     (loaded,) = load_source(read_source(text.encode(), "x.yaml"))
     assert loaded.problems == []
-    assert loaded.estate is not None
-    return loaded.estate
+    assert loaded.topology is not None
+    return loaded.topology
 
 
 def test_graphml_becomes_a_topology_that_checks_clean(folder: Path, run: Run) -> None:
@@ -67,7 +67,7 @@ def test_graphml_becomes_a_topology_that_checks_clean(folder: Path, run: Run) ->
     )
     assert run("import", "zoo.graphml", "--label", "label", "--name", "cities", "-o", "cities.yaml").code == 0
     text = (folder / "cities.yaml").read_text()
-    assert [broker.id for broker in estate_of(text).brokers] == ["London", "Paris, Nord", "Berlin"]
+    assert [broker.id for broker in topology_of(text).brokers] == ["London", "Paris, Nord", "Berlin"]
     assert "name: cities\n" in text
     checked = run("check", "--quiet", "cities.yaml")
     assert (checked.code, checked.out, checked.err) == (0, "", "")
@@ -83,17 +83,17 @@ def test_standard_input_and_directed_node_link_data(folder: Path, run: Run) -> N
         data = json.dumps(nx.node_link_data(graph, edges=edges)).encode()
         ran = run("import", "-", stdin=data)
         assert ran.code == 0, ran.err
-        estate = estate_of(ran.out)
-        assert estate.name == "imported"
-        assert [(one.id, one.one_way, one.cost, one.availability) for one in estate.links] == [
+        topology = topology_of(ran.out)
+        assert topology.name == "imported"
+        assert [(one.id, one.one_way, one.cost, one.availability) for one in topology.links] == [
             ("a->b #1", True, 3, None),
             ("a->b #2", True, 1, 0.5),
             ("back", True, 1, None),
         ]
-        assert (estate.brokers[1].site, estate.brokers[1].processing_ms) == ("roof", 4)
+        assert (topology.brokers[1].site, topology.brokers[1].processing_ms) == ("roof", 4)
 
 
-def random_estate(rng: random.Random) -> str:
+def random_topology(rng: random.Random) -> str:
     """Generate a topology with unusual broker names and two-way, one-way and parallel links."""
     n = rng.randint(1, 7)
     names = rng.sample(["1", "2", "null", "a b", "é", "x: y", "#", "true", "--", "<&>", '"q"', "a--b", "-", "0x1"], n)
@@ -117,12 +117,12 @@ def random_estate(rng: random.Random) -> str:
     return "\n".join(lines) + "\nrouting: {protocol: shortest-path}\n"
 
 
-def graph_data(estate: Estate) -> tuple[object, object]:
+def graph_data(topology: Topology) -> tuple[object, object]:
     """Return the broker and link attributes that a graph preserves. Two-way links have unordered ends."""
-    names = [broker.id for broker in estate.brokers]
-    brokers = {b.id: (b.address, b.site, b.processing_ms, b.availability) for b in estate.brokers}
+    names = [broker.id for broker in topology.brokers]
+    brokers = {b.id: (b.address, b.site, b.processing_ms, b.availability) for b in topology.brokers}
     links = {}
-    for link in estate.links:
+    for link in topology.links:
         ends = (names[link.tail], names[link.head])
         links[link.id] = (
             ends if link.one_way else frozenset(ends),
@@ -131,23 +131,23 @@ def graph_data(estate: Estate) -> tuple[object, object]:
             link.latency_ms,
             link.availability,
         )
-    assert len(links) == len(estate.links)
+    assert len(links) == len(topology.links)
     return brokers, links
 
 
 @settings(max_examples=examples(300))
 @given(st.integers(0, 2**32))
 def test_random_round_trip(seed: int) -> None:
-    estate = estate_of(random_estate(random.Random(seed)))
-    xml = graphml(estate)
-    back = estate_of("".join(estate_text(read_topology(xml.encode()), "some")))
-    assert graph_data(back) == graph_data(estate)
+    topology = topology_of(random_topology(random.Random(seed)))
+    xml = graphml(topology)
+    back = topology_of("".join(topology_text(read_topology(xml.encode()), "some")))
+    assert graph_data(back) == graph_data(topology)
     # And networkx reads the same graph.
     graph = nx.read_graphml(io.BytesIO(xml.encode()))
-    assert set(graph) == {broker.id for broker in estate.brokers}
-    both_ways = sum(not link.one_way for link in estate.links)
+    assert set(graph) == {broker.id for broker in topology.brokers}
+    both_ways = sum(not link.one_way for link in topology.links)
     twice = both_ways if graph.is_directed() else 0
-    assert graph.number_of_edges() == len(estate.links) + twice
+    assert graph.number_of_edges() == len(topology.links) + twice
 
 
 @pytest.mark.parametrize("file", sorted((ROOT / "examples").glob("*/topology.yaml")), ids=lambda path: path.parent.name)
@@ -155,9 +155,9 @@ def test_example_round_trip(file: Path, folder: Path, run: Run) -> None:
     rendered = run("render", str(file), "--to", "graphml", "-o", "x.graphml")
     assert rendered.code == 0, rendered.err
     ran = run("import", "x.graphml")
-    loaded = open_file(str(file), Access.of(str(file))).estates[0].estate
+    loaded = open_file(str(file), Access.of(str(file))).topologies[0].topology
     assert loaded is not None
-    assert graph_data(estate_of(ran.out)) == graph_data(loaded)
+    assert graph_data(topology_of(ran.out)) == graph_data(loaded)
 
 
 EMPTY = '<graphml xmlns="http://graphml.graphdrawing.org/xmlns"><graph edgedefault="directed"/></graphml>'
@@ -234,7 +234,7 @@ def test_damaged_files_import_or_give_a_usage_error(data: st.DataObject) -> None
         read = read_topology(bytes(whole))
     except UsageError:
         return
-    load_source(read_source("".join(estate_text(read, "x")).encode(), "x.yaml"))
+    load_source(read_source("".join(topology_text(read, "x")).encode(), "x.yaml"))
 
 
 def test_invalid_options_and_names(folder: Path, run: Run) -> None:

@@ -13,8 +13,8 @@ import pytest
 
 from momlint.cli.schema import schema_of
 from tests.cli.conftest import Run
-from tests.cli.estates import BLACK_HOLE, GOOD
 from tests.cli.test_changed import write_files
+from tests.cli.topologies import BLACK_HOLE, GOOD
 
 PLAIN = "listener 1883\nallow_anonymous true\n"
 

@@ -9,7 +9,7 @@ import pytest
 
 from tests.cli.conftest import Run
 
-ESTATE = """\
+TOPOLOGY = """\
 momlint: 1
 brokers: {1: , 2: }
 links: [{between: [1, 2]}]
@@ -21,7 +21,7 @@ TOPICS = "momlint: 1\ntopics: {t: {publishers: [1], subscribers: [SUBSCRIBER]}}\
 @pytest.fixture
 def folder(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     (tmp_path / "topics").mkdir()
-    (tmp_path / "topology.yaml").write_text(ESTATE)
+    (tmp_path / "topology.yaml").write_text(TOPOLOGY)
     (tmp_path / "topics" / "t.yaml").write_text(TOPICS.replace("SUBSCRIBER", "2"))
     monkeypatch.chdir(tmp_path)
     return tmp_path
@@ -43,7 +43,7 @@ def test_an_error_in_a_fragment_is_reported_once(run: Run, folder: Path) -> None
 
 
 def test_a_fragment_that_is_never_included_is_an_error(run: Run, folder: Path) -> None:
-    (folder / "topology.yaml").write_text(ESTATE.replace("include: [topics/*.yaml]\n", ""))
+    (folder / "topology.yaml").write_text(TOPOLOGY.replace("include: [topics/*.yaml]\n", ""))
     ran = run("check", ".", "-f", "concise")
     assert ran.code == 1
     assert "topics/t.yaml:1:1: MOM102 error the topology declares no brokers" in ran.out

@@ -12,7 +12,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.cli.estates import BLACK_HOLE
+from tests.cli.topologies import BLACK_HOLE
 
 ROOT = Path(__file__).parents[2]
 OLD = "the report of yesterday\n"
@@ -22,14 +22,14 @@ LIMIT = 100_000
 
 
 @pytest.fixture
-def estate(tmp_path: Path) -> Path:
+def topology(tmp_path: Path) -> Path:
     topics = "".join(f"  t{number}: {{publishers: [1], subscribers: []}}\n" for number in range(TOPICS))
     path = tmp_path / "many.mom.yaml"
     path.write_text(BLACK_HOLE.replace("topics:\n", "topics:\n" + topics))
     return path
 
 
-def start(estate: Path, output: str, *arguments: str, most: int | None = None) -> subprocess.Popen[str]:
+def start(topology: Path, output: str, *arguments: str, most: int | None = None) -> subprocess.Popen[str]:
     """Start momlint. `most` limits the file size to simulate a full disk."""
     program = ["-m", "momlint"]
     if most is not None:
@@ -37,8 +37,8 @@ def start(estate: Path, output: str, *arguments: str, most: int | None = None) -
         limit = f"resource.setrlimit(resource.RLIMIT_FSIZE, ({most}, {most}))"
         program = ["-c", f"import resource, sys; {limit}; from momlint.cli import main; sys.exit(main(sys.argv[1:]))"]
     return subprocess.Popen(
-        [sys.executable, *program, "check", estate.name, "--engine", "graph", "--output", output, *arguments],
-        cwd=estate.parent,
+        [sys.executable, *program, "check", topology.name, "--engine", "graph", "--output", output, *arguments],
+        cwd=topology.parent,
         env={**os.environ, "PYTHONPATH": str(ROOT)},
         stdout=subprocess.PIPE,
         stderr=subprocess.PIPE,
@@ -50,34 +50,34 @@ def start(estate: Path, output: str, *arguments: str, most: int | None = None) -
     "form", ["json", *(pytest.param(one, marks=pytest.mark.slow) for one in ("text", "sarif", "junit"))]
 )
 @pytest.mark.parametrize("there", [True, False])
-def test_a_disk_that_fails(form: str, there: bool, estate: Path) -> None:
-    report = estate.parent / "report"
+def test_a_disk_that_fails(form: str, there: bool, topology: Path) -> None:
+    report = topology.parent / "report"
     if there:
         report.write_text(OLD)
-    process = start(estate, "report", "--format", form, most=LIMIT)
+    process = start(topology, "report", "--format", form, most=LIMIT)
     _, said = process.communicate(timeout=60)
     assert process.returncode == 2
     assert "report: the report cannot be written: File too large" in said
-    assert {path.name for path in estate.parent.iterdir()} == {estate.name, *(["report"] if there else [])}
+    assert {path.name for path in topology.parent.iterdir()} == {topology.name, *(["report"] if there else [])}
     if there:
         assert report.read_text() == OLD
 
 
-def test_the_report_is_written_with_enough_space(estate: Path) -> None:
-    (estate.parent / "report").write_text(OLD)
-    process = start(estate, "report", "--format", "json")
+def test_the_report_is_written_with_enough_space(topology: Path) -> None:
+    (topology.parent / "report").write_text(OLD)
+    process = start(topology, "report", "--format", "json")
     process.communicate(timeout=60)
     assert process.returncode == 1
-    assert len(json.loads((estate.parent / "report").read_text())["findings"]) > TOPICS
-    assert (estate.parent / "report").stat().st_size > 2 * LIMIT
+    assert len(json.loads((topology.parent / "report").read_text())["findings"]) > TOPICS
+    assert (topology.parent / "report").stat().st_size > 2 * LIMIT
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("end", [signal.SIGKILL, signal.SIGTERM, signal.SIGINT])
-def test_a_signal_never_leaves_a_partial_report(end: signal.Signals, estate: Path) -> None:
+def test_a_signal_never_leaves_a_partial_report(end: signal.Signals, topology: Path) -> None:
     """The report is either old or new. Only SIGKILL may leave a temporary file."""
-    report = estate.parent / "report"
-    process = start(estate, "report", "--format", "json")
+    report = topology.parent / "report"
+    process = start(topology, "report", "--format", "json")
     begun = time.monotonic()
     process.communicate(timeout=60)
     needed = time.monotonic() - begun
@@ -85,20 +85,20 @@ def test_a_signal_never_leaves_a_partial_report(end: signal.Signals, estate: Pat
     left: set[str] = set()
     for share in (0.3, 0.6, 0.8, 0.85, 0.9, 0.92, 0.94, 0.96, 0.98, 1.0):
         report.write_text(OLD)
-        process = start(estate, "report", "--format", "json")
+        process = start(topology, "report", "--format", "json")
         time.sleep(needed * share)
         process.send_signal(end)
         process.communicate(timeout=60)
         assert report.read_bytes() in (OLD.encode(), new)
-        left |= {path.name for path in estate.parent.iterdir()} - {estate.name, "report"}
+        left |= {path.name for path in topology.parent.iterdir()} - {topology.name, "report"}
     assert all(name.startswith("report.") and name.endswith(".part") for name in left)
     if end is not signal.SIGKILL:
         assert left == set()
 
 
-def test_killed_in_the_midst_of_writing(estate: Path, tmp_path: Path) -> None:
+def test_killed_in_the_midst_of_writing(topology: Path, tmp_path: Path) -> None:
     """Kill the process after it has written exactly half of the report."""
-    report = estate.parent / "report"
+    report = topology.parent / "report"
     report.write_text(OLD)
     program = (
         "import os, sys, signal\n"
@@ -116,12 +116,12 @@ def test_killed_in_the_midst_of_writing(estate: Path, tmp_path: Path) -> None:
     )
     done = subprocess.run(
         [sys.executable, "-c", program],
-        cwd=estate.parent,
+        cwd=topology.parent,
         env={**os.environ, "PYTHONPATH": str(ROOT)},
         check=False,
         timeout=60,
     )
     assert done.returncode == -signal.SIGKILL
     assert report.read_text() == OLD
-    (part,) = (path for path in estate.parent.iterdir() if path.name.endswith(".part"))
+    (part,) = (path for path in topology.parent.iterdir() if path.name.endswith(".part"))
     assert part.stat().st_size > LIMIT

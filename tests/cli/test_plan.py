@@ -9,7 +9,7 @@ import yaml
 
 from tests.cli.conftest import Run
 
-ESTATE = """\
+TOPOLOGY = """\
 momlint: 1
 name: triangle
 brokers: {1: , 2: , 3: }
@@ -70,7 +70,7 @@ ROWS = """\
 @pytest.fixture
 def triangle(folder: Path) -> Path:
     path = folder / "triangle.yaml"
-    path.write_text(ESTATE + PROMISE)
+    path.write_text(TOPOLOGY + PROMISE)
     return path
 
 
@@ -80,7 +80,7 @@ def test_the_section_goes_to_standard_output(run: Run, triangle: Path) -> None:
 
 
 def test_from_standard_input(run: Run, folder: Path) -> None:
-    assert run("plan", "-", stdin=(ESTATE + PROMISE).encode()).out == SECTION + ROWS
+    assert run("plan", "-", stdin=(TOPOLOGY + PROMISE).encode()).out == SECTION + ROWS
 
 
 def test_the_section_goes_to_a_file(run: Run, triangle: Path) -> None:
@@ -96,7 +96,7 @@ def test_check_accepts_the_plan(run: Run, triangle: Path, ending: str, sets: str
     planned = run("plan", "triangle.yaml", "--output", f"tables/rows.{ending}", "--sets", sets)
     said = f"momlint: wrote tables/rows.{ending}: 12 routes in 4 colours\n"
     assert planned == (0, SECTION + f"  recovery: {{file: tables/rows.{ending}}}\n", said)
-    Path("whole.yaml").write_text(ESTATE + planned.out)
+    Path("whole.yaml").write_text(TOPOLOGY + planned.out)
     checked = run("check", "whole.yaml", "--fail-on", "warning")
     assert checked.code == 0
     assert "4 declared colours" in checked.out
@@ -106,7 +106,7 @@ def test_check_accepts_the_plan(run: Run, triangle: Path, ending: str, sets: str
 
 def test_the_table_path_is_relative_to_the_topology(run: Run, folder: Path) -> None:
     (folder / "estates").mkdir()
-    (folder / "estates" / "a.yaml").write_text(ESTATE + PROMISE)
+    (folder / "estates" / "a.yaml").write_text(TOPOLOGY + PROMISE)
     out = run("plan", "estates/a.yaml", "--output", "rows.csv").out
     assert "  recovery: {file: ../rows.csv}\n" in out
 
@@ -114,7 +114,7 @@ def test_the_table_path_is_relative_to_the_topology(run: Run, folder: Path) -> N
 @pytest.mark.parametrize("line", [(3, "1,3,1,,3"), (4, "1,2,1,2,")])
 def test_a_wrong_route_of_csv_is_found_at_its_line(run: Run, triangle: Path, line: tuple[int, str]) -> None:
     out = run("plan", "triangle.yaml", "--output", "rows.csv").out
-    Path("whole.yaml").write_text(ESTATE + out)
+    Path("whole.yaml").write_text(TOPOLOGY + out)
     lines = Path("rows.csv").read_text().splitlines()
     lines[line[0] - 1] = line[1]
     Path("rows.csv").write_text("\n".join(lines) + "\n")
@@ -126,7 +126,7 @@ def test_a_wrong_route_of_csv_is_found_at_its_line(run: Run, triangle: Path, lin
 def test_planning_is_idempotent(run: Run, folder: Path) -> None:
     """Planning again changes nothing and keeps the failover targets."""
     takeover = "  takeover: {1: 2, 2: 3, 3: 1}\n"
-    whole = ESTATE + SECTION + ROWS + takeover
+    whole = TOPOLOGY + SECTION + ROWS + takeover
     (folder / "whole.yaml").write_text(whole)
     assert run("plan", "whole.yaml").out == SECTION + ROWS + takeover
 
@@ -166,14 +166,14 @@ def test_show_and_output_together(run: Run, triangle: Path) -> None:
 
 
 def test_static_routes_are_ignored_with_a_note(run: Run, folder: Path) -> None:
-    (folder / "a.yaml").write_text(ESTATE + PROMISE + "routing: {tables: {1: {2: [3]}}}\n")
+    (folder / "a.yaml").write_text(TOPOLOGY + PROMISE + "routing: {tables: {1: {2: [3]}}}\n")
     planned = run("plan", "a.yaml")
     assert planned.out == SECTION + ROWS
     assert "routing.tables" in planned.err
 
 
 def test_failed_brokers_have_no_next_hops(run: Run, folder: Path) -> None:
-    (folder / "a.yaml").write_text(ESTATE + "failures: {tolerate: single-broker}\n")
+    (folder / "a.yaml").write_text(TOPOLOGY + "failures: {tolerate: single-broker}\n")
     section = yaml.safe_load(run("plan", "a.yaml").out)["failures"]
     assert section["colours"] == {1: [], 2: [1], 3: [2], 4: [3]}
     assert section["recovery"][1] == [{"to": 2, "via": 2, "colours": [1, 4]}, {"to": 3, "via": 3, "colours": [1, 3]}]
@@ -207,16 +207,16 @@ def test_wrong_usage(run: Run, triangle: Path, arguments: tuple[str, ...], messa
     ],
 )
 def test_an_invalid_topology_is_not_planned(run: Run, folder: Path, failures: str, message: str) -> None:
-    (folder / "a.yaml").write_text(ESTATE + failures)
+    (folder / "a.yaml").write_text(TOPOLOGY + failures)
     refused = run("plan", "a.yaml")
     assert (refused.code, refused.out) == (2, "")
     assert message in refused.err
 
 
 def test_static_routes_are_noted_where_there_is_something_to_plan(run: Run, folder: Path) -> None:
-    (folder / "a.yaml").write_text(ESTATE + "routing: {tables: {1: {2: [2]}}}\n")
+    (folder / "a.yaml").write_text(TOPOLOGY + "routing: {tables: {1: {2: [2]}}}\n")
     assert "routing.tables" not in run("plan", "a.yaml").err
-    (folder / "a.yaml").write_text(ESTATE + "routing: {tables: {1: {2: [2]}}}\nfailures: {tolerate: single-link}\n")
+    (folder / "a.yaml").write_text(TOPOLOGY + "routing: {tables: {1: {2: [2]}}}\nfailures: {tolerate: single-link}\n")
     planned = run("plan", "a.yaml")
     assert planned.code == 0
     assert "the plan uses shortest paths, not the routes in `routing.tables`" in planned.err
@@ -246,7 +246,7 @@ def test_colours_are_named_after_failures(run: Run, triangle: Path) -> None:
 
 def test_a_name_that_is_taken_gets_a_number(run: Run, folder: Path) -> None:
     promise = "failures: {tolerate: single-link, colours: {none: [1--2]}}\n"
-    (folder / "a.yaml").write_text(ESTATE + promise)
+    (folder / "a.yaml").write_text(TOPOLOGY + promise)
     colours = yaml.safe_load(run("plan", "a.yaml", "--names").out)["failures"]["colours"]
     assert colours == {"none": ["1--2"], "none (2)": [], "1--3": ["1--3"], "2--3": ["2--3"]}
 
@@ -281,39 +281,39 @@ def test_in_place_keeps_the_rest_byte_for_byte(run: Run, folder: Path) -> None:
 
 
 def test_in_place_with_windows_line_ends_mark_and_indentation(run: Run, folder: Path) -> None:
-    text = "\ufeff---\n" + "".join(f"  {line}\n" for line in (ESTATE + PROMISE).splitlines()) + "...\n"
+    text = "\ufeff---\n" + "".join(f"  {line}\n" for line in (TOPOLOGY + PROMISE).splitlines()) + "...\n"
     (folder / "a.yaml").write_bytes(text.replace("\n", "\r\n").encode())
     assert run("plan", "a.yaml", "--in-place").code == 0
     data = (folder / "a.yaml").read_bytes()
     assert (
         data.decode().replace("\r\n", "\n")
-        == "\ufeff---\n" + "".join(f"  {line}\n" for line in (ESTATE + SECTION + ROWS).splitlines()) + "...\n"
+        == "\ufeff---\n" + "".join(f"  {line}\n" for line in (TOPOLOGY + SECTION + ROWS).splitlines()) + "...\n"
     )
     assert data.count(b"\n") == data.count(b"\r\n")
 
 
 def test_in_place_changes_only_the_selected_topology(run: Run, folder: Path) -> None:
     """The other document in the file stays unchanged."""
-    other = ESTATE.replace("triangle", "other") + "# end of other\n"
-    (folder / "a.yaml").write_text(other + "---\n" + ESTATE + PROMISE)
+    other = TOPOLOGY.replace("triangle", "other") + "# end of other\n"
+    (folder / "a.yaml").write_text(other + "---\n" + TOPOLOGY + PROMISE)
     assert run("plan", "a.yaml", "--in-place", "--estate", "triangle").code == 0
-    assert (folder / "a.yaml").read_text() == other + "---\n" + ESTATE + SECTION + ROWS
+    assert (folder / "a.yaml").read_text() == other + "---\n" + TOPOLOGY + SECTION + ROWS
 
 
 def test_in_place_with_a_separate_table_file(run: Run, folder: Path) -> None:
-    (folder / "a.yaml").write_text(ESTATE + PROMISE)
+    (folder / "a.yaml").write_text(TOPOLOGY + PROMISE)
     assert run("plan", "a.yaml", "--in-place", "-o", "rows.csv").code == 0
-    assert (folder / "a.yaml").read_text() == ESTATE + SECTION + "  recovery: {file: rows.csv}\n"
+    assert (folder / "a.yaml").read_text() == TOPOLOGY + SECTION + "  recovery: {file: rows.csv}\n"
     assert run("check", "a.yaml").code == 0
 
 
 def test_a_folder_in_place(run: Run, folder: Path) -> None:
     """A skipped or invalid topology is reported, and the others are still planned."""
     (folder / "estates").mkdir()
-    (folder / "estates" / "a.mom.yaml").write_text(ESTATE + PROMISE)
-    (folder / "estates" / "b.mom.yaml").write_text(ESTATE)
+    (folder / "estates" / "a.mom.yaml").write_text(TOPOLOGY + PROMISE)
+    (folder / "estates" / "b.mom.yaml").write_text(TOPOLOGY)
     (folder / "estates" / "c.mom.yaml").write_text("momlint: 1\nbrokers: {1: }\nlinks: [{between: [1, 9]}]\n" + PROMISE)
-    (folder / "estates" / "d.mom.yaml").write_text(ESTATE + PROMISE)
+    (folder / "estates" / "d.mom.yaml").write_text(TOPOLOGY + PROMISE)
     ran = run("plan", "estates", "--in-place")
     assert ran.code == 2
     first, second, third, fourth = ran.err.splitlines()
@@ -322,15 +322,15 @@ def test_a_folder_in_place(run: Run, folder: Path) -> None:
     assert third.startswith("momlint: error: 3 of 4: estates/c.mom.yaml: there are errors")
     assert fourth.startswith("momlint: wrote 4 of 4: estates/d.mom.yaml")
     for name in ("a", "d"):
-        assert (folder / "estates" / f"{name}.mom.yaml").read_text() == ESTATE + SECTION + ROWS
-    assert (folder / "estates" / "b.mom.yaml").read_text() == ESTATE
+        assert (folder / "estates" / f"{name}.mom.yaml").read_text() == TOPOLOGY + SECTION + ROWS
+    assert (folder / "estates" / "b.mom.yaml").read_text() == TOPOLOGY
 
 
 @pytest.mark.parametrize(
     ("text", "says"),
     [
         ("{momlint: 1, brokers: {1: , 2: }, links: [{between: [1, 2]}], failures: {tolerate: single-link}}\n", "block"),
-        (ESTATE + "x-f: &f {tolerate: single-link}\nfailures: *f\n", "anchor"),
+        (TOPOLOGY + "x-f: &f {tolerate: single-link}\nfailures: *f\n", "anchor"),
     ],
 )
 def test_unsupported_yaml_is_left_unchanged(run: Run, folder: Path, text: str, says: str) -> None:
@@ -366,7 +366,7 @@ def test_a_full_disk_leaves_the_topology_as_it_was(run: Run, triangle: Path, mon
     ran = run("plan", "triangle.yaml", "--in-place")
     assert (ran.code, ran.out) == (2, "")
     assert "No space left on device" in ran.err
-    assert triangle.read_text() == ESTATE + PROMISE
+    assert triangle.read_text() == TOPOLOGY + PROMISE
     assert sorted(path.name for path in triangle.parent.iterdir()) == before
 
 
@@ -375,14 +375,14 @@ def test_in_place_through_a_link_keeps_the_link_and_the_mode(run: Run, triangle:
     (triangle.parent / "link.yaml").symlink_to("triangle.yaml")
     assert run("plan", "link.yaml", "--in-place").code == 0
     assert (triangle.parent / "link.yaml").is_symlink()
-    assert triangle.read_text() == ESTATE + SECTION + ROWS
+    assert triangle.read_text() == TOPOLOGY + SECTION + ROWS
     assert triangle.stat().st_mode & 0o777 == 0o640
 
 
 @pytest.mark.parametrize("empty", ["failures:\n", "failures: ~ # nothing yet\n", "failures: {}\n"])
 def test_nothing_is_written_without_declared_failures(run: Run, folder: Path, empty: str) -> None:
-    (folder / "a.yaml").write_text(ESTATE + "groups: {}\n" + empty)
+    (folder / "a.yaml").write_text(TOPOLOGY + "groups: {}\n" + empty)
     ran = run("plan", "a.yaml", "--in-place")
     assert ran.code == 2
     assert "there is nothing to plan for" in ran.err
-    assert (folder / "a.yaml").read_text() == ESTATE + "groups: {}\n" + empty
+    assert (folder / "a.yaml").read_text() == TOPOLOGY + "groups: {}\n" + empty

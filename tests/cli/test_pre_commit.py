@@ -11,8 +11,8 @@ from pathlib import Path
 
 import pytest
 
-from tests.cli.estates import BLACK_HOLE, GOOD
 from tests.cli.test_changed import CHANGES, FILES, write_files
+from tests.cli.topologies import BLACK_HOLE, GOOD
 
 pytestmark = [
     pytest.mark.slow,

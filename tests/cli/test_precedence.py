@@ -11,15 +11,15 @@ from pathlib import Path
 
 import pytest
 
-from momlint.baseline import of_findings
-from momlint.catalog import load_rules
-from momlint.errors import InternalError
+from momlint.analysers.catalogue import load_rules
+from momlint.base.errors import InternalError
 from momlint.findings import Draft, Place, Report, Subject
 from momlint.lint import Options, lint_bytes, merge
-from momlint.precedence import Candidate, settle
+from momlint.lint.precedence import Candidate, settle
+from momlint.report.baseline import of_findings
 from tests.cli.conftest import Run
 
-ESTATES = Path(__file__).parents[1] / "rules" / "precedence"
+TOPOLOGIES = Path(__file__).parents[1] / "rules" / "precedence"
 PAIRS = [(rule.code, other) for rule in load_rules() for other in rule.yields_to]
 
 
@@ -42,7 +42,7 @@ def silenced(text: str, code: str, options: Options) -> str:
 def test_suppressing_a_rule_reveals_the_superseded_one(
     code: str, other: str, run: Run, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    text = (ESTATES / f"{code}-{other}.yaml").read_text()
+    text = (TOPOLOGIES / f"{code}-{other}.yaml").read_text()
     both = Options(select=(code, other))
     alone = [line for one, line in reported(text, Options(select=(code,))) if one == code]
     assert alone
@@ -77,7 +77,7 @@ def test_suppressing_a_rule_reveals_the_superseded_one(
 
 
 def test_each_pair_of_rules_has_a_fixture() -> None:
-    assert {path.stem for path in ESTATES.glob("*.yaml")} == {f"{code}-{other}" for code, other in PAIRS}
+    assert {path.stem for path in TOPOLOGIES.glob("*.yaml")} == {f"{code}-{other}" for code, other in PAIRS}
 
 
 #: Brokers 1 and 2 each have two routes to broker 3. The first routes apply, and they form a loop.

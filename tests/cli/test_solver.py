@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 
 from tests.cli.conftest import Run
-from tests.fleet.estates import write_many
+from tests.workers.topologies import write_many
 
 SOLVERS = ("cvc5", "bitwuzla")
 
@@ -19,7 +19,7 @@ def findings(text: str) -> list[tuple[str, str, int]]:
 
 
 @pytest.fixture
-def estates(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> str:
+def topologies(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> str:
     """Generate twenty topologies, with a fault in every third one."""
     monkeypatch.chdir(tmp_path)
     (tmp_path / "momlint.toml").write_text("")
@@ -31,19 +31,19 @@ def estates(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> str:
     "solver", [pytest.param(one, marks=pytest.mark.slow) if one == "cvc5" else one for one in SOLVERS]
 )
 @pytest.mark.slow
-def test_the_solver_agrees_with_the_graph_engine(run: Run, estates: str, solver: str) -> None:
-    mine = run("check", estates, "-f", "json", "--engine", "smt", "--solver", solver)
-    graph = run("check", estates, "-f", "json", "--engine", "graph")
+def test_the_solver_agrees_with_the_graph_engine(run: Run, topologies: str, solver: str) -> None:
+    mine = run("check", topologies, "-f", "json", "--engine", "smt", "--solver", solver)
+    graph = run("check", topologies, "-f", "json", "--engine", "graph")
     found = findings(mine.out)
     assert found == findings(graph.out)
     assert {"MOM302", "MOM303"} & {code for code, _, _ in found}
     assert mine.code == graph.code
-    spread = run("check", estates, "-f", "json", "--engine", "smt", "--solver", solver, "--jobs", "2")
+    spread = run("check", topologies, "-f", "json", "--engine", "smt", "--solver", solver, "--jobs", "2")
     assert (spread.code, spread.out) == (mine.code, mine.out)
 
 
-def test_the_report_names_the_solver(run: Run, estates: str, tmp_path: Path) -> None:
-    file = str(next(Path(estates).rglob("00000.mom.yaml")))
+def test_the_report_names_the_solver(run: Run, topologies: str, tmp_path: Path) -> None:
+    file = str(next(Path(topologies).rglob("00000.mom.yaml")))
     for options, said in (
         (("--engine", "smt", "--solver", "cvc5"), "Engine: smt by cvc5."),
         (("--solver", "bitwuzla"), "graph and smt by bitwuzla"),
@@ -54,20 +54,20 @@ def test_the_report_names_the_solver(run: Run, estates: str, tmp_path: Path) -> 
     assert "graph and smt by bitwuzla" in run("check", file).out
 
 
-def test_an_unknown_solver(run: Run, estates: str, tmp_path: Path) -> None:
-    ran = run("check", estates, "--solver", "abacus")
+def test_an_unknown_solver(run: Run, topologies: str, tmp_path: Path) -> None:
+    ran = run("check", topologies, "--solver", "abacus")
     assert (ran.code, ran.out) == (2, "")
     assert "--solver: there is no solver 'abacus' here; found: bitwuzla, cvc5, z3" in ran.err
     (tmp_path / "momlint.toml").write_text('solver = "abacus"\n')
-    ran = run("check", estates)
+    ran = run("check", topologies)
     assert (ran.code, "momlint.toml: solver: there is no solver 'abacus' here" in ran.err) == (2, True)
     # The graph engine needs no solver.
-    assert run("check", estates, "--engine", "graph").code == 1
+    assert run("check", topologies, "--engine", "graph").code == 1
     (tmp_path / "momlint.toml").write_text("solver = 1\n")
-    ran = run("check", estates)
+    ran = run("check", topologies)
     assert (ran.code, "the setting `solver` must be the name of a solver, not 1" in ran.err) == (2, True)
 
 
-def test_the_graph_engine_rejects_the_solver_option(run: Run, estates: str) -> None:
-    ran = run("check", estates, "--engine", "graph", "--solver", "cvc5")
+def test_the_graph_engine_rejects_the_solver_option(run: Run, topologies: str) -> None:
+    ran = run("check", topologies, "--engine", "graph", "--solver", "cvc5")
     assert (ran.code, "--solver names a solver that --engine graph does not use" in ran.err) == (2, True)

@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 
 from tests.cli.conftest import Run
-from tests.cli.estates import BLACK_HOLE, GOOD
+from tests.cli.topologies import BLACK_HOLE, GOOD
 
 pytestmark = pytest.mark.usefixtures("folder")
 
@@ -33,8 +33,8 @@ def test_the_file_itself_is_not_read(run: Run) -> None:
 def test_include_starts_from_its_folder(run: Run) -> None:
     Path("lab").mkdir()
     Path("lab/topics.yaml").write_text("momlint: 1\ntopics:\n  weather: {publishers: [1], subscribers: []}\n")
-    estate = GOOD.partition("topics:")[0] + "include: [topics.yaml]\nrouting: {protocol: shortest-path}\n"
-    ran = run("check", "--stdin-filename", "lab/main.yaml", *QUIET, stdin=estate.encode())
+    topology = GOOD.partition("topics:")[0] + "include: [topics.yaml]\nrouting: {protocol: shortest-path}\n"
+    ran = run("check", "--stdin-filename", "lab/main.yaml", *QUIET, stdin=topology.encode())
     assert ran.out == "lab/topics.yaml:3:3: MOM201 warning topic `weather` has no subscriber\n"
 
 

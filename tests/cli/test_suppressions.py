@@ -8,7 +8,7 @@ from momlint.lint import Options, lint_files
 from tests.cli.conftest import Run
 
 #: Broker 2 has no link: MOM203 at the second line.
-ESTATE = """\
+TOPOLOGY = """\
 momlint: 1
 brokers: {1: , 2: }  COMMENT
 """
@@ -17,7 +17,7 @@ brokers: {1: , 2: }  COMMENT
 def codes(comment: str, tmp_path: object) -> list[tuple[str, str]]:
     path = f"{tmp_path}/a.yaml"
     with open(path, "w", encoding="utf-8") as stream:
-        stream.write(ESTATE.replace("COMMENT", comment))
+        stream.write(TOPOLOGY.replace("COMMENT", comment))
     report = lint_files([path], Options(select=("MOM203", "MOM109")))
     assert all(finding.span.start.line == 2 for finding in report.findings)
     return [(finding.code, finding.message) for finding in report.findings]
@@ -56,7 +56,7 @@ def test_a_comment_of_another_rule_stays_unused(tmp_path: object) -> None:
 
 def test_a_malformed_suppression_can_fail_the_check(run: Run, folder: object) -> None:
     with open(f"{folder}/a.yaml", "w", encoding="utf-8") as stream:
-        stream.write(ESTATE.replace("COMMENT", "# momlint: ignore MOM203"))
+        stream.write(TOPOLOGY.replace("COMMENT", "# momlint: ignore MOM203"))
     ran = run("check", "a.yaml", "--select", "MOM109", "--fail-on", "warning", "-f", "concise")
     assert ran.code == 1
     assert ran.out.startswith("a.yaml:2:22: MOM109 warning ")

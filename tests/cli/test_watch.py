@@ -15,10 +15,10 @@ import pytest
 
 from momlint.cli.watch import Watched, watch
 from tests.cli.conftest import Run
-from tests.cli.estates import GOOD
+from tests.cli.topologies import GOOD
 
 PATIENCE = 60.0
-ESTATE = GOOD.partition("topics:")[0] + "include: [topics/*.yaml]\n"
+TOPOLOGY = GOOD.partition("topics:")[0] + "include: [topics/*.yaml]\n"
 TOPIC = "momlint: 1\ntopics:\n  {}: {{publishers: [1], subscribers: [{}]}}\n"
 
 
@@ -83,7 +83,7 @@ def start(folder: Path) -> Iterator[Start]:
 def test_every_dependency_is_watched(start: Start, folder: Path) -> None:
     """Changes to the topology, an existing or new fragment, or the configuration trigger a check."""
     (folder / "topics").mkdir()
-    (folder / "main.yaml").write_text(ESTATE)
+    (folder / "main.yaml").write_text(TOPOLOGY)
     (folder / "topics" / "a.yaml").write_text(TOPIC.format("a", "2, 3"))
     program = start("main.yaml")
     assert "momlint: watching 2 files" in program.next()
@@ -96,7 +96,7 @@ def test_every_dependency_is_watched(start: Start, folder: Path) -> None:
     (folder / "momlint.toml").write_text('extend-ignore = ["MOM201"]\n')
     said = program.next()
     assert ("momlint: momlint.toml changed\n" in said, "MOM201" in said) == (True, False)
-    (folder / "main.yaml").write_text(ESTATE.replace("[2, 3]", "[2, 4]"))
+    (folder / "main.yaml").write_text(TOPOLOGY.replace("[2, 3]", "[2, 4]"))
     assert "main.yaml:7:19: MOM104 error" in program.next()
     assert program.stop() == 130
 
@@ -141,8 +141,8 @@ def test_a_folder(start: Start, folder: Path) -> None:
 
 @pytest.mark.slow
 def test_tables_in_a_file(start: Start, folder: Path) -> None:
-    estate = GOOD.partition("topics:")[0] + "topics:\n  weather: {publishers: [1], subscribers: [2]}\n"
-    (folder / "main.yaml").write_text(estate + "failures:\n  colours: {c: []}\n  recovery: {file: rows.csv}\n")
+    topology = GOOD.partition("topics:")[0] + "topics:\n  weather: {publishers: [1], subscribers: [2]}\n"
+    (folder / "main.yaml").write_text(topology + "failures:\n  colours: {c: []}\n  recovery: {file: rows.csv}\n")
     rows = "broker,to,via,colours\n1,2,{},c\n3,2,2,c\n"
     (folder / "rows.csv").write_text(rows.format(2))
     program = start("main.yaml", "--select", "MOM3,MOM4")

@@ -13,7 +13,7 @@ from tests.cli.conftest import Run
 
 ROOT = Path(__file__).resolve().parents[2]
 
-ESTATE = """\
+TOPOLOGY = """\
 momlint: 1
 name: triangle
 brokers: {1: , 2: , 3: }
@@ -41,18 +41,18 @@ def no_pyarrow(request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch, 
 
 
 @pytest.fixture
-def estate(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
+def topology(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     folder = tmp_path / "estate"
     folder.mkdir()
     monkeypatch.chdir(folder)
     (folder / "momlint.toml").write_text("")
-    (folder / "a.mom.yaml").write_text(ESTATE)
+    (folder / "a.mom.yaml").write_text(TOPOLOGY)
     return folder
 
 
-def test_check_reports_the_missing_extra_at_the_file_reference(no_pyarrow: str, estate: Path, run: Run) -> None:
-    (estate / "tables.parquet").write_bytes(b"PAR1")
-    (estate / "a.mom.yaml").write_text(ESTATE + COLOURS + "  recovery: {file: tables.parquet}\n")
+def test_check_reports_the_missing_extra_at_the_file_reference(no_pyarrow: str, topology: Path, run: Run) -> None:
+    (topology / "tables.parquet").write_bytes(b"PAR1")
+    (topology / "a.mom.yaml").write_text(TOPOLOGY + COLOURS + "  recovery: {file: tables.parquet}\n")
     ran = run("check", "--format", "concise", "--ignore", "MOM5", "a.mom.yaml")
     assert ran.code == 1
     (line,) = [line for line in ran.out.splitlines() if "MOM" in line]
@@ -67,26 +67,26 @@ def test_check_reports_the_missing_extra_at_the_file_reference(no_pyarrow: str, 
 @pytest.mark.parametrize("name", ["x.parquet", "x.pq"])
 @pytest.mark.parametrize("more", [(), ("--jobs", "2"), ("--in-place",), ("--show", "slsd")])
 def test_plan_reports_the_missing_extra_before_planning(
-    no_pyarrow: str, estate: Path, run: Run, name: str, more: tuple[str, ...], monkeypatch: pytest.MonkeyPatch
+    no_pyarrow: str, topology: Path, run: Run, name: str, more: tuple[str, ...], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     def never(*arguments: object) -> None:
         raise AssertionError("planned, and could not write it")
 
-    monkeypatch.setattr("momlint.routed.recovery.planning.plan_into", never, raising=False)
-    before = (estate / "a.mom.yaml").read_bytes()
+    monkeypatch.setattr("momlint.analysers.routed.recovery.planning.plan_into", never, raising=False)
+    before = (topology / "a.mom.yaml").read_bytes()
     ran = run("plan", "a.mom.yaml", "--output", name, *more)
     expected = f"momlint: error: {name} cannot be written: {no_pyarrow}; run `pip install '.[parquet]'` "
     assert (ran.code, ran.out) == (2, "")
     assert ran.err == expected + "in the momlint checkout, or write .yaml or .csv\n"
-    assert not (estate / name).exists()
-    assert (estate / "a.mom.yaml").read_bytes() == before
+    assert not (topology / name).exists()
+    assert (topology / "a.mom.yaml").read_bytes() == before
 
 
-def test_csv_and_yaml_need_nothing(no_pyarrow: str, estate: Path, run: Run) -> None:
+def test_csv_and_yaml_need_nothing(no_pyarrow: str, topology: Path, run: Run) -> None:
     assert no_pyarrow
     planned = run("plan", "a.mom.yaml", "--output", "rows.csv")
     assert planned.code == 0
-    (estate / "csv.mom.yaml").write_text(ESTATE.partition("failures:")[0] + planned.out)
+    (topology / "csv.mom.yaml").write_text(TOPOLOGY.partition("failures:")[0] + planned.out)
     assert run("plan", "a.mom.yaml", "--in-place").code == 0
     ran = run("check", "csv.mom.yaml", "a.mom.yaml", "--certificate", "why.json")
     assert ran.code == 0, ran.out + ran.err
@@ -94,11 +94,11 @@ def test_csv_and_yaml_need_nothing(no_pyarrow: str, estate: Path, run: Run) -> N
 
 
 def test_a_certificate_over_parquet_is_refused_with_the_reason(
-    estate: Path, run: Run, monkeypatch: pytest.MonkeyPatch
+    topology: Path, run: Run, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     planned = run("plan", "a.mom.yaml", "--output", "rows.parquet")
     assert planned.code == 0
-    (estate / "a.mom.yaml").write_text(ESTATE.partition("failures:")[0] + planned.out)
+    (topology / "a.mom.yaml").write_text(TOPOLOGY.partition("failures:")[0] + planned.out)
     assert run("check", "a.mom.yaml", "--certificate", "why.json").code == 0
     assert run("verify", "why.json").code == 0
     for name in [name for name in sys.modules if name.partition(".")[0] == "pyarrow"]:
@@ -109,7 +109,7 @@ def test_a_certificate_over_parquet_is_refused_with_the_reason(
     assert "Parquet needs pyarrow, which is not installed" in ran.err
 
 
-def test_spark_reports_missing_packages(estate: Path) -> None:
+def test_spark_reports_missing_packages(topology: Path) -> None:
     """Use a new process in which pyarrow and pyspark have not been imported."""
     script = (
         "import sys, importlib.metadata as metadata\n"
@@ -131,7 +131,7 @@ def test_spark_reports_missing_packages(estate: Path) -> None:
     ):
         ran = subprocess.run(
             [sys.executable, "-c", script, *arguments],
-            cwd=estate,
+            cwd=topology,
             env=environment,
             capture_output=True,
             text=True,

@@ -10,12 +10,12 @@ from pathlib import Path
 import pytest
 
 import momlint
+from momlint.analysers.routed.certificate import form
+from momlint.analysers.routed.recovery.colours import Failure
+from momlint.analysers.routed.recovery.read import read_recovery
 from momlint.compat.addresses import normalise_addresses
-from momlint.routed.certificate import form
-from momlint.routed.recovery.colours import Failure
-from momlint.routed.recovery.read import read_recovery
 from tests.cli.conftest import Run, run
-from tests.routed.recovery.estates import expand, oracle_tables, triangle
+from tests.routed.recovery.topologies import expand, oracle_tables, triangle
 
 __all__ = ["run"]
 

@@ -6,7 +6,7 @@ import time
 
 import pytest
 
-from momlint.catalog import rule_names
+from momlint.analysers.catalogue import rule_names
 from momlint.compat import released_code, released_message
 from momlint.compat.tables import CUSTOM, FRAGMENTS, load_sections
 from momlint.compat.templates import Translator, parse_template

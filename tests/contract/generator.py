@@ -5,7 +5,7 @@ from __future__ import annotations
 import random
 import re
 
-from tests.contract.oracle import CALM, Estate, arcs, parse, promised, shortest_tables, walked
+from tests.contract.oracle import CALM, Topology, arcs, parse, promised, shortest_tables, walked
 
 NAMES = (
     ["1", "2", "3", "4", "5", "6", "7", "8"],
@@ -28,7 +28,7 @@ OF_GROUPS = ("{groups: 1}", "{groups: 2}", "{links: 1, groups: 1}", "{brokers: 1
 Row = tuple[str, str, str, list[str]]
 
 
-def random_estate(rng: random.Random) -> str:
+def random_topology(rng: random.Random) -> str:
     """Generate a random topology of four to eight brokers."""
     names = rng.choice(NAMES)[: rng.randint(4, 8)]
     if rng.random() < 0.4:
@@ -55,7 +55,7 @@ def random_estate(rng: random.Random) -> str:
     return text if kind == "heals" else text + _recovery(rng, text, names, damages)
 
 
-def right_estate(rng: random.Random, *, sparse: bool = False) -> str:
+def right_topology(rng: random.Random, *, sparse: bool = False) -> str:
     """Generate a topology with correct routes. `sparse` omits some routes that no topic needs."""
     names = rng.choice(NAMES)[: rng.randint(4, 8)]
     text = _overlay(rng, names, topics=[1, 2, 4] if sparse else None)
@@ -129,15 +129,15 @@ def _takeover(rng: random.Random, names: list[str]) -> str:
     return "\n".join(lines) + "\n"
 
 
-def _used(estate: Estate) -> set[tuple[str, str, str]]:
+def _used(topology: Topology) -> set[tuple[str, str, str]]:
     """Return the (broker, destination, colour) entries that required pairs use on shortest paths."""
     used = set()
-    full = arcs(estate, CALM)
-    for colour, failure in estate.colours.items():
-        tables = shortest_tables(estate, failure)
-        for source, dest in estate.pairs:
+    full = arcs(topology, CALM)
+    for colour, failure in topology.colours.items():
+        tables = shortest_tables(topology, failure)
+        for source, dest in topology.pairs:
             if not {source, dest} & failure[1]:
-                _, walk, _ = walked(estate, tables, (full, arcs(estate, failure)), source, dest)
+                _, walk, _ = walked(topology, tables, (full, arcs(topology, failure)), source, dest)
                 used.update((at, dest, str(colour)) for at in walk if at != dest)
     return used
 
@@ -160,10 +160,10 @@ def _tables(
     rng: random.Random, text: str, names: list[str], whole: bool, damages: int, share: float | None = None
 ) -> str:
     """Generate static tables. `share` is the fraction of unused routes to keep (default: random)."""
-    estate = parse(text)
-    rows = [(at, to, via) for (at, to), via in shortest_tables(estate, CALM).items()]
-    if whole and estate.topics and (rng.random() < 0.35 if share is None else share < 1):
-        used, more = _used(estate), rng.choice([0, 0.3]) if share is None else share
+    topology = parse(text)
+    rows = [(at, to, via) for (at, to), via in shortest_tables(topology, CALM).items()]
+    if whole and topology.topics and (rng.random() < 0.35 if share is None else share < 1):
+        used, more = _used(topology), rng.choice([0, 0.3]) if share is None else share
         rows = [row for row in rows if (*row[:2], "None") in used or rng.random() < more]
     if not whole:
         rows = rng.sample(rows, min(len(rows), rng.randint(1, 4)))
@@ -194,13 +194,13 @@ def _tables(
 
 
 def _colours(rng: random.Random, text: str, names: list[str], promise: str, damages: int) -> str:
-    estate: Estate = parse(text + (f"failures: {{tolerate: {promise}}}\n" if promise else ""))
-    links = [link.names[0] for link in estate.links]
+    topology: Topology = parse(text + (f"failures: {{tolerate: {promise}}}\n" if promise else ""))
+    links = [link.names[0] for link in topology.links]
     failures: list[list[str]] = [[]]
     if promise and rng.random() < 0.8:
         failures += [
             [links[index] for index in sorted(failure[0])] + [name for name in names if name in failure[1]]
-            for failure in promised(estate)[1:60]
+            for failure in promised(topology)[1:60]
         ]
     else:
         failures += [rng.sample(links + names, rng.choice([1, 1, 1, 2, 2, 3])) for _ in range(rng.randint(1, 5))]
@@ -217,14 +217,14 @@ def _colours(rng: random.Random, text: str, names: list[str], promise: str, dama
 
 def _recovery(rng: random.Random, text: str, names: list[str], damages: int, share: float | None = None) -> str:
     """Generate recovery tables. `share` is the fraction of unused routes to keep (default: random)."""
-    estate = parse(text)
+    topology = parse(text)
     by_entry: dict[tuple[str, str, str], list[str]] = {}
-    for colour, failure in estate.colours.items():
-        for (at, to), via in shortest_tables(estate, failure).items():
+    for colour, failure in topology.colours.items():
+        for (at, to), via in shortest_tables(topology, failure).items():
             by_entry.setdefault((at, to, via), []).append(str(colour))
     rows: list[Row] = [(*entry, colours) for entry, colours in by_entry.items()]
-    if estate.topics and (rng.random() < 0.35 if share is None else share < 1):
-        used, more = _used(estate), rng.choice([0, 0.2]) if share is None else share
+    if topology.topics and (rng.random() < 0.35 if share is None else share < 1):
+        used, more = _used(topology), rng.choice([0, 0.2]) if share is None else share
         fewer = [
             (at, to, via, [one for one in colours if (at, to, one) in used or rng.random() < more])
             for at, to, via, colours in rows
@@ -233,7 +233,7 @@ def _recovery(rng: random.Random, text: str, names: list[str], damages: int, sha
     for _ in range(damages if rows else 0):
         index = rng.randrange(len(rows))
         at, to, via, colours = rows[index]
-        more = [str(colour) for colour in estate.colours if colour not in colours]
+        more = [str(colour) for colour in topology.colours if colour not in colours]
         match rng.choice(["hop", "hop", "hop", "fewer", "gone", "more", "moved", "double"]):
             case "hop":
                 rows[index] = (at, to, _other(rng, names, at), colours)

@@ -38,7 +38,7 @@ class Link:
 
 
 @dataclass
-class Estate:
+class Topology:
     """A parsed topology. The default colour is named None. `rows` maps each broker to (to, via, colours)."""
 
     brokers: dict[str, Fraction]
@@ -72,7 +72,7 @@ class Expected:
     walks: dict[tuple[str | None, str, str], tuple[str, list[str]]] = field(default_factory=dict)
 
 
-def parse(text: str) -> Estate:
+def parse(text: str) -> Topology:
     """Parse a valid topology file, reading every scalar as a string."""
     data = yaml.load(text, Loader=yaml.BaseLoader)
     brokers = {name: Fraction((found or {}).get("processing_ms", "0")) for name, found in data["brokers"].items()}
@@ -91,7 +91,7 @@ def parse(text: str) -> Estate:
     promise = failures.get("tolerate", "none")
     words = {"none": (0, 0, 0), "single-link": (1, 0, 0), "single-broker": (0, 1, 0)}
     routing = data.get("routing") or {}
-    estate = Estate(
+    topology = Topology(
         brokers,
         links,
         data.get("topics") or {},
@@ -112,26 +112,28 @@ def parse(text: str) -> Estate:
             for at, rows in (failures.get("recovery") or {}).items()
         },
     )
-    estate.heals = routing.get("after_failure", "keep" if estate.protocol == "tables" else "heal") == "heal"
-    estate.withdraws = routing.get("static_rows") == "withdraw"
-    estate.stubs = frozenset(name for name, found in data["brokers"].items() if (found or {}).get("transit") == "false")
+    topology.heals = routing.get("after_failure", "keep" if topology.protocol == "tables" else "heal") == "heal"
+    topology.withdraws = routing.get("static_rows") == "withdraw"
+    topology.stubs = frozenset(
+        name for name, found in data["brokers"].items() if (found or {}).get("transit") == "false"
+    )
     for name, items in (failures.get("colours") or {}).items():
-        estate.colours[name] = _failure_of(estate, items)
-    estate.groups = [_failure_of(estate, items) for items in (data.get("groups") or {}).values()]
-    estate.takeover = {
+        topology.colours[name] = _failure_of(topology, items)
+    topology.groups = [_failure_of(topology, items) for items in (data.get("groups") or {}).values()]
+    topology.takeover = {
         name: [adopters] if isinstance(adopters, str) else adopters
         for name, adopters in (failures.get("takeover") or {}).items()
     }
-    estate.colours = estate.colours or {None: CALM}
-    if estate.topics:
-        for name, topic in estate.topics.items():
+    topology.colours = topology.colours or {None: CALM}
+    if topology.topics:
+        for name, topic in topology.topics.items():
             for source in topic["publishers"]:
                 for dest in topic["subscribers"]:
                     if source != dest:
-                        estate.pairs.setdefault((source, dest), []).append(name)
+                        topology.pairs.setdefault((source, dest), []).append(name)
     else:
-        estate.pairs = {(a, b): [] for a in brokers for b in brokers if a != b}
-    return estate
+        topology.pairs = {(a, b): [] for a in brokers for b in brokers if a != b}
+    return topology
 
 
 _NUMBERS = (("cost", "1"), ("latency_ms", "0"))
@@ -149,22 +151,22 @@ def _colours_of(row: dict[str, Any], colours: list[str]) -> list[str]:
     return [colour for colour in colours if colour not in row["except"]]
 
 
-def _failure_of(estate: Estate, items: list[str]) -> Failure:
+def _failure_of(topology: Topology, items: list[str]) -> Failure:
     return (
-        frozenset(_link_called(estate, item) for item in items if item not in estate.brokers),
-        frozenset(item for item in items if item in estate.brokers),
+        frozenset(_link_called(topology, item) for item in items if item not in topology.brokers),
+        frozenset(item for item in items if item in topology.brokers),
     )
 
 
-def _link_called(estate: Estate, name: str) -> int:
-    by_id = [index for index, link in enumerate(estate.links) if link.names[0] == name]
-    return (by_id or [index for index, link in enumerate(estate.links) if name in link.names])[0]
+def _link_called(topology: Topology, name: str) -> int:
+    by_id = [index for index, link in enumerate(topology.links) if link.names[0] == name]
+    return (by_id or [index for index, link in enumerate(topology.links) if name in link.names])[0]
 
 
-def arcs(estate: Estate, failure: Failure) -> Arcs:
+def arcs(topology: Topology, failure: Failure) -> Arcs:
     """Return the directed links that survive the failure."""
-    left: Arcs = {broker: {} for broker in estate.brokers if broker not in failure[1]}
-    for index, link in enumerate(estate.links):
+    left: Arcs = {broker: {} for broker in topology.brokers if broker not in failure[1]}
+    for index, link in enumerate(topology.links):
         for way in link.directions:
             tail, head = way
             if index not in failure[0] and tail in left and head in left:
@@ -184,122 +186,122 @@ def reach(left: Arcs, source: str, stubs: frozenset[str] = frozenset()) -> set[s
     return seen
 
 
-def shortest_tables(estate: Estate, failure: Failure) -> Tables:
+def shortest_tables(topology: Topology, failure: Failure) -> Tables:
     """Compute shortest-path tables with Bellman-Ford. Ties go to the first declared broker."""
-    left = arcs(estate, failure)
+    left = arcs(topology, failure)
     tables: Tables = {}
     for dest in left:
         distance = {dest: Fraction(0)}
         for _ in left:
             for at, near in left.items():
                 for to, links in near.items():
-                    if to in distance and (to == dest or to not in estate.stubs):
+                    if to in distance and (to == dest or to not in topology.stubs):
                         cost = min(links)[0] + distance[to]
                         distance[at] = min(distance.get(at, cost), cost)
         for at in left:
             if at != dest and at in distance:
                 tables[at, dest] = next(
                     to
-                    for to in estate.brokers
+                    for to in topology.brokers
                     if to in left[at]
                     and to in distance
-                    and (to == dest or to not in estate.stubs)
+                    and (to == dest or to not in topology.stubs)
                     and min(left[at][to])[0] + distance[to] == distance[at]
                 )
     return tables
 
 
-def states(estate: Estate) -> list[tuple[str | None, Failure]]:
+def states(topology: Topology) -> list[tuple[str | None, Failure]]:
     """Return the (colour, failure) scenarios to check.
 
     Without recovery tables, these include normal operation and all tolerated failures, with colour None if undeclared.
     """
-    checked: list[tuple[str | None, Failure]] = list(estate.colours.items())
-    if not estate.rows:
-        known = set(estate.colours.values())
-        checked += [(None, failure) for failure in [CALM, *promised(estate)] if failure not in known]
+    checked: list[tuple[str | None, Failure]] = list(topology.colours.items())
+    if not topology.rows:
+        known = set(topology.colours.values())
+        checked += [(None, failure) for failure in [CALM, *promised(topology)] if failure not in known]
     return list(dict.fromkeys(checked))
 
 
-def tables_in(estate: Estate, colour: str | None, failure: Failure) -> Tables:
+def tables_in(topology: Topology, colour: str | None, failure: Failure) -> Tables:
     """Return the next hops in a failure scenario. The first of two conflicting routes wins.
 
     By default, configured routes stay active and shortest paths are recomputed.
     """
     tables: Tables = {}
-    if estate.rows:
-        for at, rows in estate.rows.items():
+    if topology.rows:
+        for at, rows in topology.rows.items():
             for to, via, colours in rows:
                 if colour in colours:
                     tables.setdefault((at, to), via)
         return tables
-    for at, to, via in estate.given:
+    for at, to, via in topology.given:
         tables.setdefault((at, to), via)
-    computed = shortest_tables(estate, failure if estate.heals else CALM)
-    if estate.protocol == "tables":
-        return computed if estate.heals and failure != CALM else tables
-    if estate.withdraws:
-        full, left = arcs(estate, CALM), arcs(estate, failure)
+    computed = shortest_tables(topology, failure if topology.heals else CALM)
+    if topology.protocol == "tables":
+        return computed if topology.heals and failure != CALM else tables
+    if topology.withdraws:
+        full, left = arcs(topology, CALM), arcs(topology, failure)
         for (at, to), via in list(tables.items()):
             if via in failure[1] or (via in full[at] and at in left and via not in left[at]):
                 del tables[at, to]
     return {**computed, **tables}
 
 
-def judge(estate: Estate) -> Expected:
+def judge(topology: Topology) -> Expected:
     """Compute the expected findings for a topology."""
     found = Expected()
-    full = arcs(estate, CALM)
-    joined = {broker: reach(full, broker, estate.stubs) for broker in estate.brokers}
-    for source, dest in estate.pairs:
+    full = arcs(topology, CALM)
+    joined = {broker: reach(full, broker, topology.stubs) for broker in topology.brokers}
+    for source, dest in topology.pairs:
         if dest not in joined[source]:
             found.fires.add("MOM301")
             found.broken[source, dest].add("no path")
-    for colour, failure in states(estate):
-        _check_paths(estate, colour, failure, found, joined)
-        _check_failover(estate, colour, failure, found, joined)
-    _check_takeover(estate, found)
-    _check_routes(estate, found, full)
-    _check_colours(estate, found)
-    _check_failures(estate, found, joined)
+    for colour, failure in states(topology):
+        _check_paths(topology, colour, failure, found, joined)
+        _check_failover(topology, colour, failure, found, joined)
+    _check_takeover(topology, found)
+    _check_routes(topology, found, full)
+    _check_colours(topology, found)
+    _check_failures(topology, found, joined)
     return found
 
 
-def promised_name(estate: Estate, failure: Failure) -> str | None:
+def promised_name(topology: Topology, failure: Failure) -> str | None:
     """Name a failure that has no colour, such as ``if 1--2, 3 fail``. Normal operation is None."""
-    names = [estate.links[index].names[0] for index in sorted(failure[0])]
-    names += [broker for broker in estate.brokers if broker in failure[1]]
+    names = [topology.links[index].names[0] for index in sorted(failure[0])]
+    names += [broker for broker in topology.brokers if broker in failure[1]]
     return f"if {', '.join(names)} fail" if names else None
 
 
 def _check_paths(
-    estate: Estate, colour: str | None, failure: Failure, found: Expected, joined: dict[str, set[str]]
+    topology: Topology, colour: str | None, failure: Failure, found: Expected, joined: dict[str, set[str]]
 ) -> None:
-    left, full, tables = arcs(estate, failure), arcs(estate, CALM), tables_in(estate, colour, failure)
-    for (source, dest), topics in estate.pairs.items():
-        if {source, dest} & failure[1] or dest not in joined[source] or dest not in reach(left, source, estate.stubs):
+    left, full, tables = arcs(topology, failure), arcs(topology, CALM), tables_in(topology, colour, failure)
+    for (source, dest), topics in topology.pairs.items():
+        if {source, dest} & failure[1] or dest not in joined[source] or dest not in reach(left, source, topology.stubs):
             continue
-        end, walk, took = walked(estate, tables, (full, left), source, dest)
-        if end == "failed" and not estate.rows and not estate.heals:
+        end, walk, took = walked(topology, tables, (full, left), source, dest)
+        if end == "failed" and not topology.rows and not topology.heals:
             # Static routes that ignore a failure give one finding, unless the message is also lost normally.
-            normal = walked(estate, tables_in(estate, None, CALM), (full, full), source, dest)[0] == "arrives"
+            normal = walked(topology, tables_in(topology, None, CALM), (full, full), source, dest)[0] == "arrives"
             (found.fires if normal else found.open).add("MOM502")
             continue
         if end == "missing":
             # Beyond the source, the fault may be either the missing route or the route that leads there.
             (found.fires if len(walk) == 1 else found.open).add("MOM405")
         if failure == CALM or colour is not None or end != "arrives":
-            found.walks[colour or promised_name(estate, failure), source, dest] = end, walk
+            found.walks[colour or promised_name(topology, failure), source, dest] = end, walk
         if end != "arrives":
             found.broken[source, dest].add(end)
             if end == "missing":
                 found.fires.add("MOM405")
             continue
-        _check_budgets(estate, topics, walk, took, found)
+        _check_budgets(topology, topics, walk, took, found)
 
 
 def walked(
-    estate: Estate, tables: Tables, arcs_of: tuple[Arcs, Arcs], source: str, dest: str
+    topology: Topology, tables: Tables, arcs_of: tuple[Arcs, Arcs], source: str, dest: str
 ) -> tuple[str, list[str], Took]:
     """Follow a message and return its outcome, its path and its (minimum, maximum) latency.
 
@@ -308,28 +310,28 @@ def walked(
     """
     full, left = arcs_of
     walk, end = [source], ""
-    fast = slow = estate.brokers[source]
+    fast = slow = topology.brokers[source]
     while not end:
         at = walk[-1]
         hop = tables.get((at, dest))
         if at == dest:
             end = "arrives"
         elif hop is None:
-            end = "missing" if estate.rows else "black hole"
-        elif hop not in full[at] or (hop in estate.stubs and hop != dest):
+            end = "missing" if topology.rows else "black hole"
+        elif hop not in full[at] or (hop in topology.stubs and hop != dest):
             end = "no neighbour"
         elif hop not in left[at]:
             end = "failed"
         else:
             cheapest = [latency for cost, latency in left[at][hop] if cost == min(left[at][hop])[0]]
-            fast, slow = (way + estate.brokers[hop] for way in (fast + min(cheapest), slow + max(cheapest)))
+            fast, slow = (way + topology.brokers[hop] for way in (fast + min(cheapest), slow + max(cheapest)))
             end = "loop" if hop in walk else ""
             walk.append(hop)
     return end, walk, (fast, slow)
 
 
-def _check_budgets(estate: Estate, topics: list[str], walk: list[str], took: Took, found: Expected) -> None:
-    for topic in (estate.topics[name] for name in topics):
+def _check_budgets(topology: Topology, topics: list[str], walk: list[str], took: Took, found: Expected) -> None:
+    for topic in (topology.topics[name] for name in topics):
         if len(walk) - 1 > int(topic.get("max_hops", "999")):
             found.fires.add("MOM602")
         if took[0] > Fraction(topic.get("max_latency_ms", "9999999")):
@@ -339,117 +341,117 @@ def _check_budgets(estate: Estate, topics: list[str], walk: list[str], took: Too
 
 
 def _check_failover(
-    estate: Estate, colour: str | None, failure: Failure, found: Expected, joined: dict[str, set[str]]
+    topology: Topology, colour: str | None, failure: Failure, found: Expected, joined: dict[str, set[str]]
 ) -> None:
     """Check delivery and budgets for the clients that have failed over."""
-    if not estate.takeover or not failure[1]:
+    if not topology.takeover or not failure[1]:
         return
-    left, full, tables = arcs(estate, failure), arcs(estate, CALM), tables_in(estate, colour, failure)
+    left, full, tables = arcs(topology, failure), arcs(topology, CALM), tables_in(topology, colour, failure)
     place = {
         broker: broker
         if broker not in failure[1]
-        else next((one for one in estate.takeover.get(broker, ()) if one not in failure[1]), None)
-        for broker in estate.brokers
+        else next((one for one in topology.takeover.get(broker, ()) if one not in failure[1]), None)
+        for broker in topology.brokers
     }
-    for (source, dest), topics in estate.pairs.items():
+    for (source, dest), topics in topology.pairs.items():
         at, to = place[source], place[dest]
         if not {source, dest} & failure[1] or at is None or to is None or at == to:
             continue
-        end, walk, took = walked(estate, tables, (full, left), at, to)
+        end, walk, took = walked(topology, tables, (full, left), at, to)
         if end == "arrives":
-            _check_budgets(estate, topics, walk, took, found)
-        elif (at, to) not in estate.pairs or to not in reach(left, at, estate.stubs):
+            _check_budgets(topology, topics, walk, took, found)
+        elif (at, to) not in topology.pairs or to not in reach(left, at, topology.stubs):
             # Otherwise, the rule that identifies the faulty route reports the loss.
             found.fires.add("MOM409")
 
 
-def _check_takeover(estate: Estate, found: Expected) -> None:
+def _check_takeover(topology: Topology, found: Expected) -> None:
     """Check for invalid and missing ``takeover`` entries."""
-    if not estate.takeover:
+    if not topology.takeover:
         return
-    failures = [failure for _, failure in states(estate)]
-    for broker, adopters in estate.takeover.items():
+    failures = [failure for _, failure in states(topology)]
+    for broker, adopters in topology.takeover.items():
         others = set(adopters) - {broker}
         together = others and any({broker, *others} <= failure[1] for failure in failures)
-        never = estate.declared and all(broker in failure[1] for failure in estate.colours.values())
+        never = topology.declared and all(broker in failure[1] for failure in topology.colours.values())
         if broker in adopters or together or never:
             found.fires.add("MOM409")
-    clients = {end for pair in estate.pairs for end in pair}
-    clients.update(end for topic in estate.topics.values() for end in topic["publishers"] + topic["subscribers"])
-    may_fail = {broker for failure in [*failures, *promised(estate)] for broker in failure[1]}
-    if (clients & may_fail) - set(estate.takeover):
+    clients = {end for pair in topology.pairs for end in pair}
+    clients.update(end for topic in topology.topics.values() for end in topic["publishers"] + topic["subscribers"])
+    may_fail = {broker for failure in [*failures, *promised(topology)] for broker in failure[1]}
+    if (clients & may_fail) - set(topology.takeover):
         found.fires.add("MOM409")
 
 
-def _check_routes(estate: Estate, found: Expected, full: Arcs) -> None:
+def _check_routes(topology: Topology, found: Expected, full: Arcs) -> None:
     seen = set()
-    for at, rows in estate.rows.items():
+    for at, rows in topology.rows.items():
         for to, via, colours in rows:
-            is_wrong = via not in full[at] or (via in estate.stubs and to not in (at, via))
+            is_wrong = via not in full[at] or (via in topology.stubs and to not in (at, via))
             if is_wrong:
                 found.fires.add("MOM304")
             for colour in colours:
                 if (at, to, colour) in seen:
                     found.fires.add("MOM404")
                 seen.add((at, to, colour))
-                failure = estate.colours[colour]
-                left = arcs(estate, failure)
+                failure = topology.colours[colour]
+                left = arcs(topology, failure)
                 if at in left and via in full[at] and via not in left[at]:
                     # MOM403 is optional if the destination is unreachable or MOM304 already reports the route.
                     (found.fires if to in reach(left, at) and not is_wrong else found.open).add("MOM403")
-    given = {(at, to) for at, to, _ in estate.given}
-    if not estate.rows and any(
-        via not in full[at] or (via in estate.stubs and to not in (at, via)) for at, to, via in estate.given
+    given = {(at, to) for at, to, _ in topology.given}
+    if not topology.rows and any(
+        via not in full[at] or (via in topology.stubs and to not in (at, via)) for at, to, via in topology.given
     ):
         found.fires.add("MOM304")
-    if not estate.rows and len(given) < len(estate.given):
+    if not topology.rows and len(given) < len(topology.given):
         found.fires.add("MOM404")
 
 
-def _check_colours(estate: Estate, found: Expected) -> None:
-    if not estate.declared:
+def _check_colours(topology: Topology, found: Expected) -> None:
+    if not topology.declared:
         return
-    failures = list(estate.colours.values())
+    failures = list(topology.colours.values())
     if len(set(failures)) < len(failures):
         found.fires.add("MOM401")
     # A colour that merges tolerated failures may be reported as MOM401 instead of MOM402.
-    if any(len(f[0]) + len(f[1]) > 1 and f not in promised(estate) for f in failures):
+    if any(len(f[0]) + len(f[1]) > 1 and f not in promised(topology) for f in failures):
         found.open.update({"MOM401", "MOM402"})
-    for failure in promised(estate):
+    for failure in promised(topology):
         if failure not in failures:
             # Normal operation needs a colour only with recovery tables.
-            (found.open if failure == CALM and not estate.rows else found.fires).add("MOM402")
+            (found.open if failure == CALM and not topology.rows else found.fires).add("MOM402")
 
 
-def promised(estate: Estate) -> list[Failure]:
+def promised(topology: Topology) -> list[Failure]:
     """Return every failure that `tolerate` covers, starting with the empty failure."""
-    links, brokers, groups = estate.promise
+    links, brokers, groups = topology.promise
     found = [
         (
             frozenset(some_links).union(*(group[0] for group in some)),
             frozenset(some_brokers).union(*(group[1] for group in some)),
         )
-        for m in range(min(links, len(estate.links)) + 1)
-        for k in range(min(brokers, len(estate.brokers)) + 1)
-        for j in range(min(groups, len(estate.groups)) + 1)
-        for some_links in combinations(range(len(estate.links)), m)
-        for some_brokers in combinations(estate.brokers, k)
-        for some in combinations(estate.groups, j)
+        for m in range(min(links, len(topology.links)) + 1)
+        for k in range(min(brokers, len(topology.brokers)) + 1)
+        for j in range(min(groups, len(topology.groups)) + 1)
+        for some_links in combinations(range(len(topology.links)), m)
+        for some_brokers in combinations(topology.brokers, k)
+        for some in combinations(topology.groups, j)
     ]
     return list(dict.fromkeys(found))
 
 
-def _check_failures(estate: Estate, found: Expected, joined: dict[str, set[str]]) -> None:
-    singles: list[Failure] = [(frozenset([index]), frozenset()) for index in range(len(estate.links))]
-    singles += [(frozenset(), frozenset([broker])) for broker in estate.brokers]
-    singles += estate.groups
-    within = set(promised(estate))
+def _check_failures(topology: Topology, found: Expected, joined: dict[str, set[str]]) -> None:
+    singles: list[Failure] = [(frozenset([index]), frozenset()) for index in range(len(topology.links))]
+    singles += [(frozenset(), frozenset([broker])) for broker in topology.brokers]
+    singles += topology.groups
+    within = set(promised(topology))
     for failure in within.union(singles):
-        left = arcs(estate, failure)
-        for source, dest in estate.pairs:
+        left = arcs(topology, failure)
+        for source, dest in topology.pairs:
             if {source, dest} & failure[1] or dest not in joined[source]:
                 continue
-            cut = dest not in reach(left, source, estate.stubs)
+            cut = dest not in reach(left, source, topology.stubs)
             if cut and failure in singles:
                 found.fires.add("MOM501")
             if cut and failure in within:

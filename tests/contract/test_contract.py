@@ -9,8 +9,8 @@ import pytest
 from momlint.findings import Report
 from momlint.lint import Options, lint_bytes, merge
 from tests.budget import ALL
-from tests.contract.generator import random_estate
-from tests.contract.oracle import Estate, Expected, judge, parse
+from tests.contract.generator import random_topology
+from tests.contract.oracle import Expected, Topology, judge, parse
 from tests.routed.engines.nusmv import nusmv
 
 #: The rules compared with the oracle.
@@ -29,7 +29,7 @@ def report(text: str, engine: str) -> Report:
     return merge([lint_bytes(text.encode(), "estate.yaml", options)], options)
 
 
-def differences(estate: Estate, expected: Expected, found: Report) -> list[object]:
+def differences(topology: Topology, expected: Expected, found: Report) -> list[object]:
     """Return the differences between the report and the oracle's results."""
     codes = {finding.code for finding in found.findings}
     wrong: list[object] = []
@@ -54,7 +54,7 @@ def differences(estate: Estate, expected: Expected, found: Report) -> list[objec
         topics = {name for finding in losing if finding.affected for name in finding.affected.topics}
         if counted < len(expected.broken):
             wrong.append(("pairs", counted, sorted(expected.broken)))
-        lost = {name for pair in expected.broken for name in estate.pairs[pair]}
+        lost = {name for pair in expected.broken for name in topology.pairs[pair]}
         if topics != lost:
             wrong.append(("topics", topics, lost))
     for finding in found.findings:
@@ -81,9 +81,9 @@ def test_findings_match_the_oracle(engine: str, block: int) -> None:
     if engine == "nusmv":
         nusmv()
     for seed in range(block * BATCH_SIZE, (block + 1) * BATCH_SIZE):
-        text = random_estate(random.Random(seed))
-        estate = parse(text)
-        assert differences(estate, judge(estate), report(text, engine)) == [], f"{engine} {seed}\n{text}"
+        text = random_topology(random.Random(seed))
+        topology = parse(text)
+        assert differences(topology, judge(topology), report(text, engine)) == [], f"{engine} {seed}\n{text}"
 
 
 @pytest.mark.slow
@@ -93,7 +93,7 @@ def test_generated_topologies_cover_all_cases() -> None:
     ends: set[str] = set()
     right = checked = 0
     for seed in range(400):
-        one = judge(parse(random_estate(random.Random(seed))))
+        one = judge(parse(random_topology(random.Random(seed))))
         fired |= one.fires
         ends |= {end for end, _ in one.walks.values()}
         right += not one.fires - {"MOM501"} and not one.broken

@@ -6,15 +6,15 @@ import random
 
 import pytest
 
-from momlint.access import Access
-from momlint.changes import Comparison
-from momlint.disciplines import complete
-from momlint.estate import Estate as OurEstate
+from momlint.analysers.registry import complete
+from momlint.analysers.routed.difference import compare
+from momlint.base.access import Access
 from momlint.inputs.opening import open_bytes
-from momlint.routed.difference import compare
+from momlint.report.change_records import Comparison
+from momlint.topology import Topology as OurTopology
 from tests.budget import ALL
-from tests.contract.generator import random_estate
-from tests.contract.oracle import CALM, Estate, Failure, arcs, parse, promised, tables_in, walked
+from tests.contract.generator import random_topology
+from tests.contract.oracle import CALM, Failure, Topology, arcs, parse, promised, tables_in, walked
 
 BATCH_SIZE = 10
 BLOCKS = (120, 1)
@@ -22,11 +22,11 @@ BLOCKS = (120, 1)
 Named = tuple[frozenset[str], frozenset[str]]
 
 
-def loaded(text: str) -> OurEstate:
-    (one,) = open_bytes(text.encode(), "estate.yaml", Access.of("estate.yaml"), complete).estates
-    assert one.estate is not None
+def loaded(text: str) -> OurTopology:
+    (one,) = open_bytes(text.encode(), "estate.yaml", Access.of("estate.yaml"), complete).topologies
+    assert one.topology is not None
     assert one.problems == []
-    return one.estate
+    return one.topology
 
 
 def changed(text: str, rng: random.Random) -> str:
@@ -48,50 +48,50 @@ def changed(text: str, rng: random.Random) -> str:
         case 3 if len(links) > 1 and "failures" not in text:
             del lines[rng.choice(links)]
         case _:
-            return random_estate(rng)
+            return random_topology(rng)
     return "".join(lines)
 
 
-def named(estate: Estate, failure: Failure) -> Named:
-    return frozenset(estate.links[index].names[0] for index in failure[0]), frozenset(failure[1])
+def named(topology: Topology, failure: Failure) -> Named:
+    return frozenset(topology.links[index].names[0] for index in failure[0]), frozenset(failure[1])
 
 
 class Side:
     """The oracle's model of the old or the new topology."""
 
     def __init__(self, text: str) -> None:
-        self.estate = parse(text)
+        self.topology = parse(text)
         self.colours: dict[Named, str | None] = {}
-        for colour, failure in self.estate.colours.items():
-            self.colours.setdefault(named(self.estate, failure), colour)
-        self.pairs = set(self.estate.pairs)
+        for colour, failure in self.topology.colours.items():
+            self.colours.setdefault(named(self.topology, failure), colour)
+        self.pairs = set(self.topology.pairs)
 
     def failures(self) -> list[Named]:
-        if self.estate.rows:
+        if self.topology.rows:
             return list(self.colours)
-        return [*self.colours, *(named(self.estate, failure) for failure in [CALM, *promised(self.estate)])]
+        return [*self.colours, *(named(self.topology, failure) for failure in [CALM, *promised(self.topology)])]
 
     def way(self, failed: Named, source: str, dest: str) -> tuple[str, ...] | None:
         """Return the message's path, or None if it is not delivered."""
-        estate = self.estate
-        if not {source, dest} <= set(estate.brokers) or {source, dest} & failed[1]:
+        topology = self.topology
+        if not {source, dest} <= set(topology.brokers) or {source, dest} & failed[1]:
             return None
-        links = frozenset(index for index, link in enumerate(estate.links) if link.names[0] in failed[0])
+        links = frozenset(index for index, link in enumerate(topology.links) if link.names[0] in failed[0])
         failure = links, failed[1]
-        tables = tables_in(estate, self.colours.get(failed), failure)
-        end, walk, _ = walked(estate, tables, (arcs(estate, CALM), arcs(estate, failure)), source, dest)
+        tables = tables_in(topology, self.colours.get(failed), failure)
+        end, walk, _ = walked(topology, tables, (arcs(topology, CALM), arcs(topology, failure)), source, dest)
         return tuple(walk) if end == "arrives" else None
 
     def knows(self, failed: Named) -> bool:
         if failed in self.colours:
             return True
-        names = {link.names[0] for link in self.estate.links}
-        return not self.estate.rows and failed[0] <= names and failed[1] <= set(self.estate.brokers)
+        names = {link.names[0] for link in self.topology.links}
+        return not self.topology.rows and failed[0] <= names and failed[1] <= set(self.topology.brokers)
 
 
 def expected(old: Side, new: Side) -> set[tuple[str, str, str, Named]]:
     found = set()
-    for failed in {*old.failures(), *new.failures(), named(new.estate, CALM)}:
+    for failed in {*old.failures(), *new.failures(), named(new.topology, CALM)}:
         if not (old.knows(failed) and new.knows(failed)):
             continue
         for source, dest in old.pairs | new.pairs:
@@ -114,8 +114,8 @@ def expected(old: Side, new: Side) -> set[tuple[str, str, str, Named]]:
 
 
 def found(comparison: Comparison, old: Side, new: Side) -> set[tuple[str, str, str, Named]]:
-    brokers = {*old.estate.brokers, *new.estate.brokers}
-    links = {link.names[0] for side in (old, new) for link in side.estate.links}
+    brokers = {*old.topology.brokers, *new.topology.brokers}
+    links = {link.names[0] for side in (old, new) for link in side.topology.links}
     assert not brokers & links
     return {
         (
@@ -135,7 +135,7 @@ def test_diff_matches_the_oracle(block: int) -> None:
     rng = random.Random(f"diff {block}")
     kinds = set()
     for _ in range(BATCH_SIZE):
-        old_text = random_estate(rng)
+        old_text = random_topology(rng)
         new_text = changed(old_text, rng)
         old, new = Side(old_text), Side(new_text)
         comparison = compare(loaded(old_text), loaded(new_text))
@@ -153,5 +153,5 @@ def test_diff_matches_the_oracle(block: int) -> None:
 def test_identical_topologies_have_no_changes() -> None:
     rng = random.Random("diff nothing")
     for _ in range(BATCH_SIZE):
-        text = random_estate(rng)
+        text = random_topology(rng)
         assert compare(loaded(text), loaded(text)).changes == ()

@@ -13,17 +13,17 @@ from pathlib import Path
 
 import pytest
 
+from momlint.analysers.routed.overlay import build_overlay
+from momlint.analysers.routed.smv import render_overlay
+from momlint.analysers.routed.specs import SpecFalse, SpecTrue, decide_spec, names_of
 from momlint.cli import main
-from momlint.estate import Estate as Resolved
-from momlint.estate import load_source
-from momlint.routed.overlay import build_overlay
-from momlint.routed.smv import render_overlay
-from momlint.routed.specs import SpecFalse, SpecTrue, decide_spec, names_of
 from momlint.solving.nusmv import run
 from momlint.source import read_source
+from momlint.topology import Topology as Resolved
+from momlint.topology import load_source
 from tests.budget import ALL
-from tests.contract.generator import random_estate
-from tests.contract.oracle import CALM, Estate, Failure, arcs, parse, shortest_tables, tables_in, walked
+from tests.contract.generator import random_topology
+from tests.contract.oracle import CALM, Failure, Topology, arcs, parse, shortest_tables, tables_in, walked
 from tests.routed.engines.nusmv import nusmv
 
 BATCH_SIZE = 20
@@ -31,42 +31,42 @@ BATCH_SIZE = 20
 
 def resolved(text: str) -> Resolved:
     (loaded,) = load_source(read_source(text.encode(), "estate.yaml"))
-    assert loaded.estate is not None
-    return loaded.estate
+    assert loaded.topology is not None
+    return loaded.topology
 
 
-def estates(block: int) -> list[tuple[str, Estate]]:
+def topologies(block: int) -> list[tuple[str, Topology]]:
     """Generate random topologies whose broker names are valid in formulas."""
     texts = [
-        random_estate(random.Random(f"models {seed}")) for seed in range(block * BATCH_SIZE, (block + 1) * BATCH_SIZE)
+        random_topology(random.Random(f"models {seed}")) for seed in range(block * BATCH_SIZE, (block + 1) * BATCH_SIZE)
     ]
     return [(text, parse(text)) for text in texts if re.search(r"^  [1a]:", text, re.M)]
 
 
-def walk(estate: Estate, colour: str | None, failure: Failure, source: str, dest: str) -> tuple[str, list[str]]:
+def walk(topology: Topology, colour: str | None, failure: Failure, source: str, dest: str) -> tuple[str, list[str]]:
     """Return the message's outcome and path. A failed source sends nothing."""
     if source in failure[1]:
         return "failed", [source]
-    tables = tables_in(estate, colour, failure)
-    end, brokers, _ = walked(estate, tables, (arcs(estate, CALM), arcs(estate, failure)), source, dest)
+    tables = tables_in(topology, colour, failure)
+    end, brokers, _ = walked(topology, tables, (arcs(topology, CALM), arcs(topology, failure)), source, dest)
     return end, brokers
 
 
 @pytest.mark.parametrize("block", range(25 if ALL else 1))
 @pytest.mark.slow
 def test_specifications_match_the_oracle(block: int) -> None:
-    for text, estate in estates(block):
+    for text, topology in topologies(block):
         found = resolved(text)
         overlay, names, rng = build_overlay(found), names_of(found), random.Random(text)
         for _ in range(6):
-            source, dest = rng.sample(list(estate.brokers), 2)
-            other = rng.choice(list(estate.brokers))
-            colours = list(estate.colours.items())
+            source, dest = rng.sample(list(topology.brokers), 2)
+            other = rng.choice(list(topology.brokers))
+            colours = list(topology.colours.items())
             start, where = f"src = {source} & dest = {dest} & loc = {source}", colours
-            if estate.declared and rng.random() < 0.5:
+            if topology.declared and rng.random() < 0.5:
                 where = [rng.choice(colours)]
                 start += f" & colour = {where[0][0]}"
-            walks = [walk(estate, colour, failure, source, dest)[1] for colour, failure in where]
+            walks = [walk(topology, colour, failure, source, dest)[1] for colour, failure in where]
             for goal, holds in (
                 (f"AF loc = {dest}", all(dest in one for one in walks)),
                 (f"EF loc = {other}", all(other in one for one in walks)),
@@ -81,19 +81,19 @@ def test_specifications_match_the_oracle(block: int) -> None:
 @pytest.mark.parametrize("block", range(5 if ALL else 1))
 def test_nusmv_model_matches_the_oracle(block: int) -> None:
     program = nusmv()
-    for text, estate in estates(block):
+    for text, topology in topologies(block):
         found = resolved(text)
         overlay = build_overlay(found)
         if not overlay.pair_source.size:
             continue
-        order = list(estate.brokers)
-        pairs = sorted(estate.pairs, key=lambda pair: (order.index(pair[0]), order.index(pair[1])))
+        order = list(topology.brokers)
+        pairs = sorted(topology.pairs, key=lambda pair: (order.index(pair[0]), order.index(pair[1])))
         model = render_overlay(overlay, names_of(found), all_pairs=True, loops=False)
         reported = [one.holds for one in run(program, model, traces=False, timeout=60)]
         assert reported == [
             all(
-                walk(estate, colour, failure, *pair)[0] == "arrives"
-                for colour, failure in estate.colours.items()
+                walk(topology, colour, failure, *pair)[0] == "arrives"
+                for colour, failure in topology.colours.items()
                 if not failure[1].intersection(pair)
             )
             for pair in pairs
@@ -102,16 +102,16 @@ def test_nusmv_model_matches_the_oracle(block: int) -> None:
 
 @pytest.mark.parametrize("block", range(25 if ALL else 1))
 def test_trace_matches_the_oracle(block: int, tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
-    for text, estate in estates(block):
+    for text, topology in topologies(block):
         path = tmp_path / "estate.yaml"
         path.write_text(text)
         rng = random.Random(text)
         for _ in range(3):
-            source, dest = rng.sample(list(estate.brokers), 2)
-            colour, failure = rng.choice(list(estate.colours.items()))
+            source, dest = rng.sample(list(topology.brokers), 2)
+            colour, failure = rng.choice(list(topology.colours.items()))
             if failure[1].intersection((source, dest)):
                 continue
-            end, brokers = walk(estate, colour, failure, source, dest)
+            end, brokers = walk(topology, colour, failure, source, dest)
             tint = [] if colour is None else ["--colour", colour]
             code = main(["trace", str(path), "--from", source, "--to", dest, *tint])
             lines = capsys.readouterr().out.splitlines()
@@ -120,10 +120,10 @@ def test_trace_matches_the_oracle(block: int, tmp_path: Path, capsys: pytest.Cap
             # The trace also shows the unusable hop at which a message is dropped.
             for (at, to), (tail, head, link) in zip(pairwise(brokers), hops, strict=False):
                 assert (tail, head) == (at, to), text
-                cheapest = min(arcs(estate, failure)[at][to])[0]
+                cheapest = min(arcs(topology, failure)[at][to])[0]
                 assert link in {
                     one.names[0]
-                    for index, one in enumerate(estate.links)
+                    for index, one in enumerate(topology.links)
                     if index not in failure[0] and one.cost.get((at, to)) == cheapest
                 }, text
             assert len(brokers) - 1 <= len(hops) <= len(brokers), text
@@ -134,7 +134,7 @@ _HOP = re.compile(r"  (\S+) → (\S+) +(?:no link|link (\S+))")
 
 @pytest.mark.parametrize("block", range(25 if ALL else 1))
 def test_plan_uses_the_shortest_remaining_paths(block: int, tmp_path: Path) -> None:
-    for text, _ in estates(block):
+    for text, _ in topologies(block):
         head = re.split(r"^(?:routing|failures):", text, flags=re.M)[0]
         path, out = tmp_path / "estate.yaml", tmp_path / "plan.yaml"
         promise = random.Random(text).choice(["single-link", "single-broker", "{links: 1, brokers: 1}"])
@@ -149,20 +149,20 @@ def test_plan_uses_the_shortest_remaining_paths(block: int, tmp_path: Path) -> N
 @pytest.mark.parametrize("block", range(25 if ALL else 1))
 def test_availability_matches_the_oracle(block: int, tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     """Brokers have availability 0.9 and links never fail, so a colour's weight is 0.9^up 0.1^down, or 0."""
-    for text, estate in estates(block):
+    for text, topology in topologies(block):
         path = tmp_path / "estate.yaml"
         path.write_text(_with_availability(text))
         main(["check", str(path), "--quiet", "--select", "MOM601", "--report", "availability", "--engine", "graph"])
         lines = capsys.readouterr().out.splitlines()
         rows = [line.split() for line in lines if re.fullmatch(r"  \S+ +\S+ → \S+ +[01]\.\d+ +[01]\.\d+", line)]
-        whole = 10 ** len(estate.brokers)
+        whole = 10 ** len(topology.brokers)
         expected = [
-            (topic, source, dest, *(_weight(estate, (source, dest), topic, which) / whole for which in (1, 0)))
-            for topic, ends in estate.topics.items()
+            (topic, source, dest, *(_weight(topology, (source, dest), topic, which) / whole for which in (1, 0)))
+            for topic, ends in topology.topics.items()
             for source in ends["publishers"]
             for dest in ends["subscribers"]
         ]
-        if estate.topics:
+        if topology.topics:
             reported = [(row[0], row[1], row[3]) for row in rows]
             assert reported == [one[:3] for one in expected], text
             for row, (*_, least, most) in zip(rows, expected, strict=True):
@@ -170,13 +170,13 @@ def test_availability_matches_the_oracle(block: int, tmp_path: Path, capsys: pyt
                 assert least <= Fraction(row[4]) <= most, f"{row}\n{text}"
 
 
-def _weight(estate: Estate, pair: tuple[str, str], topic: str, which: int) -> Fraction:
+def _weight(topology: Topology, pair: tuple[str, str], topic: str, which: int) -> Fraction:
     """Sum the weights of the distinct failures that meet the budgets. `which` selects minimum or maximum latency."""
     total = Fraction(0)
-    for failure in dict.fromkeys(estate.colours.values()):
-        colour = next(name for name, one in estate.colours.items() if one == failure)
-        if not failure[0] and _is_served(estate, colour, failure, pair, topic, which):
-            total += 9 ** (len(estate.brokers) - len(failure[1]))
+    for failure in dict.fromkeys(topology.colours.values()):
+        colour = next(name for name, one in topology.colours.items() if one == failure)
+        if not failure[0] and _is_served(topology, colour, failure, pair, topic, which):
+            total += 9 ** (len(topology.brokers) - len(failure[1]))
     return total
 
 
@@ -191,18 +191,18 @@ def _with_availability(text: str) -> str:
 
 
 def _is_served(
-    estate: Estate, colour: str | None, failure: Failure, pair: tuple[str, str], topic: str, which: int
+    topology: Topology, colour: str | None, failure: Failure, pair: tuple[str, str], topic: str, which: int
 ) -> bool:
     ends = []
     for broker in pair:
-        adopters = [broker, *estate.takeover.get(broker, ())]
+        adopters = [broker, *topology.takeover.get(broker, ())]
         ends.append(next((one for one in adopters if one not in failure[1]), None))
     source, dest = ends
     if source is None or dest is None:
         return False
-    tables = tables_in(estate, colour, failure)
-    end, brokers, took = walked(estate, tables, (arcs(estate, CALM), arcs(estate, failure)), source, dest)
-    about = estate.topics[topic]
+    tables = tables_in(topology, colour, failure)
+    end, brokers, took = walked(topology, tables, (arcs(topology, CALM), arcs(topology, failure)), source, dest)
+    about = topology.topics[topic]
     return (
         end == "arrives"
         and len(brokers) - 1 <= int(about.get("max_hops", "999"))

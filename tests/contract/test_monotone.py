@@ -15,8 +15,8 @@ import yaml
 from momlint.findings import Finding
 from momlint.lint import Options, lint_bytes, merge
 from tests.budget import ALL
-from tests.contract.generator import quoted, random_estate
-from tests.contract.oracle import CALM, Estate, parse, promised
+from tests.contract.generator import quoted, random_topology
+from tests.contract.oracle import CALM, Topology, parse, promised
 
 BATCH_SIZE = 20
 #: The rules that report lost messages. Any of them may supersede another.
@@ -49,15 +49,15 @@ def reported(text: str) -> Reported:
     )
 
 
-def with_failure_declared(rng: random.Random, estate: Estate, data: dict[str, Any]) -> bool:
+def with_failure_declared(rng: random.Random, topology: Topology, data: dict[str, Any]) -> bool:
     """Add a colour for a tolerated failure that has none, or for a random link or broker."""
     failures = data.setdefault("failures", {})
-    some = [one for one in promised(estate) if one != CALM and one not in estate.colours.values()]
+    some = [one for one in promised(topology) if one != CALM and one not in topology.colours.values()]
     if some and rng.random() < 0.8:
         failed = rng.choice(some)
-        members = [estate.links[index].names[0] for index in sorted(failed[0])] + sorted(failed[1])
+        members = [topology.links[index].names[0] for index in sorted(failed[0])] + sorted(failed[1])
     else:
-        members = [rng.choice([link.names[0] for link in estate.links] + list(estate.brokers))]
+        members = [rng.choice([link.names[0] for link in topology.links] + list(topology.brokers))]
     if not members:
         return False
     colours = failures.get("colours") or {}
@@ -65,9 +65,9 @@ def with_failure_declared(rng: random.Random, estate: Estate, data: dict[str, An
     return True
 
 
-def with_promise(rng: random.Random, estate: Estate, data: dict[str, Any]) -> bool:
+def with_promise(rng: random.Random, topology: Topology, data: dict[str, Any]) -> bool:
     """Raise `tolerate` by one link, one broker or both."""
-    links, brokers, groups = estate.promise
+    links, brokers, groups = topology.promise
     more = rng.choice([(1, 0), (0, 1), (1, 1)])
     data.setdefault("failures", {})["tolerate"] = {
         "links": str(links + more[0]),
@@ -77,11 +77,11 @@ def with_promise(rng: random.Random, estate: Estate, data: dict[str, Any]) -> bo
     return links + brokers + groups < 2
 
 
-def with_topic(rng: random.Random, estate: Estate, data: dict[str, Any]) -> bool:
+def with_topic(rng: random.Random, topology: Topology, data: dict[str, Any]) -> bool:
     """Add a topic, unless there are none: the first topic would reduce the set of checked pairs."""
-    if not estate.topics:
+    if not topology.topics:
         return False
-    names = list(estate.brokers)
+    names = list(topology.brokers)
     data["topics"]["one more"] = {
         "publishers": rng.sample(names, rng.randint(1, 2)),
         "subscribers": rng.sample(names, rng.randint(1, 3)),
@@ -140,7 +140,7 @@ def _flow(data: Any) -> str:
     )
 
 
-CHANGES: list[Callable[[random.Random, Estate, dict[str, Any]], bool]] = [
+CHANGES: list[Callable[[random.Random, Topology, dict[str, Any]], bool]] = [
     with_failure_declared,
     with_promise,
     with_topic,
@@ -151,11 +151,11 @@ CHANGES: list[Callable[[random.Random, Estate, dict[str, Any]], bool]] = [
 @pytest.mark.parametrize("change", CHANGES)
 @pytest.mark.slow
 def test_additions_never_hide_errors(
-    change: Callable[[random.Random, Estate, dict[str, Any]], bool], block: int
+    change: Callable[[random.Random, Topology, dict[str, Any]], bool], block: int
 ) -> None:
     for seed in range(block * BATCH_SIZE, (block + 1) * BATCH_SIZE):
         rng = random.Random(f"{change.__name__} {seed}")
-        text = random_estate(rng)
+        text = random_topology(rng)
         data = yaml.load(text, Loader=yaml.BaseLoader)
         if not change(rng, parse(text), data):
             continue

@@ -12,21 +12,21 @@ import pytest
 
 from momlint.lint import Options, lint_bytes, merge
 from tests.budget import ALL
-from tests.contract.generator import quoted, right_estate
-from tests.contract.oracle import Estate, arcs, parse, reach, states, tables_in
+from tests.contract.generator import quoted, right_topology
+from tests.contract.oracle import Topology, arcs, parse, reach, states, tables_in
 
 BATCH_SIZE = 25
 
 
-def latent(estate: Estate) -> dict[str, set[str]]:
+def latent(topology: Topology) -> dict[str, set[str]]:
     """Map each broker to the reachable destinations that other brokers send to it but that it has no route for."""
     found: defaultdict[str, set[str]] = defaultdict(set)
-    for colour, failure in states(estate):
-        if not estate.rows and failure[0] | failure[1]:
+    for colour, failure in states(topology):
+        if not topology.rows and failure[0] | failure[1]:
             continue  # MOM502 covers static tables under failures
-        tables, left = tables_in(estate, colour, failure), arcs(estate, failure)
+        tables, left = tables_in(topology, colour, failure), arcs(topology, failure)
         for (_, dest), via in tables.items():
-            if via != dest and (via, dest) not in tables and dest in reach(left, via, estate.stubs):
+            if via != dest and (via, dest) not in tables and dest in reach(left, via, topology.stubs):
                 found[via].add(dest)
     return dict(found)
 
@@ -34,8 +34,8 @@ def latent(estate: Estate) -> dict[str, set[str]]:
 @pytest.mark.parametrize("block", range(40 if ALL else 1))
 def test_missing_route_is_reported_at_its_table(block: int) -> None:
     for seed in range(block * BATCH_SIZE, (block + 1) * BATCH_SIZE):
-        text = right_estate(random.Random(seed), sparse=True)
-        estate = parse(text)
+        text = right_topology(random.Random(seed), sparse=True)
+        topology = parse(text)
         options = Options(engine="graph")
         report = merge([lint_bytes(text.encode(), "estate.yaml", options)], options)
         reported: dict[str, set[str]] = {}
@@ -50,12 +50,12 @@ def test_missing_route_is_reported_at_its_table(block: int) -> None:
                 reported[broker] = set(finding.data["destinations"])
                 line = text.splitlines()[finding.span.start.line - 1]
                 assert line.strip().startswith(f"{quoted(broker)}:"), f"{seed} {line}\n{text}"
-        assert reported == latent(estate), f"{seed}\n{text}"
+        assert reported == latent(topology), f"{seed}\n{text}"
 
 
 @pytest.mark.slow
 def test_generated_topologies_cover_all_cases() -> None:
-    found = [latent(parse(right_estate(random.Random(seed), sparse=True))) for seed in range(50)]
+    found = [latent(parse(right_topology(random.Random(seed), sparse=True))) for seed in range(50)]
     assert sum(not one for one in found) > 5
     assert sum(len(one) > 1 for one in found) > 5
     assert any(len(dests) > 1 for one in found for dests in one.values())

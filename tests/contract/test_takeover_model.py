@@ -13,13 +13,13 @@ from typing import NamedTuple
 
 import pytest
 
+from momlint.analysers.routed.overlay import build_overlay
+from momlint.analysers.routed.specs import SpecFalse, SpecTrue, decide_spec, names_of
 from momlint.cli import main
-from momlint.routed.overlay import build_overlay
-from momlint.routed.specs import SpecFalse, SpecTrue, decide_spec, names_of
 from momlint.solving.nusmv import run
 from tests.budget import ALL
-from tests.contract.generator import quoted, random_estate
-from tests.contract.oracle import Estate, parse
+from tests.contract.generator import quoted, random_topology
+from tests.contract.oracle import Topology, parse
 from tests.contract.test_models import resolved
 from tests.routed.engines.nusmv import nusmv
 
@@ -51,41 +51,41 @@ def with_takeovers(rng: random.Random, text: str) -> str:
     return text + ("" if re.search("^failures:", text, re.M) else "failures:\n") + "  takeover:\n" + "".join(lines)
 
 
-def estates(block: int) -> Iterator[tuple[random.Random, str, Estate]]:
+def topologies(block: int) -> Iterator[tuple[random.Random, str, Topology]]:
     """Generate random topologies whose broker names are valid in formulas."""
     for seed in range(block * BATCH_SIZE, (block + 1) * BATCH_SIZE):
         rng = random.Random(f"take-overs {seed}")
-        text = with_takeovers(rng, random_estate(rng))
+        text = with_takeovers(rng, random_topology(rng))
         if text and re.search(r"^  [1a]:", text, re.M):
             yield rng, text, parse(text)
 
 
-def clients(estate: Estate) -> list[Client]:
+def clients(topology: Topology) -> list[Client]:
     """Return the clients, numbered per broker. Without topics, each broker has one publisher and one subscriber."""
-    topics = list(estate.topics.values()) or [{end: [broker] for end in ROLES} for broker in estate.brokers]
+    topics = list(topology.topics.values()) or [{end: [broker] for end in ROLES} for broker in topology.brokers]
     found = []
     for end, role in ROLES.items():
-        for broker in estate.brokers:
+        for broker in topology.brokers:
             names = [role + broker] + [f"{role}{broker}_{number}" for number in range(2, len(topics) + 1)]
             found += [Client(name, broker) for name in names[: sum(broker in topic[end] for topic in topics)]]
     return found
 
 
-def place(estate: Estate, home: str, down: set[str]) -> str:
+def place(topology: Topology, home: str, down: set[str]) -> str:
     """Return the broker that serves the clients of `home`, or `home` itself if no target is up."""
-    return next((one for one in [home, *estate.takeover.get(home, ())] if one not in down), home)
+    return next((one for one in [home, *topology.takeover.get(home, ())] if one not in down), home)
 
 
-def questions(rng: random.Random, estate: Estate) -> Iterator[tuple[str, str, bool]]:
+def questions(rng: random.Random, topology: Topology) -> Iterator[tuple[str, str, bool]]:
     """Yield (logic, formula, expected result) for queries about which broker serves a client.
 
     A state is (previously failed, currently failed). Any failure may follow any other.
     """
-    down: list[set[str]] = [set(), *({broker} for broker in estate.brokers)]
-    for client in rng.sample(clients(estate), min(3, len(clients(estate)))):
-        at = {frozenset(one): place(estate, client.home, one) for one in down}
-        near = [client.home, *estate.takeover.get(client.home, ())]
-        for other in {rng.choice(list(estate.brokers)), rng.choice(near)}:
+    down: list[set[str]] = [set(), *({broker} for broker in topology.brokers)]
+    for client in rng.sample(clients(topology), min(3, len(clients(topology)))):
+        at = {frozenset(one): place(topology, client.home, one) for one in down}
+        near = [client.home, *topology.takeover.get(client.home, ())]
+        for other in {rng.choice(list(topology.brokers)), rng.choice(near)}:
             here, up = client.on(other), f"broker{client.home}.state"
             where = [at[frozenset(before)] == other for before in down]
             gone = at[frozenset({client.home})] == other
@@ -104,12 +104,12 @@ def test_nusmv_moves_clients_to_the_first_live_failover_target(
     block: int, tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     program = nusmv()
-    for rng, text, estate in estates(block):
-        asked = list(questions(rng, estate))
+    for rng, text, topology in topologies(block):
+        asked = list(questions(rng, topology))
         specs = [f'  - {{name: q{number}, {logic}: "{said}"}}' for number, (logic, said, _) in enumerate(asked)]
         path = tmp_path / "estate.yaml"
         path.write_text(text + "specs:\n" + "\n".join(specs) + "\n")
-        modes = [["--literal"], []] if len(estate.brokers) < 6 and len(clients(estate)) < 8 else [[]]
+        modes = [["--literal"], []] if len(topology.brokers) < 6 and len(clients(topology)) < 8 else [[]]
         for literal in modes:
             assert main(["render", str(path), "--to", "smv", "--model", "takeover", *literal]) == 0
             answers = [one.holds for one in run(program, capsys.readouterr().out, traces=False, timeout=60)]
@@ -123,18 +123,18 @@ def test_nusmv_moves_clients_to_the_first_live_failover_target(
 
 @pytest.mark.parametrize("block", range(50 if ALL else 2))
 def test_failover_specifications_match_the_oracle(block: int) -> None:
-    for rng, text, estate in estates(block):
+    for rng, text, topology in topologies(block):
         found = resolved(text)
         overlay, names = build_overlay(found), names_of(found)
-        for logic, said, holds in questions(rng, estate):
+        for logic, said, holds in questions(rng, topology):
             reported = decide_spec(overlay, names, said, logic)  # type: ignore[arg-type]
             assert isinstance(reported, SpecTrue if holds else SpecFalse), f"{said}: {reported}\n{text}"
 
 
 def test_generated_topologies_cover_all_cases() -> None:
-    found = [(estate, list(questions(rng, estate))) for block in range(4) for rng, _, estate in estates(block)]
-    assert any(adopters[:1] == [broker] for estate, _ in found for broker, adopters in estate.takeover.items())
-    assert any(len(adopters) > 2 for estate, _ in found for adopters in estate.takeover.values())
+    found = [(topology, list(questions(rng, topology))) for block in range(4) for rng, _, topology in topologies(block)]
+    assert any(adopters[:1] == [broker] for topology, _ in found for broker, adopters in topology.takeover.items())
+    assert any(len(adopters) > 2 for topology, _ in found for adopters in topology.takeover.values())
     # Each kind of query must occur with both results.
     kinds = {(number % 8, holds) for _, asked in found for number, (*_, holds) in enumerate(asked)}
     assert len(kinds) == 16

@@ -15,11 +15,11 @@ from itertools import pairwise
 
 import pytest
 
-from momlint.routed.checks.explain_transients import explain
+from momlint.analysers.routed.checks.explain_transients import explain
 from tests.budget import ALL
-from tests.contract.generator import random_estate
-from tests.contract.oracle import CALM, Arcs, Estate, Failure, Tables, arcs, parse, tables_in
-from tests.routed.checks.timed_estates import context_of
+from tests.contract.generator import random_topology
+from tests.contract.oracle import CALM, Arcs, Failure, Tables, Topology, arcs, parse, tables_in
+from tests.routed.checks.timed_topologies import context_of
 
 BATCH_SIZE = 20
 #: The brokers that have switched tables.
@@ -30,7 +30,7 @@ Mix = frozenset[str]
 class Change:
     """A switch from the tables `before` to `after`. `full` holds all arcs and `left` those that survive the failure."""
 
-    estate: Estate
+    topology: Topology
     before: Tables
     after: Tables
     full: Arcs
@@ -41,7 +41,7 @@ class Change:
         hop = (self.after if at in changed else self.before).get((at, dest))
         if at == dest or hop is None or at not in left or hop not in left[at]:
             return None
-        return None if hop in self.estate.stubs and hop != dest else hop
+        return None if hop in self.topology.stubs and hop != dest else hop
 
     def loops(self, dest: str, changed: Mix, *, failed: bool) -> bool:
         """Return whether a message for `dest` can loop. `failed` means that the failure is still active."""
@@ -49,9 +49,9 @@ class Change:
         if key not in self.loops_known:
             left = self.left if failed else self.full
             self.loops_known[key] = False
-            for start in self.estate.brokers:
+            for start in self.topology.brokers:
                 at: str | None = start
-                for _ in self.estate.brokers:
+                for _ in self.topology.brokers:
                     at = None if at is None else self.onward(at, dest, left, changed)
                 if at is not None:
                     self.loops_known[key] = True
@@ -75,7 +75,7 @@ class Change:
     def checked(self) -> list[str]:
         """Return the destinations that are loop-free in both the old and the new tables."""
         ends = (self.mixes[0], self.mixes[-1])
-        return [dest for dest in self.estate.brokers if not any(self.loops(dest, one, failed=False) for one in ends)]
+        return [dest for dest in self.topology.brokers if not any(self.loops(dest, one, failed=False) for one in ends)]
 
     def looping(self, *, failed: bool) -> list[str]:
         """Return the destinations that loop under some mix of old and new tables."""
@@ -109,14 +109,14 @@ class Change:
         )
 
 
-def changes(estate: Estate) -> Iterator[tuple[str, Failure, Change]]:
+def changes(topology: Topology) -> Iterator[tuple[str, Failure, Change]]:
     """Yield the switch from normal operation to each colour."""
-    normal = next((colour for colour, failure in estate.colours.items() if failure == CALM), None)
-    before, full = tables_in(estate, normal, CALM), arcs(estate, CALM)
-    for colour, failure in estate.colours.items():
+    normal = next((colour for colour, failure in topology.colours.items() if failure == CALM), None)
+    before, full = tables_in(topology, normal, CALM), arcs(topology, CALM)
+    for colour, failure in topology.colours.items():
         assert colour is not None
-        after = tables_in(estate, colour, failure)
-        yield colour, failure, Change(estate, before, after, full, arcs(estate, failure))
+        after = tables_in(topology, colour, failure)
+        yield colour, failure, Change(topology, before, after, full, arcs(topology, failure))
 
 
 def tangled(rng: random.Random) -> str:
@@ -130,13 +130,13 @@ def tangled(rng: random.Random) -> str:
     head += "failures:\n  colours:\n    c: []\n" + "".join(
         f"    {c}: [{', '.join(f)}]\n" for c, f in zip("ab", failed, strict=True)
     )
-    estate = parse(head)
+    topology = parse(head)
     rows: dict[str, list[str]] = {}
     spared = rng.choice([0.0, 0.3, 0.5])
     for dest in names:
         normal: dict[str, str] = {}
-        for colour, failure in estate.colours.items():
-            left = arcs(estate, failure)
+        for colour, failure in topology.colours.items():
+            left = arcs(topology, failure)
             tree: dict[str, str] = {}
             while todo := [
                 (at, to) for at in left for to in left[at] if at not in {dest, *tree} and to in {dest, *tree}
@@ -163,7 +163,7 @@ _ORDER = re.compile(r"  order without loops(?:, (when the failure starts|back to
 _BEFORE = re.compile(r"(\S+) must change before (\S+) \(towards (\S+)\)")
 
 
-def differences(estate: Estate, lines: list[str]) -> list[object]:
+def differences(topology: Topology, lines: list[str]) -> list[object]:
     """Return the differences between the printed section and the brute-force result."""
     wrong: list[object] = []
     said: dict[str, list[str]] = {}
@@ -172,7 +172,7 @@ def differences(estate: Estate, lines: list[str]) -> list[object]:
             said[found[1]] = [line]
         else:
             said[list(said)[-1]].append(line)
-    for colour, _, change in changes(estate):
+    for colour, _, change in changes(topology):
         back, failed = (change.looping(failed=one) for one in (False, True))
         if not back:
             wrong += [("no loop", colour)] if colour in said else []
@@ -236,18 +236,18 @@ def _wrong_orders(change: Change, orders: dict[str | None, str]) -> Iterator[tup
 def test_update_orders_match_brute_force(kind: str, block: int) -> None:
     for seed in range(block * BATCH_SIZE, (block + 1) * BATCH_SIZE):
         rng = random.Random(f"transients {kind} {seed}")
-        text = random_estate(rng) if kind == "random" else tangled(rng)
-        estate, lines = parse(text), reported(text)
-        if not estate.declared:
+        text = random_topology(rng) if kind == "random" else tangled(rng)
+        topology, lines = parse(text), reported(text)
+        if not topology.declared:
             assert lines == ["no failure scenarios are declared, so brokers never switch tables"], text
-        elif estate.rows and CALM not in estate.colours.values():
+        elif topology.rows and CALM not in topology.colours.values():
             assert len(lines) == 1, text
             assert lines[0].startswith("unknown: "), text
         elif lines[0].startswith("no loop is possible while brokers change between "):
             assert len(lines) == 1, text
-            assert not any(change.looping(failed=False) for _, _, change in changes(estate)), f"{seed}\n{text}"
+            assert not any(change.looping(failed=False) for _, _, change in changes(topology)), f"{seed}\n{text}"
         else:
-            assert differences(estate, lines) == [], f"{seed}\n{text}\n" + "\n".join(lines)
+            assert differences(topology, lines) == [], f"{seed}\n{text}\n" + "\n".join(lines)
 
 
 def test_generated_topologies_cover_all_cases() -> None:

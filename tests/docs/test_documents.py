@@ -165,7 +165,7 @@ def test_the_docs_and_ci_use_the_same_check_script() -> None:
 @pytest.mark.parametrize(
     "part",
     [
-        "EstateFile",
+        "TopologyFile",
         "BrokerEntry",
         "LinkEntry",
         "RoutingEntry",
@@ -177,10 +177,10 @@ def test_the_docs_and_ci_use_the_same_check_script() -> None:
 )
 def test_the_language_page_mentions_every_key(part: str) -> None:
     """Look for each key in headings, inline code and examples."""
-    from momlint.estate import json_schema
+    from momlint.topology import json_schema
 
     schema = json_schema()
-    properties = (schema if part == "EstateFile" else schema["$defs"][part])["properties"]
+    properties = (schema if part == "TopologyFile" else schema["$defs"][part])["properties"]
     text = (ROOT / "docs" / "language.md").read_text(encoding="utf-8")
     prose = re.sub(r"``.*?``", "", _BLOCK.sub("", text), flags=re.DOTALL)
     named = {match[1] for match in re.finditer(r"^## ([a-z]+(?:, [a-z]+)*)$", text, re.MULTILINE)}

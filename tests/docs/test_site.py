@@ -133,9 +133,9 @@ def test_the_site_has_all_rules_commands_keys_and_decisions(site: Path) -> None:
     for said in ("momlint check", "--stdin-filename", "momlint baseline write", "momlint config show", "--in-place"):
         assert said in cli
     assert "auto|graph|smt|nusmv" in cli
-    estate = (site / "reference" / "estate" / "index.html").read_text("utf-8")
+    topology = (site / "reference" / "estate" / "index.html").read_text("utf-8")
     for key in ("max_latency_ms", "between", "tolerate", "takeover", "split_horizon"):
-        assert f"<code>{key}</code>" in estate
+        assert f"<code>{key}</code>" in topology
     for schema in ("estate", "config", "report"):
         jsonschema.Draft202012Validator.check_schema(
             json.loads((site / "schema" / f"{schema}.json").read_text("utf-8"))

@@ -14,13 +14,13 @@ from typing import Any
 import pytest
 import yaml
 
+from momlint.analysers.routed.overlay import build_overlay
+from momlint.analysers.routed.overlay import super_paths as super_paths_of
 from momlint.cli import main
-from momlint.estate import load_source
 from momlint.inputs.discover import kind_on_disk
 from momlint.inputs.kinds import FORMATS
-from momlint.routed.overlay import build_overlay
-from momlint.routed.overlay import super_paths as super_paths_of
 from momlint.source import read_source
+from momlint.topology import load_source
 from tests.examples.oracle import EXAMPLES, Topology, read, super_paths
 from tests.routed.engines.nusmv import nusmv
 
@@ -42,7 +42,7 @@ BAD = [
 ]
 
 #: See test_takeover.py, test_specifications.py, test_clients.py, test_sites.py, tests/policies and
-#: tests/relayed/test_examples.py.
+#: tests/bridged/test_examples.py.
 ELSEWHERE = [
     "qpid/topology.yaml",
     "redpanda-connect/archive.yaml",
@@ -183,8 +183,8 @@ def test_each_fifty_broker_fault_is_reported_once(example: str, code: str, names
 def supers_of(path: Path) -> int:
     """Count the super-paths of a topology in its first colour."""
     (loaded,) = load_source(read_source(path.read_bytes(), str(path)))
-    assert loaded.estate is not None
-    return int(super_paths_of(build_overlay(loaded.estate)).sum())
+    assert loaded.topology is not None
+    return int(super_paths_of(build_overlay(loaded.topology)).sum())
 
 
 @pytest.mark.parametrize("example", ["six-brokers/topology.yaml", "fifty-brokers/topology.yaml"])

@@ -11,7 +11,7 @@ from typing import NamedTuple
 from momlint.findings import Finding, Severity
 from momlint.lint import Options, lint_bytes, merge
 from tests.fixing.test_damages import FILE, RouteOracle, changed_rows, damaged, fix, rows_of
-from tests.routed.checks.recovery_estates import Recovery, Row, plan
+from tests.routed.checks.recovery_topologies import Recovery, Row, plan
 
 #: The numbers of faults to inject per topology.
 DAMAGES = (1, 2, 4)

@@ -17,7 +17,7 @@ import pytest
 from momlint.findings import Severity
 from momlint.fixing.fixer import Fixer
 from momlint.lint import Options, lint_files
-from tests.native.test_cases import CASES, EXPECTED
+from tests.products.test_cases import CASES, EXPECTED
 
 
 class ExpectedFix(NamedTuple):

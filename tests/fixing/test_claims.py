@@ -6,16 +6,16 @@ from pathlib import Path
 
 import pytest
 
-from momlint.catalog import NO_FIX_PREFIX, Rule, load_rules
+from momlint.analysers.catalogue import NO_FIX_PREFIX, Rule, load_rules
 from momlint.fixing.fixer import Fixer, FixResult
 from momlint.lint import Options
 from tests.budget import one_in
 from tests.fixing.test_cases import CASES, WANTED
 
-ESTATES = Path(__file__).parents[1] / "rules"
+TOPOLOGIES = Path(__file__).parents[1] / "rules"
 RULES = load_rules()
 #: No input file triggers these rules; see tests/rules/test_rules.py.
-WITHOUT_ESTATE = {"MOM901", "MOM902"}
+WITHOUT_TOPOLOGY = {"MOM901", "MOM902"}
 #: Fixable inputs for the rules whose own examples cannot be fixed.
 ELSEWHERE: dict[str, str | Path] = {
     "MOM408": """\
@@ -51,7 +51,7 @@ def fix_files(files: dict[str, bytes]) -> list[FixResult]:
 
 def failing(code: str) -> list[dict[str, bytes]]:
     """Return the failing examples of a rule."""
-    paths = sorted(path for path in (ESTATES / code).glob("fail*") if path.suffix in (".yaml", ".conf", ".json"))
+    paths = sorted(path for path in (TOPOLOGIES / code).glob("fail*") if path.suffix in (".yaml", ".conf", ".json"))
     return [{path.name: path.read_bytes()} for path in paths]
 
 
@@ -63,9 +63,9 @@ def number(found: list[FixResult], code: str, *, gone: bool) -> int:
 def test_rules_with_a_documented_fix_are_fixed(rule: Rule, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     other = ELSEWHERE.get(rule.code)
     if isinstance(other, str):
-        estates = [{"estate.yaml": other.encode()}]
+        topologies = [{"estate.yaml": other.encode()}]
     elif other is None:
-        estates = failing(rule.code)
+        topologies = failing(rule.code)
     else:
         manifest = {"topology.yaml": f"momlint: 1\n{WANTED[other.name][0]}".encode()} if other.name in WANTED else {}
         for name, data in manifest.items():
@@ -77,7 +77,7 @@ def test_rules_with_a_documented_fix_are_fixed(rule: Rule, tmp_path: Path, monke
         found = Fixer(Options()).fix(names)
         assert number(found, rule.code, gone=True)
         return
-    for files in estates:
+    for files in topologies:
         found = fix_files(files)
         if number(found, rule.code, gone=True):
             after = fix_files({name: data for each in found for name, data in {**files, **each.contents}.items()})
@@ -90,9 +90,9 @@ def test_rules_with_a_documented_fix_are_fixed(rule: Rule, tmp_path: Path, monke
 @pytest.mark.parametrize("rule", [rule for rule in RULES if not rule.is_fixable])
 @pytest.mark.slow
 def test_rules_without_a_documented_fix_are_not_fixed(rule: Rule) -> None:
-    estates = failing(rule.code)
-    assert estates or rule.code in WITHOUT_ESTATE
-    for files in estates:
+    topologies = failing(rule.code)
+    assert topologies or rule.code in WITHOUT_TOPOLOGY
+    for files in topologies:
         found = fix_files(files)
         assert number(found, rule.code, gone=True) == 0
         assert number(found, rule.code, gone=False) > 0

@@ -14,15 +14,15 @@ from momlint.lint import Options
 from tests.budget import ALL
 from tests.fixing.counting import DAMAGES, fewest, outcomes
 from tests.fixing.test_damages import DOUBLE, SINGLE, damaged, fix, found
-from tests.routed.checks.recovery_estates import Row, plan
+from tests.routed.checks.recovery_topologies import Row, plan
 
 #: The number of topologies per fault count.
-_ESTATES = 100 if ALL else 3
+_TOPOLOGIES = 100 if ALL else 3
 
 
 @pytest.mark.parametrize("times", DAMAGES)
 def test_fixes_are_verified_and_minimal(times: int) -> None:
-    results = list(islice(outcomes(random.Random(f"share {times}"), times), _ESTATES))
+    results = list(islice(outcomes(random.Random(f"share {times}"), times), _TOPOLOGIES))
     assert not [one for one in results if one.is_worse]
     fixed = [one for one in results if one.is_fixed]
     assert len(fixed) >= (SINGLE if times == 1 else DOUBLE) * len(results), [

@@ -19,7 +19,7 @@ from momlint.findings import Finding
 from momlint.fixing.fixer import Fixer, FixResult
 from momlint.lint import Options, lint_bytes, merge
 from tests.budget import ALL
-from tests.routed.checks.recovery_estates import Recovery, Row, plan
+from tests.routed.checks.recovery_topologies import Recovery, Row, plan
 
 FILE = "estate.yaml"
 #: The minimum share of topologies that must be fixed, with one fault and with several.

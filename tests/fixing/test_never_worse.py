@@ -7,7 +7,7 @@ import random
 import pytest
 
 from tests.budget import ALL
-from tests.contract.generator import random_estate
+from tests.contract.generator import random_topology
 from tests.contract.oracle import judge, parse
 from tests.fixing.test_damages import fix
 
@@ -20,7 +20,7 @@ BLOCKS = 20 if ALL else 2
 def test_nothing_gets_worse(block: int) -> None:
     changed = 0
     for seed in range(block * A_BLOCK, (block + 1) * A_BLOCK):
-        text = random_estate(random.Random(seed))
+        text = random_topology(random.Random(seed))
         fixed, after = fix(text)
         if not fixed.contents:
             assert after == text

@@ -15,7 +15,7 @@ from momlint.findings import Severity
 from momlint.fixing.route_proposals import ROW_CODES
 from momlint.lint import Options
 from tests.budget import ALL
-from tests.contract.generator import quoted, right_estate
+from tests.contract.generator import quoted, right_topology
 from tests.contract.oracle import judge, parse
 from tests.fixing.test_damages import DOUBLE, SINGLE, fix, found
 
@@ -27,14 +27,14 @@ _GIVEN = re.compile(r"^      ([^-\s].*): \[(.*)\]$")
 
 def damage(text: str, rng: random.Random) -> str:
     """Change, remove or add one random route in the routing or recovery tables."""
-    estate, lines = parse(text), text.split("\n")
+    topology, lines = parse(text), text.split("\n")
     rows = [index for index, line in enumerate(lines) if _RECOVERY.match(line)]
     given = [index for index, line in enumerate(lines) if _GIVEN.match(line) and not rows]
     index = rng.choice(rows or given)
     at = next(line for line in reversed(lines[:index]) if re.match("    [^ ]", line)).strip()[:-1]
-    other = rng.choice([quoted(name) for name in estate.brokers if quoted(name) != at])
+    other = rng.choice([quoted(name) for name in topology.brokers if quoted(name) != at])
     if rows:
-        colours = [quoted(str(colour)) for colour in estate.colours]
+        colours = [quoted(str(colour)) for colour in topology.colours]
         lines[index : index + 1] = _damaged_row(lines[index], other, colours, rng)
         return "\n".join(lines)
     match = _GIVEN.match(lines[index])
@@ -89,9 +89,9 @@ def test_damaged_tables_are_fixed(times: int, share: float, sparse: bool, block:
     while tried < A_BLOCK:
         rng = random.Random(f"{times} {sparse} {block} {seed}")
         seed += 1
-        right = right_estate(rng, sparse=sparse)
-        estate = parse(right)
-        if sum(map(len, estate.rows.values())) + len(estate.given) < times + 2:
+        right = right_topology(rng, sparse=sparse)
+        topology = parse(right)
+        if sum(map(len, topology.rows.values())) + len(topology.given) < times + 2:
             continue
         text = right
         for _ in range(times):

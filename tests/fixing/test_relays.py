@@ -13,49 +13,49 @@ import pytest
 import yaml
 
 from momlint.lint import Options, lint_bytes
+from tests.bridged.brute import Found, matches, published, random_filter, random_overlay, random_topic
 from tests.budget import ALL
 from tests.fixing.test_damages import fix
-from tests.relayed.brute import Found, matches, published, random_filter, random_overlay, random_topic
 
 A_BLOCK = 30
 BLOCKS = 8 if ALL else 1
 
 
-def with_wants(rng: random.Random, text: str) -> str:
+def with_subscriptions(rng: random.Random, text: str) -> str:
     """Add random subscriptions to half of the topologies."""
-    estate = yaml.safe_load(text)
+    topology = yaml.safe_load(text)
     if rng.random() < 0.5:
         return text
-    syntax = estate["routing"].get("syntax", "mqtt")
-    names = list(estate["brokers"])
-    wants = "".join(
+    syntax = topology["routing"].get("syntax", "mqtt")
+    names = list(topology["brokers"])
+    subscriptions = "".join(
         f'  - {{at: {rng.choice(names)}, filter: "{random_filter(rng, syntax)}"}}\n' for _ in range(rng.randint(1, 3))
     )
-    return f"{text}subscriptions:\n{wants}"
+    return f"{text}subscriptions:\n{subscriptions}"
 
 
-def is_wanted(estate: dict[str, object], broker: str, topic: str) -> bool:
-    wants = estate.get("subscriptions")
-    routing = estate["routing"]
+def is_wanted(topology: dict[str, object], broker: str, topic: str) -> bool:
+    subscriptions = topology.get("subscriptions")
+    routing = topology["routing"]
     assert isinstance(routing, dict)
     syntax = routing.get("syntax", "mqtt")
-    return not isinstance(wants, list) or any(
-        one["at"] == broker and matches(syntax, one["filter"], topic) for one in wants
+    return not isinstance(subscriptions, list) or any(
+        one["at"] == broker and matches(syntax, one["filter"], topic) for one in subscriptions
     )
 
 
 def assert_no_worse(before: str, after: str, rng: random.Random) -> None:
-    estate = yaml.safe_load(before)
-    syntax = estate["routing"].get("syntax", "mqtt")
+    topology = yaml.safe_load(before)
+    syntax = topology["routing"].get("syntax", "mqtt")
     for _ in range(25):
-        origin, topic = rng.choice(list(estate["brokers"])), random_topic(rng, syntax)
+        origin, topic = rng.choice(list(topology["brokers"])), random_topic(rng, syntax)
         was, now = published(before, origin, topic), published(after, origin, topic)
         if was.many or was.grows or now.many:
             continue
         assert not now.grows
         assert was.loops or not now.loops
         for place, copies in was.arrivals.items():
-            if place != (origin, topic) and is_wanted(estate, *place):
+            if place != (origin, topic) and is_wanted(topology, *place):
                 assert now.arrivals[place] >= 1, (origin, topic, place)
                 assert was.loops or now.loops or now.arrivals[place] <= max(copies, 1), (origin, topic, place)
 
@@ -70,7 +70,7 @@ def test_never_worse(block: int) -> None:
     rng = random.Random(4200 + block)
     gone = 0
     for _ in range(A_BLOCK):
-        text = with_wants(rng, random_overlay(rng))
+        text = with_subscriptions(rng, random_overlay(rng))
         if re.search(r'(?:strip|add): "[^"]*[^"/.]"', text):
             continue  # prefixes without a separator make brute force too slow
         if text.count("{id: l") > 5:
@@ -216,10 +216,10 @@ FILTERS = {
 def test_filters_and_directions(name: str) -> None:
     wrong, right = FILTERS[name]
     head = "momlint: 1\nbrokers: {a: , b: }\nrouting: {protocol: relay, guard: {split_horizon: link}}\n"
-    wants = 'publications: [{at: a, filter: "alarm/+"}, {at: a, filter: "plant/#"}]\n'
-    wants += 'subscriptions: [{at: b, filter: "alarm/+"}]\n'
-    fixed, after = fix(f"{head}{wrong}{wants}")
-    assert after == f"{head}{right}{wants}"
+    subscriptions = 'publications: [{at: a, filter: "alarm/+"}, {at: a, filter: "plant/#"}]\n'
+    subscriptions += 'subscriptions: [{at: b, filter: "alarm/+"}]\n'
+    fixed, after = fix(f"{head}{wrong}{subscriptions}")
+    assert after == f"{head}{right}{subscriptions}"
     assert fixed.gone
     assert_arrives(after)
 

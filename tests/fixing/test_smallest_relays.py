@@ -17,9 +17,9 @@ import yaml
 
 from momlint.findings import Severity
 from momlint.lint import Options
+from tests.bridged.brute import published
 from tests.budget import one_in
 from tests.fixing.test_damages import fix, found
-from tests.relayed.brute import published
 
 A_BLOCK, BLOCKS = 6, 6
 #: One topic for each class that the filters distinguish.

@@ -120,13 +120,13 @@ FIXES: dict[str, tuple[dict[str, str], str, dict[str, list[tuple[str, str]]]]] =
 def test_writer_makes_only_the_expected_edits(
     name: str, line_end: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    files, wants, changes = FIXES[name]
+    files, subscriptions, changes = FIXES[name]
     monkeypatch.chdir(tmp_path)
     for file, text in files.items():
         Path(file).write_bytes(text.replace("\n", line_end).encode())
     names = sorted(files)
-    if wants:
-        Path("topology.yaml").write_text(f"momlint: 1\nclosed: true\n{wants}")
+    if subscriptions:
+        Path("topology.yaml").write_text(f"momlint: 1\nclosed: true\n{subscriptions}")
         names = ["topology.yaml"]
     (fixed,) = Fixer(Options()).fix(names)
     expected = {}

@@ -9,14 +9,14 @@ from unittest.mock import patch
 import pytest
 
 from bench.edge_fleets import write_fleet
+from momlint.analysers.bridged.form import relay_of
 from momlint.fixing import deliveries
 from momlint.flow import affected, spread
 from momlint.flow.network import Network
-from momlint.relayed.form import relay_of
+from tests.bridged.brute import published
+from tests.bridged.test_brute import topology_of
 from tests.budget import ALL
 from tests.inputs.support import run
-from tests.relayed.brute import published
-from tests.relayed.test_brute import estate_of
 
 TOPICS = ["a", "a/a", "a/b", "b", "b/a", "b/a/b", "b/b", "c"]
 FILTERS = [
@@ -77,7 +77,7 @@ def test_the_reductions_agree_with_simulation(steps, monkeypatch):
     for _ in range(300 if ALL else 25):
         before = edited(rng, random_fleet(rng))
         texts = [json.dumps(before), json.dumps(edited(rng, before))]
-        relays = [relay_of(estate_of(text)) for text in texts]
+        relays = [relay_of(topology_of(text)) for text in texts]
         found = affected.affected_topics(*(Network(one, one.names) for one in relays))
         for origin, topic in ((origin, topic) for origin in before["brokers"] for topic in TOPICS):
             levels = tuple(topic.split("/"))

@@ -10,17 +10,17 @@ from typing import Any
 import pytest
 import yaml
 
-from momlint.changes import Topics
+from momlint.analysers.bridged.form import relay_of
+from momlint.analysers.bridged.patterns import TooLarge
 from momlint.flow.causes import explain
 from momlint.flow.difference import Difference
 from momlint.flow.message import Message
 from momlint.flow.spread import travelling
-from momlint.relayed.form import relay_of
-from momlint.relayed.patterns import TooLarge
+from momlint.report.change_records import Topics
+from tests.bridged.brute import SEPARATORS, matches, published, random_filter, random_overlay, random_topic
+from tests.bridged.test_brute import topology_of
 from tests.budget import ALL
 from tests.flow.traced import traced
-from tests.relayed.brute import SEPARATORS, matches, published, random_filter, random_overlay, random_topic
-from tests.relayed.test_brute import estate_of
 
 pytestmark = [pytest.mark.slow, pytest.mark.parametrize("block", range(12 if ALL else 1))]
 PER_BLOCK = 25
@@ -72,7 +72,7 @@ def test_diff(block: int) -> None:
             topology["routing"]["syntax"],
             {s["at"]: s["filter"] for s in topology.get("subscriptions", ())},
         )
-        difference = Difference(estate_of(old), estate_of(new), {})
+        difference = Difference(topology_of(old), topology_of(new), {})
         for origin in topology["brokers"]:
             try:
                 changes = [*difference.changes(origin)]
@@ -110,7 +110,7 @@ def test_trace_and_why(block: int) -> None:
     required_lines = 0
     for _ in range(PER_BLOCK):
         text = random_overlay(rng)
-        relay = relay_of(estate_of(text))
+        relay = relay_of(topology_of(text))
         syntax = relay.language.syntax
         try:
             patterns, _ = travelling(relay, 0, "n1")

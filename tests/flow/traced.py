@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from collections import Counter
 
+from momlint.analysers.bridged.form import Relay
 from momlint.flow.message import Message
-from momlint.relayed.form import Relay
 
 
 def traced(relay: Relay, origin: str, topic: str) -> Counter[tuple[str, str]] | None:

@@ -20,7 +20,7 @@ from momlint.cli import main
 #: Seconds that one input may take.
 MAX_SECONDS = 10.0
 
-ESTATE = """\
+TOPOLOGY = """\
 momlint: 1
 name: small
 brokers:
@@ -117,20 +117,20 @@ def write(name: str, data: str | bytes) -> None:
 
 def write_bytes(draw: random.Random) -> None:
     """Write a topology with damaged bytes."""
-    whole = ESTATE.replace("RECOVERY", RECOVERY).encode()
+    whole = TOPOLOGY.replace("RECOVERY", RECOVERY).encode()
     write("x.mom.yaml", damaged(whole, draw) if draw.random() < 0.9 else draw.randbytes(draw.randrange(200)))
 
 
 def write_structure(draw: random.Random) -> None:
     """Write a topology with a damaged structure."""
-    write("x.mom.yaml", damaged_lines(ESTATE.replace("RECOVERY", RECOVERY), draw))
+    write("x.mom.yaml", damaged_lines(TOPOLOGY.replace("RECOVERY", RECOVERY), draw))
 
 
 def write_csv(draw: random.Random) -> None:
     """Write a damaged CSV recovery table."""
     rows = "broker,to,via,colours,except\na,b,b,n;x,\nb,a,a,,g\na,c,c,n,\nc,a,a,n x,\n"
     write("t.csv", damaged(rows.encode(), draw))
-    write("x.mom.yaml", ESTATE.replace("RECOVERY", "{file: t.csv}"))
+    write("x.mom.yaml", TOPOLOGY.replace("RECOVERY", "{file: t.csv}"))
 
 
 def write_parquet(draw: random.Random) -> None:
@@ -163,21 +163,21 @@ def write_parquet(draw: random.Random) -> None:
             case _:
                 data[at] ^= 1 << draw.randrange(8)
     write("t.parquet", bytes(data))
-    write("x.mom.yaml", ESTATE.replace("RECOVERY", "{file: t.parquet}"))
+    write("x.mom.yaml", TOPOLOGY.replace("RECOVERY", "{file: t.parquet}"))
 
 
 def write_formula(draw: random.Random) -> None:
     """Write a topology with a damaged specification."""
     formula = damaged(FORMULA.encode(), draw).decode("utf-8", "replace").replace("'", "''").replace("\n", " ")
     logic = draw.choice(("ctl", "ltl"))
-    without = ESTATE[: ESTATE.index("failures:")]
+    without = TOPOLOGY[: TOPOLOGY.index("failures:")]
     write("x.mom.yaml", f"{without}specs:\n  - {{name: p, {logic}: '{formula}'}}\n")
 
 
 def write_configuration(draw: random.Random) -> None:
     """Write a damaged configuration file."""
     write("momlint.toml", damaged(SETTINGS.encode(), draw))
-    write("x.mom.yaml", ESTATE.replace("RECOVERY", RECOVERY))
+    write("x.mom.yaml", TOPOLOGY.replace("RECOVERY", RECOVERY))
 
 
 KINDS: dict[str, Callable[[random.Random], None]] = {

@@ -12,13 +12,13 @@ from pathlib import Path
 
 import pytest
 
-from momlint import clock
+from momlint.analysers.routed.graph import GraphEngine
+from momlint.analysers.routed.graph import cutsets as graph_cutsets
+from momlint.analysers.routed.smt import SmtEngine
+from momlint.base import clock
+from momlint.base.clock import limited, listening, with_timer_paused
 from momlint.cli import main
-from momlint.clock import limited, listening, with_timer_paused
 from momlint.lint import Options, lint_bytes, merge
-from momlint.routed.graph import GraphEngine
-from momlint.routed.graph import cutsets as graph_cutsets
-from momlint.routed.smt import SmtEngine
 
 TRIANGLE = """\
 momlint: 1
@@ -195,7 +195,7 @@ def test_a_search_that_hangs_does_not_double_its_time(monkeypatch: pytest.Monkey
 
 @pytest.mark.parametrize("code", ["MOM502", "MOM301", "MOM601"])
 def test_a_rule_that_hangs(code: str, monkeypatch: pytest.MonkeyPatch) -> None:
-    from momlint.catalog import RuleName
+    from momlint.analysers.catalogue import RuleName
 
     check_of = RuleName.check
 
@@ -210,7 +210,7 @@ def test_a_rule_that_hangs(code: str, monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 def test_an_overlay_that_is_never_built(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("momlint.routed.overlay.build.build", spin)
+    monkeypatch.setattr("momlint.analysers.routed.overlay.build.build", spin)
     found, kept = check(TRIANGLE, timeout=0.3)
     assert found == {"MOM901": ["undecided: whether anything is wrong with this topology: it takes more than 0.3 s"]}
     assert not kept

@@ -16,9 +16,9 @@ from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
 from momlint.cli import main
-from momlint.fleet import expected
-from momlint.fleet.expected import expected_seconds
 from momlint.source import read_source
+from momlint.workers import expected
+from momlint.workers.expected import expected_seconds
 from tests.budget import examples
 
 ROOT = Path(__file__).parents[2]

@@ -11,15 +11,15 @@ from pathlib import Path
 
 import pytest
 
+from momlint.base.escaping import printable
 from momlint.cli import main
-from momlint.escaping import printable
 
 ROOT = Path(__file__).parents[2]
 GOOD = str(ROOT / "examples" / "triangle" / "topology.yaml")
 EVIL = "a\n::error::x\x1b[31m\u2028\u202e"
 #: The same text, escaped for YAML and TOML.
 WRITTEN = r"a\n::error::x\u001b[31m\u2028\u202e"
-ESTATE = f"""\
+TOPOLOGY = f"""\
 momlint: 1
 name: "{WRITTEN}"
 brokers: {{"{WRITTEN}": , "b": , "::error::c": }}
@@ -80,7 +80,7 @@ def test_every_command(
 ) -> None:
     monkeypatch.chdir(tmp_path)
     name = "a\n::error title=pwn::x\x1b.mom.yaml"
-    Path(name).write_text(ESTATE)
+    Path(name).write_text(TOPOLOGY)
     code = main([name if word == "{}" else word for word in arguments])
     said = capsys.readouterr()
     assert code in (0, 1, 2)
@@ -133,11 +133,11 @@ def test_printable() -> None:
 
 @pytest.mark.parametrize("command", [["check"], ["plan"], ["render", "--to", "smt2"]])
 def test_inputs_are_never_overwritten(command: list[str], tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
-    estate = tmp_path / "t.yaml"
-    estate.write_bytes(Path(GOOD).read_bytes())
-    assert main([command[0], str(estate), *command[1:], "--output", str(tmp_path / "." / "t.yaml")]) == 2
+    topology = tmp_path / "t.yaml"
+    topology.write_bytes(Path(GOOD).read_bytes())
+    assert main([command[0], str(topology), *command[1:], "--output", str(tmp_path / "." / "t.yaml")]) == 2
     assert "read by this run" in capsys.readouterr().err
-    assert estate.read_bytes() == Path(GOOD).read_bytes()
+    assert topology.read_bytes() == Path(GOOD).read_bytes()
 
 
 def test_includes_and_configuration_are_never_overwritten(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:

@@ -15,8 +15,8 @@ import pytest
 from hypothesis import example, given, settings
 from hypothesis import strategies as st
 
-from momlint import patterns
-from momlint.access import Access, Refused
+from momlint.base import globs
+from momlint.base.access import Access, Refused
 from momlint.cli import main
 from tests.budget import examples
 
@@ -283,15 +283,15 @@ def test_patterns_agree_with_regular_expressions(pieces: list[str], names: list[
         expected = any(wanted.fullmatch("/".join(names[:end])) for end in range(1, len(names) + 1))
     else:
         expected = any(wanted.fullmatch(name) for name in names)
-    assert patterns.matches(written, "/".join(names), ".") == expected
+    assert globs.matches(written, "/".join(names), ".") == expected
 
 
 def test_patterns_are_linear() -> None:
     started = time.monotonic()
-    assert not patterns.matches("*a*a*a*a*a*a*a*a*b", "a" * 60 + ".mom.yaml", ".")
-    assert not patterns.matches("*a" * 400 + "b", "a" * 4000, ".")
-    assert not patterns.matches("**/*a" * 200 + "b", "/".join(["a" * 100] * 40), ".")
-    assert patterns.matches("**/" * 300 + "b", "a/" * 500 + "b", ".")
+    assert not globs.matches("*a*a*a*a*a*a*a*a*b", "a" * 60 + ".mom.yaml", ".")
+    assert not globs.matches("*a" * 400 + "b", "a" * 4000, ".")
+    assert not globs.matches("**/*a" * 200 + "b", "/".join(["a" * 100] * 40), ".")
+    assert globs.matches("**/" * 300 + "b", "a/" * 500 + "b", ".")
     assert time.monotonic() - started < 5
 
 
@@ -301,6 +301,6 @@ def test_globs_are_bounded(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> N
     (tmp_path / "a.yaml").write_text("")
     access = Access(str(tmp_path))
     assert access.find(f"{tmp_path}/**/*.yaml") == [f"{tmp_path}/a.yaml"]
-    monkeypatch.setattr("momlint.access.MAX_LOOKED_AT", 100)
+    monkeypatch.setattr("momlint.base.access.MAX_LOOKED_AT", 100)
     with pytest.raises(Refused, match="more than 100 names"):
         access.find(f"{tmp_path}/*/*/*/*/*/*.yaml")

@@ -6,7 +6,7 @@ import pytest
 import yaml
 
 from momlint import check_text
-from momlint.catalog import rule_name
+from momlint.analysers.catalogue import rule_name
 from tests.inputs.support import check, codes, inspect, mosquitto, run, verdict, write
 
 pytestmark = pytest.mark.usefixtures("repository")

@@ -6,7 +6,7 @@ import time
 
 import pytest
 
-from momlint.native.registry import PRODUCTS
+from momlint.products.registry import PRODUCTS
 from tests.inputs.support import check, codes, inspect, mosquitto, run, verdict, write
 
 pytestmark = pytest.mark.usefixtures("repository")

@@ -9,8 +9,8 @@ import pytest
 from momlint.lint import Options
 from momlint.lsp.folder import Folder
 from momlint.lsp.texts import Text
-from tests.inputs.formats.manifests import broker, dump
-from tests.inputs.formats.test_deployment_commands import ENVSUBST, both, readme
+from tests.formats.manifests import broker, dump
+from tests.formats.test_deployment_commands import ENVSUBST, both, readme
 from tests.inputs.support import mosquitto, run, write
 from tests.inputs.test_setups import COMPOSE, ctl
 

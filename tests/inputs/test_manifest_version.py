@@ -4,7 +4,7 @@ from unittest.mock import patch
 
 import pytest
 
-from momlint.native.mqtt import mosquitto as reader
+from momlint.products.mqtt import mosquitto as reader
 from tests.inputs.support import check, mosquitto, write
 
 

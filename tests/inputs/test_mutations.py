@@ -8,9 +8,9 @@ from pathlib import Path
 
 import pytest
 
+from momlint.base.read_cache import ReadCache
 from momlint.inputs.discover import discover
 from momlint.lint import Options, lint_files
-from momlint.read_cache import ReadCache
 from tests.budget import ALL
 from tests.inputs.packagings import PRODUCTS
 from tests.inputs.packagings.common import Link

@@ -10,11 +10,11 @@ from random import Random
 
 import pytest
 
-from momlint.cli.estates import open_all
+from momlint.cli.topologies import open_all
 from momlint.fixing.fixer import Fixer
 from momlint.lint import Options
 from momlint.lsp.folder import Folder
-from momlint.native import registry
+from momlint.products import registry
 from momlint.run.arguments import Arguments
 from momlint.run.checking import Run
 from momlint.run.reading import Reading
@@ -74,7 +74,7 @@ def test_every_command_sees_the_same_deployments(kind, seed, repository):
     assert gather(current.files, current.options).report.findings == expected
     # `trace`, `why` and `diff` open their input with this function.
     opened = open_all(["."], Reading())
-    assert [[broker.id for broker in one.estates[0].estate.brokers] for one in opened] == brokers
+    assert [[broker.id for broker in one.topologies[0].topology.brokers] for one in opened] == brokers
     fixes = Fixer(current.options, safe=True).fix(current.files)
     assert len(fixes) == 2
     assert {one.code for fix in fixes for one in fix.gone + fix.left} >= {

@@ -9,12 +9,12 @@ from unittest.mock import patch
 import pytest
 
 from bench.edge_fleets import SHAPES, write_fleet
-from momlint import read_cache
-from momlint.access import read_start
-from momlint.inputs.formats.compose import projects
+from momlint.base import read_cache
+from momlint.base.access import read_start
+from momlint.formats.compose import projects
 from momlint.inputs.opening import open_unit
 from momlint.lint import lint_units
-from momlint.native.mqtt import mosquitto as reader
+from momlint.products.mqtt import mosquitto as reader
 from momlint.run.arguments import Arguments
 from momlint.run.checking import Run
 from tests.inputs.support import check, codes, mosquitto, write
@@ -54,8 +54,8 @@ def test_trial_contents_replace_a_parsed_file(repository):
     with run.reading():
         (unit,) = run.units()
         trials = [{"edge.conf": mosquitto().encode()}, {}, {}, {"edge.conf": mosquitto("hub", "hub").encode()}]
-        estates = [open_unit(unit, run.options.workspace(one)).estates[0].estate for one in trials]
-    assert [len(one.links) for one in estates] == [0, 1, 1, 2]
+        topologies = [open_unit(unit, run.options.workspace(one)).topologies[0].topology for one in trials]
+    assert [len(one.links) for one in topologies] == [0, 1, 1, 2]
 
 
 def test_files_are_read_again_if_the_cache_is_full(repository, monkeypatch):

@@ -9,21 +9,21 @@ from typing import Any
 
 import pytest
 
-from momlint.access import Access
-from momlint.disciplines import complete
-from momlint.estate.load import LoadedEstate
-from momlint.estate.resolve_brokers import Brokers
+from momlint.analysers.registry import complete
+from momlint.base.access import Access
 from momlint.findings import Place
+from momlint.fixing.refactor.names import uses
+from momlint.fixing.refactor.renaming import Refused, rename
 from momlint.inputs.discover import kind_on_disk
 from momlint.inputs.kinds import FORMATS
 from momlint.inputs.opening import Opened, open_bytes
 from momlint.lint import FleetServices, Options, lint_opened, merge
-from momlint.refactor.names import uses
-from momlint.refactor.renaming import Refused, rename
 from momlint.source.patching import Patches
+from momlint.topology.load import LoadedTopology
+from momlint.topology.resolve_brokers import Brokers
 
 ROOT = Path(__file__).parents[2]
-ESTATES = sorted(
+TOPOLOGIES = sorted(
     str(path)
     for folder in (ROOT / "examples", ROOT / "tests" / "rules")
     for path in folder.rglob("*.yaml")
@@ -70,7 +70,7 @@ def looked_up(monkeypatch: pytest.MonkeyPatch, text: str, file: str) -> tuple[Op
     return opened_of(text, file), found
 
 
-@pytest.mark.parametrize("file", ESTATES, ids=lambda file: str(Path(file).relative_to(ROOT)))
+@pytest.mark.parametrize("file", TOPOLOGIES, ids=lambda file: str(Path(file).relative_to(ROOT)))
 def test_every_name_that_is_looked_up_is_known(monkeypatch: pytest.MonkeyPatch, file: str) -> None:
     check_looked_up(monkeypatch, Path(file).read_bytes().decode("utf-8", "replace"), file)
 
@@ -81,7 +81,7 @@ def test_every_name_that_is_looked_up_is_known_in_all_sections(monkeypatch: pyte
 
 def check_looked_up(monkeypatch: pytest.MonkeyPatch, text: str, file: str) -> None:
     opened, found = looked_up(monkeypatch, text, file)
-    for loaded in opened.estates:
+    for loaded in opened.topologies:
         if any(source.file.endswith((".conf", ".json", ".xml", ".properties")) for source in loaded.sources):
             continue
         known = {(use.name, use.file, use.span) for use in uses(loaded) if use.kind == "broker"}
@@ -94,7 +94,7 @@ def check_looked_up(monkeypatch: pytest.MonkeyPatch, text: str, file: str) -> No
 
 def test_every_occurrence_is_renamed() -> None:
     """Link ids, colours, sites and topics with the same name are unchanged."""
-    (loaded,) = opened_of(ALL, "all.yaml").estates
+    (loaded,) = opened_of(ALL, "all.yaml").topologies
     assert not loaded.problems
     made = renamed(ALL, "b", "broker", "zürich")
     expected = ALL
@@ -139,7 +139,7 @@ def test_unsafe_renames_are_refused(name: str, new: str, why: str) -> None:
 
 def renamed(text: str, name: str, kind: str, new: str, file: str = "all.yaml") -> str:
     opened = opened_of(text, file)
-    use = next(one for loaded in opened.estates for one in uses(loaded) if (one.kind, one.name) == (kind, name))
+    use = next(one for loaded in opened.topologies for one in uses(loaded) if (one.kind, one.name) == (kind, name))
 
     def again(contents: dict[str, bytes]) -> Opened:
         return opened_of(contents.get(file, text.encode()).decode(), file, contents)
@@ -154,12 +154,12 @@ def renamed(text: str, name: str, kind: str, new: str, file: str = "all.yaml") -
     return patches.made().decode()
 
 
-def names_of(loaded: LoadedEstate) -> Iterator[tuple[str, str]]:
+def names_of(loaded: LoadedTopology) -> Iterator[tuple[str, str]]:
     yield from {(use.kind, use.name) for use in uses(loaded) if use.declares}
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("file", ESTATES, ids=lambda file: str(Path(file).relative_to(ROOT)))
+@pytest.mark.parametrize("file", TOPOLOGIES, ids=lambda file: str(Path(file).relative_to(ROOT)))
 def test_renaming_changes_no_verdict(file: str) -> None:
     """The findings keep their codes and lines, and the old name is no longer declared."""
     data = Path(file).read_bytes()
@@ -167,10 +167,10 @@ def test_renaming_changes_no_verdict(file: str) -> None:
         pytest.skip("not one file of plain text")
     text = data.decode()
     opened = opened_of(text, file)
-    if len(opened.estates) != 1 or opened.estates[0].problems or opened.source.problems:
+    if len(opened.topologies) != 1 or opened.topologies[0].problems or opened.source.problems:
         pytest.skip("there is something wrong with it")
     before = verdicts(text, file)
-    for kind, name in sorted(names_of(opened.estates[0]))[:6]:
+    for kind, name in sorted(names_of(opened.topologies[0]))[:6]:
         new = f"new-{len(name)}"
         try:
             made = renamed(text, name, kind, new, file)
@@ -178,7 +178,7 @@ def test_renaming_changes_no_verdict(file: str) -> None:
             assert re.search("manually", str(why)), (name, str(why))  # noqa: PT017
             continue
         assert verdicts(made, file) == before
-        assert (kind, name) not in set(names_of(opened_of(made, file).estates[0]))
+        assert (kind, name) not in set(names_of(opened_of(made, file).topologies[0]))
 
 
 def verdicts(text: str, file: str) -> list[tuple[str, int]]:

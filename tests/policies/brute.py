@@ -11,7 +11,7 @@ from typing import Any
 
 import yaml
 
-from tests.contract.oracle import CALM, Estate, Failure, arcs, parse, promised, reach, states, tables_in, walked
+from tests.contract.oracle import CALM, Failure, Topology, arcs, parse, promised, reach, states, tables_in, walked
 
 #: The names of the topics that violate a rule. The empty name represents a topology without topics.
 Broken = set[str]
@@ -21,7 +21,7 @@ class Model:
     """A topology with its tags and sites, which the contract oracle ignores."""
 
     def __init__(self, text: str) -> None:
-        self.estate: Estate = parse(text)
+        self.topology: Topology = parse(text)
         data: dict[str, Any] = yaml.load(text, Loader=yaml.BaseLoader)
         brokers = {name: found or {} for name, found in data["brokers"].items()}
         self.tags = {name: set(found.get("tags", ())) for name, found in brokers.items()}
@@ -30,13 +30,13 @@ class Model:
 
     def chosen(self, tag: str | None) -> set[str] | None:
         """Return the topics that have the tag, or None if there are none."""
-        if not self.estate.topics:
+        if not self.topology.topics:
             return {""} if tag is None else None
-        return {name for name in self.estate.topics if tag is None or tag in self.topic_tags[name]} or None
+        return {name for name in self.topology.topics if tag is None or tag in self.topic_tags[name]} or None
 
     def pairs(self, topics: set[str]) -> Iterator[tuple[str, str, set[str]]]:
         """Yield each broker pair that these topics require, with the topics that require it."""
-        for (source, dest), names in self.estate.pairs.items():
+        for (source, dest), names in self.topology.pairs.items():
             of = set(names) & topics if names else {""} & topics
             if of:
                 yield source, dest, of
@@ -46,21 +46,21 @@ class Model:
 
         The clients of a failed broker move to its first live failover target.
         """
-        estate = self.estate
-        full = arcs(estate, CALM)
-        for colour, failure in states(estate):
-            left, tables = arcs(estate, failure), tables_in(estate, colour, failure)
+        topology = self.topology
+        full = arcs(topology, CALM)
+        for colour, failure in states(topology):
+            left, tables = arcs(topology, failure), tables_in(topology, colour, failure)
             for source, dest, of in self.pairs(topics):
                 at, to = self.placed(source, failure), self.placed(dest, failure)
                 if at is None or to is None:
                     continue
-                end, walk, _ = walked(estate, tables, (full, left), at, to)
+                end, walk, _ = walked(topology, tables, (full, left), at, to)
                 yield source, dest, end, [*walk, to] if {source, dest} & failure[1] else walk, of
 
     def placed(self, broker: str, failure: Failure) -> str | None:
         if broker not in failure[1]:
             return broker
-        return next((one for one in self.estate.takeover.get(broker, ()) if one not in failure[1]), None)
+        return next((one for one in self.topology.takeover.get(broker, ()) if one not in failure[1]), None)
 
 
 def leaves(model: Model, topic_tag: str | None, broker_tag: str) -> Broken:
@@ -71,8 +71,8 @@ def leaves(model: Model, topic_tag: str | None, broker_tag: str) -> Broken:
     outside = {name for name, tags in model.tags.items() if broker_tag not in tags}
     broken = {
         name
-        for name in topics & set(model.estate.topics)
-        if outside & {*model.estate.topics[name]["publishers"], *model.estate.topics[name]["subscribers"]}
+        for name in topics & set(model.topology.topics)
+        if outside & {*model.topology.topics[name]["publishers"], *model.topology.topics[name]["subscribers"]}
     }
     for source, dest, _, walk, of in model.walks(topics):
         # Without topics, clients are only assumed at every broker, so their location is not a violation.
@@ -97,20 +97,20 @@ def does_not_survive(model: Model, topic_tag: str | None, promise: tuple[int, in
     topics = model.chosen(topic_tag)
     if topics is None:
         return set(), False
-    estate = replace(model.estate, promise=promise)
-    full, broken, without_colour = arcs(estate, CALM), set[str](), False
-    for failure in promised(estate):
-        colours: list[str | None] = [name for name, one in estate.colours.items() if one == failure]
-        if not estate.rows:
+    topology = replace(model.topology, promise=promise)
+    full, broken, without_colour = arcs(topology, CALM), set[str](), False
+    for failure in promised(topology):
+        colours: list[str | None] = [name for name, one in topology.colours.items() if one == failure]
+        if not topology.rows:
             colours = [None]
         without_colour |= not colours
-        left = arcs(estate, failure)
+        left = arcs(topology, failure)
         for source, dest, of in model.pairs(topics):
             if {source, dest} & failure[1]:
                 continue
-            if dest not in reach(left, source, estate.stubs):
+            if dest not in reach(left, source, topology.stubs):
                 broken |= of
             for colour in colours:
-                if walked(estate, tables_in(estate, colour, failure), (full, left), source, dest)[0] != "arrives":
+                if walked(topology, tables_in(topology, colour, failure), (full, left), source, dest)[0] != "arrives":
                     broken |= of
     return broken, without_colour

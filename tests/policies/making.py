@@ -5,9 +5,9 @@ from __future__ import annotations
 import random
 import re
 
-from momlint.catalog import Rule
+from momlint.analysers.catalogue import Rule
+from momlint.analysers.custom_rules.form import CheckName, Policy
 from momlint.findings import Severity
-from momlint.policies.form import CheckName, Policy
 
 
 def policy(check: CheckName, code: str = "ACME1", **parameters: object) -> Policy:

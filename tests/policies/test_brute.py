@@ -6,11 +6,11 @@ import random
 
 import pytest
 
+from momlint.analysers.custom_rules.form import Policy, Selector
 from momlint.findings import Report
 from momlint.lint import Options, lint_bytes, merge
-from momlint.policies.form import Policy, Selector
 from tests.budget import ALL
-from tests.contract.generator import random_estate
+from tests.contract.generator import random_topology
 from tests.policies.brute import Model, does_not_survive, leaves, too_long
 from tests.policies.making import policy, tagged
 
@@ -41,7 +41,7 @@ def test_policies_match_brute_force(engine: str, block: int) -> None:
     seen = set()
     for seed in range(block * A_BLOCK, block * A_BLOCK + TRIED):
         rng = random.Random(f"policies {seed}")
-        text = tagged(rng, random_estate(rng))
+        text = tagged(rng, random_topology(rng))
         model = Model(text)
         topics = rng.choice([Selector(tags=("pii",)), Selector(tags=("pii",)), Selector()])
         tag = topics.tags[0] if topics.tags else None
@@ -72,7 +72,7 @@ def test_each_cause_is_reported_once() -> None:
     """A rule reports each disallowed broker, or each topic with a long path, only once."""
     for seed in range(60 if ALL else 20):
         rng = random.Random(f"causes {seed}")
-        text = tagged(rng, random_estate(rng))
+        text = tagged(rng, random_topology(rng))
         within = policy("stays-within", "ACME1", brokers=Selector(tags=("eu",)))
         hops = policy("hops-within", "ACME2", at_most=1)
         found = report(text, (within, hops), "graph").findings

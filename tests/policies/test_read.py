@@ -12,11 +12,11 @@ import yaml
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from momlint.errors import UsageError
+from momlint.analysers.custom_rules.form import Policy, Selector
+from momlint.analysers.custom_rules.read import read_policies
+from momlint.analysers.custom_rules.schema import json_schema
+from momlint.base.errors import UsageError
 from momlint.findings import Severity
-from momlint.policies.form import Policy, Selector
-from momlint.policies.read import read_policies
-from momlint.policies.schema import json_schema
 from tests.budget import examples
 
 GOOD = """\

@@ -9,13 +9,14 @@ from pathlib import Path
 
 import pytest
 
-from momlint import catalog, resources
+from momlint.analysers import catalogue
+from momlint.base import resources
 
 RULES = Path(__file__).parents[2] / "rules"
 
 
 def _forget() -> None:
-    for cached in (catalog.rule_names, catalog.rule_name, catalog._load):
+    for cached in (catalogue.rule_names, catalogue.rule_name, catalogue._load):
         cached.cache_clear()
 
 

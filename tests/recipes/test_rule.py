@@ -9,9 +9,9 @@ from types import ModuleType
 
 import pytest
 
+from momlint.analysers.routed.diagnosis.context import Context
 from momlint.findings import Draft, Span
 from momlint.lint import Options, lint_bytes, merge
-from momlint.routed.diagnosis.context import Context
 from tests.recipes.catalogue import with_rule
 
 TEXT = b"""\
@@ -23,13 +23,13 @@ links: [{between: [a, b]}]
 
 def find(context: Context) -> Iterator[Draft]:
     """Yield a finding for each broker whose site is "moon"."""
-    for index, broker in enumerate(context.estate.brokers):
+    for index, broker in enumerate(context.topology.brokers):
         if broker.site == "moon":
             yield Draft("MOM299", context.broker_place(index), f"broker `{broker.id}` is far away")
 
 
 def test_a_rule(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    module = ModuleType("momlint.routed.checks.find_far_broker")
+    module = ModuleType("momlint.analysers.routed.checks.find_far_broker")
     module.find = find  # type: ignore[attr-defined]
     monkeypatch.setitem(sys.modules, module.__name__, module)
     with with_rule(tmp_path, "topology", "MOM299", "far-broker"):

@@ -9,7 +9,7 @@ from __future__ import annotations
 from pathlib import Path
 
 from momlint import __version__
-from momlint.catalog import Rule, load_rules
+from momlint.analysers.catalogue import Rule, load_rules
 from momlint.findings import Finding, Position, Report, Span, Summary
 from momlint.lint import Options, lint_bytes, merge
 from momlint.report import FORMATS, render

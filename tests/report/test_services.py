@@ -13,7 +13,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from momlint.escaping import printable
+from momlint.base.escaping import printable
 from momlint.findings import Finding, Related, Severity
 from momlint.report import github, junit, sarif
 from momlint.report.placing import placed

@@ -13,21 +13,21 @@ from pathlib import Path
 import pytest
 import yaml
 
-from momlint.catalog import RuleName, load_rules, rule_names
-from momlint.delivery.discipline import FAMILY as DELIVERY
+from momlint.analysers.catalogue import RuleName, load_rules, rule_names
+from momlint.analysers.clients.analyser import FAMILY as PUBSUB
+from momlint.analysers.routed.analyser import FAMILIES
+from momlint.analysers.sites.analyser import FAMILY as DELIVERY
 from momlint.lint import Options, lint_files
-from momlint.pubsub.discipline import FAMILY as PUBSUB
-from momlint.routed.discipline import FAMILIES
 from tests.routed.engines.nusmv import nusmv
 
 HERE = Path(__file__).parent
 #: The package that holds the checks of each rule category.
 CHECKS = {
-    **dict.fromkeys(FAMILIES, "momlint.routed.checks"),
-    PUBSUB: "momlint.pubsub.checks",
-    DELIVERY: "momlint.delivery.checks",
+    **dict.fromkeys(FAMILIES, "momlint.analysers.routed.checks"),
+    PUBSUB: "momlint.analysers.clients.checks",
+    DELIVERY: "momlint.analysers.sites.checks",
 }
-#: Rules that no single file triggers. tests/routed/engines covers MOM901 and MOM902, and tests/native covers MOM802.
+#: Rules that no single file triggers. tests/routed/engines covers MOM901 and MOM902, and tests/products covers MOM802.
 WITHOUT_FIXTURE = {"MOM802", "MOM901", "MOM902"}
 CASES = sorted(path for path in HERE.glob("MOM*/*") if path.suffix in (".yaml", ".conf", ".json"))
 #: Most small topologies have a single point of failure, so MOM501 is enabled only for the fixtures of these rules.

@@ -7,8 +7,8 @@ import time
 
 import pytest
 
-from momlint.secrets import mask, mask_lines, unmasked
-from momlint.secrets.placeholders import Placeholders
+from momlint.report.masking import mask, mask_lines, unmasked
+from momlint.report.masking.placeholders import Placeholders
 
 FILES = [
     "remote_password «two words # more»\n  topic # both",

@@ -11,7 +11,7 @@ from urllib.request import ProxyHandler, Request, build_opener
 import pytest
 
 from momlint.cli import main
-from momlint.native import registry
+from momlint.products import registry
 from momlint.report import FORMATS
 from tests.secrets.deployments import BROKERS, HALVES, PASSWORD, PRODUCTS, deployment
 from tests.studio.serving import needed, studio

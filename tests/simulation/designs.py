@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from dataclasses import replace
 
-from momlint.access import Access
+from momlint.base.access import Access
 from momlint.inputs.opening import open_bytes
 from momlint.simulation.designs import Costs, Setting, setting_of
 from momlint.simulation.steps import Names, Script, read_script
@@ -15,7 +15,7 @@ EVEN = Costs(jitter=0.0)
 
 def setting(text: str, costs: Costs = EVEN) -> Setting:
     """Build the simulation input from topology text."""
-    (loaded,) = open_bytes(text.encode(), "sites.yaml", Access(None), lambda _: None).estates
+    (loaded,) = open_bytes(text.encode(), "sites.yaml", Access(None), lambda _: None).topologies
     return setting_of(loaded, costs)
 
 

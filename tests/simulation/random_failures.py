@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from random import Random
 
-from momlint.delivery.world import Fault, World
+from momlint.analysers.sites.world import Fault, World
 from momlint.simulation.outcomes import Outcome
 from momlint.simulation.running import Run
 from momlint.simulation.steps import Publish, Step, Wait

@@ -8,11 +8,11 @@ from momlint.simulation.designs import Costs
 from momlint.simulation.running import Run
 from momlint.simulation.steps import Publish, Step, Wait
 from tests.budget import ALL
-from tests.delivery.reading import findings_of
-from tests.delivery.simulator import Member, World
-from tests.delivery.test_starvation import written
 from tests.simulation.designs import setting
 from tests.simulation.test_differential import SETTLED, subscribed, survivable
+from tests.sites.reading import findings_of
+from tests.sites.simulator import Member, World
+from tests.sites.test_starvation import written
 
 ORDERS = [("none", ""), ("fifo", "publisher"), ("fifo", "link"), ("total", "sequencer"), ("total", "subscriber")]
 #: The number of runs per passing design. Each has up to three events and one crash.

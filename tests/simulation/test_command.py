@@ -14,18 +14,18 @@ from momlint.cli import main
 
 ROOT = Path(__file__).parents[2]
 REPORT = ROOT / "examples" / "sites" / "report"
-ESTATE = f"{REPORT}/crash.yaml"
+TOPOLOGY = f"{REPORT}/crash.yaml"
 SCRIPT = f"{REPORT}/crash.txt"
 
 
 def test_a_bad_line_is_a_finding_and_nothing_runs(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     script = tmp_path / "script.txt"
     script.write_text("Subscriber subscriber0 Subscribe A\nCrush broker0\nWait x\n")
-    assert main(["simulate", ESTATE, "--script", str(script)]) == 1
+    assert main(["simulate", TOPOLOGY, "--script", str(script)]) == 1
     text = capsys.readouterr().out
     assert f"--> {script}:2:1" in text
     assert "no step begins with `Crush`; did you mean `Crash`?" in text
-    assert main(["simulate", ESTATE, "--script", str(script), "-f", "json"]) == 1
+    assert main(["simulate", TOPOLOGY, "--script", str(script), "-f", "json"]) == 1
     report = json.loads(capsys.readouterr().out)
     assert [(one["code"], one["span"]["start"]) for one in report["findings"]] == [
         ("MOM102", {"line": 2, "column": 1}),
@@ -37,22 +37,22 @@ def test_a_bad_line_is_a_finding_and_nothing_runs(tmp_path: Path, capsys: pytest
 def test_script_with_invalid_utf8(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     script = tmp_path / "script.txt"
     script.write_bytes(b"Status\n\xff\xfe\n")
-    assert main(["simulate", ESTATE, "--script", str(script)]) == 1
+    assert main(["simulate", TOPOLOGY, "--script", str(script)]) == 1
     assert f"{script}:2:1" in capsys.readouterr().out
 
 
 @pytest.mark.parametrize(
     ("arguments", "message"),
     [
-        ([ESTATE], "name the script with --script"),
-        ([ESTATE, "--script", "nothere.txt"], "nothere.txt: "),
-        ([ESTATE, "--script", SCRIPT, "--policy", "flooding"], "--policy: there is no policy `flooding`"),
-        ([ESTATE, "--script", SCRIPT, "--policy", "flooding/none", "--all"], "--policy and --all: choose one"),
-        ([ESTATE, "--script", SCRIPT, "--runs", "0"], "--runs must be from 1 to 100,000, not 0"),
-        ([ESTATE, "--script", SCRIPT, "--format", "xml"], "--format"),
-        ([ESTATE, "--script", SCRIPT, "--log", "--runs", "2"], "--log requires a single run"),
-        ([ESTATE, "--script", SCRIPT, "--jobs", "2", "--spark", "local"], "choose one"),
-        ([ESTATE, "--script", SCRIPT, "-o", SCRIPT], "is read by this run"),
+        ([TOPOLOGY], "name the script with --script"),
+        ([TOPOLOGY, "--script", "nothere.txt"], "nothere.txt: "),
+        ([TOPOLOGY, "--script", SCRIPT, "--policy", "flooding"], "--policy: there is no policy `flooding`"),
+        ([TOPOLOGY, "--script", SCRIPT, "--policy", "flooding/none", "--all"], "--policy and --all: choose one"),
+        ([TOPOLOGY, "--script", SCRIPT, "--runs", "0"], "--runs must be from 1 to 100,000, not 0"),
+        ([TOPOLOGY, "--script", SCRIPT, "--format", "xml"], "--format"),
+        ([TOPOLOGY, "--script", SCRIPT, "--log", "--runs", "2"], "--log requires a single run"),
+        ([TOPOLOGY, "--script", SCRIPT, "--jobs", "2", "--spark", "local"], "choose one"),
+        ([TOPOLOGY, "--script", SCRIPT, "-o", SCRIPT], "is read by this run"),
         ([str(ROOT / "examples/triangle/topology.yaml"), "--script", SCRIPT], "found no `sites`"),
     ],
 )
@@ -73,24 +73,24 @@ def test_invalid_topology_is_rejected(
     old: str, new: str, message: str, tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     """A topology with errors such as MOM821 cannot be simulated."""
-    text = Path(ESTATE).read_text(encoding="utf-8")
+    text = Path(TOPOLOGY).read_text(encoding="utf-8")
     assert text.count(old) == 1
-    estate = tmp_path / "estate.yaml"
-    estate.write_text(text.replace(old, new))
-    assert main(["simulate", str(estate), "--script", SCRIPT]) == 2
+    topology = tmp_path / "estate.yaml"
+    topology.write_text(text.replace(old, new))
+    assert main(["simulate", str(topology), "--script", SCRIPT]) == 2
     assert message in capsys.readouterr().err
 
 
 def test_undeclared_topics_give_a_warning(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     script = tmp_path / "script.txt"
     script.write_text("Subscriber subscriber0 Subscribe new\nPublisher publisher3 Publish 1 Ontopic new Interval 0\n")
-    assert main(["simulate", ESTATE, "--script", str(script)]) == 0
+    assert main(["simulate", TOPOLOGY, "--script", str(script)]) == 0
     streams = capsys.readouterr()
     assert "subscriber0 subscribes to new and publisher3 publishes new" in streams.err
 
 
 def test_a_log(capsys: pytest.CaptureFixture[str]) -> None:
-    assert main(["simulate", ESTATE, "--script", SCRIPT, "--log", "-f", "json"]) == 0
+    assert main(["simulate", TOPOLOGY, "--script", SCRIPT, "--log", "-f", "json"]) == 0
     (outcome,) = json.loads(capsys.readouterr().out)["policies"].values()
     lines = [line for _, line in outcome["log"]]
     assert lines[:2] == ["subscriber0 → broker0: subscriber0 subscribes to /p00-0", "broker0 crashes"]
@@ -99,7 +99,7 @@ def test_a_log(capsys: pytest.CaptureFixture[str]) -> None:
 
 def test_a_plot_is_the_same_svg_each_time(tmp_path: Path) -> None:
     for name in ("one.svg", "two.svg"):
-        arguments = [ESTATE, "--script", SCRIPT, "--all", "--plot", str(tmp_path / name), "-o", str(tmp_path / "out")]
+        arguments = [TOPOLOGY, "--script", SCRIPT, "--all", "--plot", str(tmp_path / name), "-o", str(tmp_path / "out")]
         assert main(["simulate", *arguments]) == 0
     assert (tmp_path / "one.svg").read_bytes() == (tmp_path / "two.svg").read_bytes()
     root = ElementTree.parse(tmp_path / "one.svg").getroot()
@@ -118,7 +118,7 @@ def test_without_the_extra(package: str, message: str, tmp_path: Path) -> None:
         f"        if name.split('.')[0] == {package!r}: raise ModuleNotFoundError(name)\n"
         "sys.meta_path.insert(0, Nothing())\n"
         "from momlint.cli import main\n"
-        f"sys.exit(main(['simulate', {ESTATE!r}, '--script', {SCRIPT!r}, '--plot', {str(tmp_path / 'x.svg')!r}]))\n"
+        f"sys.exit(main(['simulate', {TOPOLOGY!r}, '--script', {SCRIPT!r}, '--plot', {str(tmp_path / 'x.svg')!r}]))\n"
     )
     done = subprocess.run([sys.executable, "-c", program], capture_output=True, text=True, check=False, timeout=60)
     assert done.returncode == 2

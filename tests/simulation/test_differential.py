@@ -13,10 +13,10 @@ from momlint.simulation.outcomes import Outcome
 from momlint.simulation.running import Run, run
 from momlint.simulation.steps import Publish, Step, Subscribe, Wait
 from tests.budget import ALL, examples
-from tests.delivery.reading import findings_of
-from tests.delivery.simulator import World
-from tests.delivery.test_starvation import worlds, written
 from tests.simulation.designs import setting, with_policy
+from tests.sites.reading import findings_of
+from tests.sites.simulator import World
+from tests.sites.test_starvation import worlds, written
 
 LINE = 1
 #: Milliseconds after which every subscription is known.
@@ -137,7 +137,7 @@ def test_each_disabled_safeguard_causes_a_fault(changes: dict[str, object], expe
     for _ in range(600 if ALL else 300):
         count = random.randint(1, 3)
         parents = (-1, *(random.randrange(site) for site in range(1, count)))
-        from tests.delivery.simulator import Member
+        from tests.sites.simulator import Member
 
         members = (
             Member("p", random.randrange(count), ("A", "B"), ()),

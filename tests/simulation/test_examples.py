@@ -45,7 +45,9 @@ WANTED = {
         "subscriber333": 45,
     },
 }
-ESTATES = [(f"{size}-sites-{number}", name) for size in ("three", "six") for number, name in enumerate(WANTED, start=1)]
+TOPOLOGIES = [
+    (f"{size}-sites-{number}", name) for size in ("three", "six") for number, name in enumerate(WANTED, start=1)
+]
 
 
 def simulated(capsys: pytest.CaptureFixture[str], *arguments: str) -> dict:
@@ -53,15 +55,15 @@ def simulated(capsys: pytest.CaptureFixture[str], *arguments: str) -> dict:
     return json.loads(capsys.readouterr().out)["policies"]
 
 
-@pytest.mark.parametrize("estate", ["crash", *(estate for estate, _ in ESTATES)])
-def test_examples_have_no_findings(estate: str, capsys: pytest.CaptureFixture[str]) -> None:
-    assert main(["check", f"{REPORT}/{estate}.yaml", "--format", "json"]) == 0
+@pytest.mark.parametrize("topology", ["crash", *(topology for topology, _ in TOPOLOGIES)])
+def test_examples_have_no_findings(topology: str, capsys: pytest.CaptureFixture[str]) -> None:
+    assert main(["check", f"{REPORT}/{topology}.yaml", "--format", "json"]) == 0
     assert json.loads(capsys.readouterr().out)["findings"] == []
 
 
-@pytest.mark.parametrize(("estate", "script"), ESTATES)
-def test_every_policy_delivers_all_events(estate: str, script: str, capsys: pytest.CaptureFixture[str]) -> None:
-    policies = simulated(capsys, f"{REPORT}/{estate}.yaml", "--script", f"{REPORT}/{script}.txt", "--all")
+@pytest.mark.parametrize(("topology", "script"), TOPOLOGIES)
+def test_every_policy_delivers_all_events(topology: str, script: str, capsys: pytest.CaptureFixture[str]) -> None:
+    policies = simulated(capsys, f"{REPORT}/{topology}.yaml", "--script", f"{REPORT}/{script}.txt", "--all")
     assert tuple(policies) == POLICIES
     for name, outcome in policies.items():
         assert {who: len(got) for who, got in outcome["deliveries"].items()} == WANTED[script], name
@@ -150,9 +152,9 @@ def test_spread_of_many_seeds(capsys: pytest.CaptureFixture[str]) -> None:
     assert outcome["last_delivery_ms"]["least"] < outcome["last_delivery_ms"]["most"]
 
 
-def trial(estate: str, script: str, measured: Callable[[Outcome], float]) -> dict[str, float]:
+def trial(topology: str, script: str, measured: Callable[[Outcome], float]) -> dict[str, float]:
     """Return the median of a metric over nine runs for each policy."""
-    of = setting((REPORT / f"{estate}.yaml").read_text(encoding="utf-8"), Costs())
+    of = setting((REPORT / f"{topology}.yaml").read_text(encoding="utf-8"), Costs())
     lines = read((REPORT / f"{script}.txt").read_text(encoding="utf-8"), of)
     assert not lines.problems
     return {

@@ -11,7 +11,7 @@ from xml.etree import ElementTree
 import networkx as nx
 import pytest
 
-from momlint.access import Access
+from momlint.base.access import Access
 from momlint.cli import main
 from momlint.inputs.opening import open_bytes
 from momlint.simulation.faults import Element, Incident, read_faults
@@ -30,7 +30,7 @@ DETOUR = (0, 1, 5, 4, 2)
 
 
 def topology(text: str | bytes) -> Topology:
-    (loaded,) = open_bytes(text.encode() if isinstance(text, str) else text, "it.yaml", Access(None)).estates
+    (loaded,) = open_bytes(text.encode() if isinstance(text, str) else text, "it.yaml", Access(None)).topologies
     return topology_of(loaded, colours=True)
 
 
@@ -146,7 +146,7 @@ def test_after_the_largest_sequence_number(wrap: str, unknown: list[int]) -> Non
     assert [n for n, one in enumerate(outcome.converged, 1) if one.all_agree is None] == unknown
 
 
-def random_estate(seed: int) -> tuple[str, list[tuple[int, int, int]]]:
+def random_topology(seed: int) -> tuple[str, list[tuple[int, int, int]]]:
     """Generate a connected topology of 4 to 8 brokers with traffic between all pairs. Return its text and links."""
     random = Random(seed)
     n = random.randint(4, 8)
@@ -173,7 +173,7 @@ def test_converged_paths_follow_the_planned_tables(first: int) -> None:
     OSPF computes the same paths, because both break ties by broker order.
     """
     for seed in range(first, first + 20):
-        text, costed = random_estate(seed)
+        text, costed = random_topology(seed)
         of = topology(text)
         link = Random(seed).randrange(len(costed))
         faults = [
@@ -205,7 +205,7 @@ def test_converged_paths_follow_the_planned_tables(first: int) -> None:
 @pytest.mark.parametrize("seed", range(30 if ALL else 10))
 def test_all_brokers_eventually_agree(seed: int) -> None:
     """Brokers converge after several random failures and recoveries, even with 10% packet loss."""
-    text, costed = random_estate(seed)
+    text, costed = random_topology(seed)
     of = topology(text.replace("rate_bits: 1000000", "rate_bits: 1000000, loss: 0.1"))
     random = Random(seed)
     faults = []
@@ -227,7 +227,7 @@ def test_all_brokers_eventually_agree(seed: int) -> None:
 def test_shortest_hops_match_the_planner() -> None:
     """The routers compute the same next hops as the planner for every single link failure."""
     for seed in range(20):
-        of = topology(random_estate(seed)[0])
+        of = topology(random_topology(seed)[0])
         for colour in of.colours:
             assert shortest_hops(of, colour.down) == colour.hops
 
@@ -235,7 +235,7 @@ def test_shortest_hops_match_the_planner() -> None:
 def test_layers_avoid_their_safe_elements() -> None:
     """Each layer connects all brokers without using its safe links or transiting its safe brokers."""
     for seed in range(20):
-        text, costed = random_estate(seed)
+        text, costed = random_topology(seed)
         of = topology(text)
         layers = layers_of(of, 6)
         graph = nx.Graph((a, b) for a, b, _ in costed)
@@ -337,10 +337,10 @@ def test_invalid_topology_is_rejected(
 ) -> None:
     text = SIX.read_text(encoding="utf-8")
     assert text.count(old) == 1
-    estate = tmp_path / "estate.yaml"
-    estate.write_text(text.replace(old, new))
+    topology = tmp_path / "estate.yaml"
+    topology.write_text(text.replace(old, new))
     script = str(SIX.parent / "short-outage.txt")
-    assert main(["simulate", str(estate), "--failures", script]) == 2
+    assert main(["simulate", str(topology), "--failures", script]) == 2
     assert message in capsys.readouterr().err
 
 
@@ -367,12 +367,12 @@ def test_invalid_topology_is_rejected(
 def test_a_faulty_section_is_a_finding(
     old: str, new: str, place: str, message: str, tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    estate = tmp_path / "estate.yaml"
-    estate.write_text(SIX.read_text(encoding="utf-8").replace(old, new))
-    assert main(["check", str(estate), "-f", "concise"]) == 1
+    topology = tmp_path / "estate.yaml"
+    topology.write_text(SIX.read_text(encoding="utf-8").replace(old, new))
+    assert main(["check", str(topology), "-f", "concise"]) == 1
     printed = capsys.readouterr().out
     assert message in printed
-    assert f"{estate}:{place}" in printed
+    assert f"{topology}:{place}" in printed
 
 
 def test_the_section_is_declared_once(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
@@ -396,12 +396,12 @@ def test_topic_is_not_reported_if_topics_are_unknown(
     beside: str, tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     """Traffic topics are not checked after a broken include or an invalid topic, or in a bridged topology."""
-    estate = tmp_path / "topology.yaml"
+    topology = tmp_path / "topology.yaml"
     (tmp_path / "more.yaml").write_text("topics: {data: [\n")
-    estate.write_text(
+    topology.write_text(
         "momlint: 1\nbrokers: {1: , 2: }\nlinks: [{between: [1, 2]}]\nsimulation: {traffic: [{topic: data}]}\n" + beside
     )
-    main(["check", str(estate), "-f", "concise"])
+    main(["check", str(topology), "-f", "concise"])
     assert "topic `data`" not in capsys.readouterr().out
 
 

@@ -8,7 +8,7 @@ from momlint.simulation.outcomes import Outcome
 from momlint.simulation.running import run
 from tests.simulation.designs import script, setting, with_policy
 
-ESTATE = """\
+TOPOLOGY = """\
 momlint: 1
 sites:
   s1: {brokers: [b1]}
@@ -29,8 +29,8 @@ TRAP = SUBSCRIBED + (
 )
 
 
-def ran(text: str, *, estate: str = ESTATE, policy: str = "", **changes: object) -> Outcome:
-    of = setting(estate)
+def ran(text: str, *, topology: str = TOPOLOGY, policy: str = "", **changes: object) -> Outcome:
+    of = setting(topology)
     of = with_policy(of, **changes) if changes else of
     steps, problems = script(text, of)
     assert not problems
@@ -78,13 +78,15 @@ def test_filtering_sends_only_towards_subscribers() -> None:
 
 def test_filtered_event_blocks_fifo_subscriber() -> None:
     """A1 A2 B3 A4 filtered: with the publisher's numbers the subscriber of A waits for 3 forever."""
-    estate = ESTATE.replace("routing: flooding, order: none", "routing: filtering, order: fifo, numbering: publisher")
+    topology = TOPOLOGY.replace(
+        "routing: flooding, order: none", "routing: filtering, order: fifo, numbering: publisher"
+    )
     # near is at the publisher's site, which sees B3; a subscriber at s1 does not.
-    estate = estate.replace("near: {site: s2", "near: {site: s1").replace("far: {site: s3", "far: {site: s2")
-    outcome = ran(TRAP, estate=estate)
+    topology = topology.replace("near: {site: s2", "near: {site: s1").replace("far: {site: s3", "far: {site: s2")
+    outcome = ran(TRAP, topology=topology)
     assert [name for name, _ in got(outcome, "near")] == ["A1", "A2"]
     assert [(one.subscriber, one.event.number) for one in outcome.lost] == [("near", 4)]
-    fixed = ran(TRAP, estate=estate.replace("numbering: publisher", "numbering: link"))
+    fixed = ran(TRAP, topology=topology.replace("numbering: publisher", "numbering: link"))
     assert [name for name, _ in got(fixed, "near")] == ["A1", "A2", "A4"]
     assert fixed.lost == []
 
@@ -118,7 +120,9 @@ def test_unsubscribe_stops_delivery() -> None:
         assert (outcome.lost, outcome.missed) == ([], [])
 
 
-THREE = ESTATE.replace("[b1]", "[b1, b11, b111]").replace("[b2]", "[b2, b22, b222]").replace("[b3]", "[b3, b33, b333]")
+THREE = (
+    TOPOLOGY.replace("[b1]", "[b1, b11, b111]").replace("[b2]", "[b2, b22, b222]").replace("[b3]", "[b3, b33, b333]")
+)
 
 
 def test_crash_delays_delivery_by_the_suspicion_timeout() -> None:
@@ -127,7 +131,7 @@ def test_crash_delays_delivery_by_the_suspicion_timeout() -> None:
     The retransmission takes 0.5, processing and replication 1.5, and delivery 0.5.
     """
     outcome = ran(
-        SUBSCRIBED + "Crash b2\nPublisher p Publish 1 Ontopic A Interval 0\nWait 5000\nStatus\n", estate=THREE
+        SUBSCRIBED + "Crash b2\nPublisher p Publish 1 Ontopic A Interval 0\nWait 5000\nStatus\n", topology=THREE
     )
     assert got(outcome, "near") == [("A1", 1503.5)]
     ((_, states),) = outcome.statuses
@@ -142,7 +146,7 @@ def test_slow_broker_becomes_a_standby() -> None:
         f"{SUBSCRIBED}Freeze b2\nPublisher p Publish 1 Ontopic A Interval 0\nWait 600\nStatus\nUnfreeze b2\n"
         "Wait 1000\nStatus\n"
     )
-    outcome = ran(text, estate=THREE)
+    outcome = ran(text, topology=THREE)
     (_, before), (_, after) = outcome.statuses
     assert (before["b2"], before["b22"]) == ("suspected, frozen", "active")
     assert (after["b2"], after["b22"]) == ("standby", "active")
@@ -155,7 +159,7 @@ def test_broker_marked_dead_becomes_a_standby_on_return() -> None:
         f"{SUBSCRIBED}Freeze b2\nPublisher p Publish 1 Ontopic A Interval 0\nWait 4000\nStatus\nUnfreeze b2\n"
         "Wait 1000\nStatus\n"
     )
-    outcome = ran(text, estate=THREE)
+    outcome = ran(text, topology=THREE)
     (_, before), (_, after) = outcome.statuses
     assert (before["b2"], after["b2"]) == ("dead, frozen", "standby")
     assert outcome.lost == []
@@ -164,7 +168,7 @@ def test_broker_marked_dead_becomes_a_standby_on_return() -> None:
 def test_dead_standby_is_skipped() -> None:
     """The publisher warns b22 at 1500 ms, gets no reply, and warns b222 at 2000."""
     text = f"{SUBSCRIBED}Crash b2\nCrash b22\nPublisher p Publish 1 Ontopic A Interval 0\n"
-    assert got(ran(text, estate=THREE), "near") == [("A1", 2003.5)]
+    assert got(ran(text, topology=THREE), "near") == [("A1", 2003.5)]
 
 
 def test_without_a_standby_events_are_lost_and_the_run_ends() -> None:

@@ -9,22 +9,22 @@ from random import Random
 import pytest
 from _pytest.mark import ParameterSet
 
-from momlint.access import Access
-from momlint.delivery.discipline import DeliveryAnalysis
-from momlint.delivery.explore import explore
-from momlint.delivery.queries import Violation
-from momlint.delivery.replay import replay
-from momlint.discipline import Request
+from momlint.analysers.interface import Request
+from momlint.analysers.sites.analyser import DeliveryAnalysis
+from momlint.analysers.sites.explore import explore
+from momlint.analysers.sites.queries import Violation
+from momlint.analysers.sites.replay import replay
+from momlint.base.access import Access
 from momlint.inputs.opening import open_bytes
 from momlint.simulation.designs import Costs, Setting
 from momlint.simulation.running import Run
 from momlint.simulation.steps import Publish, Step, Subscribe, Wait
 from momlint.simulation.wire import event_key
-from tests.delivery.reading import findings_of
-from tests.delivery.test_takeovers import world_of
 from tests.simulation.designs import setting
 from tests.simulation.random_failures import run_with_failures, seen_in, unsettled
 from tests.simulation.trace_driver import follow
+from tests.sites.reading import findings_of
+from tests.sites.test_takeovers import world_of
 
 RULES = Path(__file__).parents[1] / "rules"
 #: Timings in which only the hops between sites take time.
@@ -41,7 +41,7 @@ def cases(*codes: str) -> list[ParameterSet]:
 
 def violations(text: str) -> list[Violation]:
     """Return the violations that the bounded check finds in a topology."""
-    (loaded,) = open_bytes(text.encode(), "sites.yaml", Access(None), lambda _: None).estates
+    (loaded,) = open_bytes(text.encode(), "sites.yaml", Access(None), lambda _: None).topologies
     return DeliveryAnalysis(loaded, Request(lambda code: True)).case.violations()
 
 

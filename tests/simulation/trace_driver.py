@@ -13,9 +13,9 @@ from collections import defaultdict
 from collections.abc import Callable, Iterable
 from functools import partial
 
-from momlint.delivery.form import Client, Site
-from momlint.delivery.paths import tree_of
-from momlint.delivery.world import CLIENT, Counterexample, Step, World
+from momlint.analysers.sites.form import Client, Site
+from momlint.analysers.sites.paths import tree_of
+from momlint.analysers.sites.world import CLIENT, Counterexample, Step, World
 from momlint.findings import Place
 from momlint.simulation.brokers import BrokerNode
 from momlint.simulation.clients import ClientNode

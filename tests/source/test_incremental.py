@@ -17,7 +17,7 @@ from tests.source.reading import read
 
 LIMITS = ReadingLimits(depth=12, alias_nodes=2_000, merged_entries=200)
 
-ESTATE = """\
+TOPOLOGY = """\
 # a comment
 momlint: 1
 brokers:
@@ -89,7 +89,7 @@ d:
 """
 DOCUMENTS = (
     "# head\n"
-    + ESTATE
+    + TOPOLOGY
     + "---\n"
     + TIED
     + "...\n# between\n---\na: 1\nb:\n  - c\n  - d\n--- # last\n- e\n-\n- f: 1\n  g:\n"
@@ -214,7 +214,7 @@ def nodes(source: Source) -> set[int]:
 def a_text(rng: random.Random) -> str:
     kind = rng.randrange(6)
     if kind < 3:
-        text = (ESTATE, TIED, DOCUMENTS)[kind]
+        text = (TOPOLOGY, TIED, DOCUMENTS)[kind]
         return text.replace("\n", "\r\n") if rng.random() < 0.1 else text
     return generate(rng.randrange(1 << 32)).text
 
@@ -234,7 +234,7 @@ def test_more_random_edits() -> None:
     assert sum(session(rng, a_text(rng), 25) for _ in range(150)) > 400
 
 
-#: Edits of `ESTATE`, each with the text that must be reparsed.
+#: Edits of `TOPOLOGY`, each with the text that must be reparsed.
 PARTS = [
     pytest.param(
         "to: 3, via: 2",
@@ -268,8 +268,8 @@ def test_only_the_edited_entries_are_reparsed(
     def whole(*_: object) -> list[Region]:
         raise AssertionError("it is read whole")
 
-    assert ESTATE.count(old) == 1
-    before, text = read(ESTATE), ESTATE.replace(old, new)
+    assert TOPOLOGY.count(old) == 1
+    before, text = read(TOPOLOGY), TOPOLOGY.replace(old, new)
     as_whole = shape(read(text))
     monkeypatch.setattr(incremental, "compose_part", noted)
     monkeypatch.setattr(reader, "compose", whole)
@@ -317,8 +317,8 @@ def test_non_local_edits_match_a_full_parse(text: str, old: str, new: str) -> No
 
 
 def test_reader_cache_reuses_and_evicts_sources() -> None:
-    readings = Readings(most=3 * len(ESTATE))
-    data = ESTATE.encode()
+    readings = Readings(most=3 * len(TOPOLOGY))
+    data = TOPOLOGY.encode()
     first = readings(data, "a.yaml")
     assert readings(data, "a.yaml") is first
     broken = readings(data + b"x: [", "a.yaml")

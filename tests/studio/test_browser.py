@@ -236,7 +236,7 @@ def test_brokers_links_and_topics_are_changed_by_form(browser: Browser, file: Pa
     assert len(find(browser, ".cable")) == 2
 
 
-RELAYED = """\
+BRIDGED = """\
 momlint: 1
 name: bridged
 routing: {protocol: relay}
@@ -265,7 +265,7 @@ def write(browser: Browser, words: str, links: int) -> None:
 
 
 def test_filters_and_subscriptions_are_changed_by_form(browser: Browser, file: Path) -> None:
-    write(browser, RELAYED, 2)
+    write(browser, BRIDGED, 2)
     click(browser, '[data-link="0"] .hit')
     details(browser, "Change link")
     put(browser, "#filters [data-filter=filter]", "plant/a")
@@ -280,7 +280,7 @@ def test_filters_and_subscriptions_are_changed_by_form(browser: Browser, file: P
     says(browser, "Subscription plant/b at hub changed.")
     find(browser, "#save")[0].click()
     says(browser, "Saved ")
-    wanted = RELAYED.replace(
+    wanted = BRIDGED.replace(
         '[{filter: "plant/#"}]}   # uplink', "[{filter: plant/a}, {filter: plant/b}], max_hops: 2}   # uplink"
     )
     assert file.read_text() == wanted.replace('{at: hub, filter: "plant/#"}', "{at: hub, filter: plant/b}")
@@ -291,7 +291,7 @@ def test_filters_and_subscriptions_are_changed_by_form(browser: Browser, file: P
 def test_bridged_links_fail_with_their_connection(browser: Browser, file: Path) -> None:
     write(
         browser,
-        RELAYED.replace(
+        BRIDGED.replace(
             "- {from: hub, to: cloud}",
             "- {from: hub, to: cloud, connection: wan}\n  - {from: cloud, to: hub, connection: wan}",
         ),

@@ -207,7 +207,7 @@ def test_a_topic(tmp_path: Path, name: str, told: dict[str, Any], changes: list[
     assert change(tmp_path, TEXT, "change-topic", old=name, name=name, **asked) == (f"Topic {name} changed.", wanted)
 
 
-RELAYED = """\
+BRIDGED = """\
 momlint: 1
 routing: {protocol: relay}
 brokers: {a: , b: , c: }
@@ -255,34 +255,34 @@ FILTERS = """\
     ],
 )  # fmt: skip
 def test_filters_of_a_link(tmp_path: Path, asked: Any, changes: list[tuple[str, str]]) -> None:
-    wanted = RELAYED
+    wanted = BRIDGED
     for old, new in changes:
         assert wanted.count(old) == 1, old
         wanted = wanted.replace(old, new)
     told = {**LINK, "name": "", "from": "a", "to": "b", "one_way": True, "connection": "", "max_hops": ""}
-    assert change(tmp_path, RELAYED, "change-link", old="a->b", filters=asked, **told)[1] == wanted
+    assert change(tmp_path, BRIDGED, "change-link", old="a->b", filters=asked, **told)[1] == wanted
 
 
 def test_limits_of_a_link(tmp_path: Path) -> None:
     told = {**LINK, "name": "up", "from": "b", "to": "c", "connection": "uplink", "max_hops": "2", "filters": None}
-    _, after = change(tmp_path, RELAYED, "change-link", old="b->c", **{**told, "one_way": False})
-    assert after == RELAYED.replace(
+    _, after = change(tmp_path, BRIDGED, "change-link", old="b->c", **{**told, "one_way": False})
+    assert after == BRIDGED.replace(
         '{from: b, to: c, topics: [{filter: "#"}]}', "{between: [b, c], connection: uplink, max_hops: 2, id: up}"
     )
 
 
 def test_subscriptions_and_publications(tmp_path: Path) -> None:
     asked = {"section": "subscriptions", "at": "b", "filter": "x/2"}
-    says, after = change(tmp_path, RELAYED, "add-interest", **asked)
-    assert (says, after) == ("Subscription x/2 at b added.", RELAYED + "  - {at: b, filter: x/2}\n")
-    _, after = change(tmp_path, RELAYED, "change-interest", number=1, **asked)
-    assert after == RELAYED.replace("filter: y/1", "filter: x/2")
-    _, after = change(tmp_path, RELAYED, "change-interest", number=0, **asked)
-    assert after == RELAYED.replace('{at: c, filter: "x/#"}', "{at: b, filter: x/2}")
-    _, after = change(tmp_path, RELAYED, "remove-interest", number=0, **asked)
-    assert after == RELAYED.replace('  - {at: c, filter: "x/#"}   # for the archive\n', "")
-    _, after = change(tmp_path, RELAYED, "add-interest", section="publications", at="a", filter="x/#")
-    assert after == RELAYED + 'publications:\n  - {at: a, filter: "x/#"}\n'
+    says, after = change(tmp_path, BRIDGED, "add-interest", **asked)
+    assert (says, after) == ("Subscription x/2 at b added.", BRIDGED + "  - {at: b, filter: x/2}\n")
+    _, after = change(tmp_path, BRIDGED, "change-interest", number=1, **asked)
+    assert after == BRIDGED.replace("filter: y/1", "filter: x/2")
+    _, after = change(tmp_path, BRIDGED, "change-interest", number=0, **asked)
+    assert after == BRIDGED.replace('{at: c, filter: "x/#"}', "{at: b, filter: x/2}")
+    _, after = change(tmp_path, BRIDGED, "remove-interest", number=0, **asked)
+    assert after == BRIDGED.replace('  - {at: c, filter: "x/#"}   # for the archive\n', "")
+    _, after = change(tmp_path, BRIDGED, "add-interest", section="publications", at="a", filter="x/#")
+    assert after == BRIDGED + 'publications:\n  - {at: a, filter: "x/#"}\n'
 
 
 def test_a_specification_is_removed_with_its_subject(tmp_path: Path) -> None:

@@ -6,9 +6,9 @@ from collections.abc import Callable
 
 import pytest
 
-from momlint.access import Access
+from momlint.analysers.routed.recovery.quoting import yaml_name
+from momlint.base.access import Access
 from momlint.inputs.opening import open_bytes
-from momlint.routed.recovery.quoting import yaml_name
 from momlint.source.patching import Unpatchable
 from momlint.studio.editing import Editing
 
@@ -36,7 +36,7 @@ FLOW = "momlint: 1\nbrokers: {a: , b: }\nlinks: [{between: [a, b]}]\n"
 
 
 def edited(text: str, change: Callable[[Editing], None]) -> str:
-    (loaded,) = open_bytes(text.encode(), "x.yaml", Access(None)).estates
+    (loaded,) = open_bytes(text.encode(), "x.yaml", Access(None)).topologies
     editing = Editing(loaded, lambda _: text.encode())
     change(editing)
     (data,) = editing.made().values()
@@ -129,6 +129,6 @@ def test_anchored_content_is_not_edited() -> None:
 def test_names_are_read_back_as_they_are(name: str) -> None:
     for text in (BLOCK, FLOW):
         after = edited(text, lambda one: one.add_broker(name, {"site": yaml_name(name)}))
-        (loaded,) = open_bytes(after.encode(), "x.yaml", Access(None)).estates
-        assert loaded.estate is not None
-        assert (loaded.estate.brokers[-1].id, loaded.estate.brokers[-1].site) == (name, name)
+        (loaded,) = open_bytes(after.encode(), "x.yaml", Access(None)).topologies
+        assert loaded.topology is not None
+        assert (loaded.topology.brokers[-1].id, loaded.topology.brokers[-1].site) == (name, name)

@@ -11,7 +11,7 @@ from typing import Any
 import pytest
 import yaml
 
-from momlint.access import Access
+from momlint.base.access import Access
 from momlint.inputs.opening import open_bytes
 from momlint.studio.editing import Editing
 from tests.budget import examples
@@ -68,7 +68,7 @@ simulation:
 
 
 def removed(text: str, kind: str, name: str) -> tuple[str, list[str]]:
-    (loaded,) = open_bytes(text.encode(), "x.yaml", Access(None)).estates
+    (loaded,) = open_bytes(text.encode(), "x.yaml", Access(None)).topologies
     editing = Editing(loaded, lambda _: text.encode())
     words = getattr(editing, f"remove_{kind}")(name)
     (data,) = editing.made().values()
@@ -238,7 +238,7 @@ def flow(value: Any) -> str:
     return str(value)
 
 
-def estate_of(rng: random.Random) -> dict[str, Any]:
+def topology_of(rng: random.Random) -> dict[str, Any]:
     names = [f"n{number}" for number in range(rng.randint(3, 6))]
     links, called = [], []
     for one in range(len(names)):
@@ -256,7 +256,7 @@ def estate_of(rng: random.Random) -> dict[str, Any]:
                     links.append({"id": f"l{len(links)}", "between": [tail, head]})
                     called.append(f"l{len(links) - 1}")
     some = lambda most: rng.sample(names, rng.randint(1, min(most, len(names))))  # noqa: E731
-    estate: dict[str, Any] = {
+    topology: dict[str, Any] = {
         "momlint": 1,
         "brokers": {name: rng.choice([{}, {"site": "s"}]) for name in names},
         "links": links,
@@ -276,16 +276,16 @@ def estate_of(rng: random.Random) -> dict[str, Any]:
             rows[name].append(row)
     tables = {name: {hop: some(3) for hop in some(2)} for name in some(3)}
     takeover = {name: rng.choice([rng.choice(names), some(2)]) for name in some(3)}
-    estate["routing"] = {"protocol": "tables", "tables": tables}
-    estate["failures"] = {"colours": colours, "recovery": rows, "takeover": takeover}
-    return estate
+    topology["routing"] = {"protocol": "tables", "tables": tables}
+    topology["failures"] = {"colours": colours, "recovery": rows, "takeover": takeover}
+    return topology
 
 
-def oracle(estate: dict[str, Any], kind: str, name: str) -> dict[str, Any]:
+def oracle(topology: dict[str, Any], kind: str, name: str) -> dict[str, Any]:
     """Return the topology without the element, following the documented removal rules."""
-    ends = [link.get("between") or [link["from"], link["to"]] for link in estate["links"]]
+    ends = [link.get("between") or [link["from"], link["to"]] for link in topology["links"]]
     calls = []
-    for link, (tail, head) in zip(estate["links"], ends, strict=True):
+    for link, (tail, head) in zip(topology["links"], ends, strict=True):
         if "id" in link:
             calls.append({link["id"], f"{tail}--{head}", f"{head}--{tail}"})
         elif "from" in link:
@@ -304,14 +304,14 @@ def oracle(estate: dict[str, Any], kind: str, name: str) -> dict[str, Any]:
         return frozenset([f"broker {item}"])
 
     lost = {f"link {number}" for number, one in enumerate(gone) if one} | ({f"broker {broker}"} if broker else set())
-    result = {**estate, "links": [link for link, one in zip(estate["links"], gone, strict=True) if not one]}
-    result["brokers"] = {key: value for key, value in estate["brokers"].items() if key != broker}
-    groups = estate["groups"]
+    result = {**topology, "links": [link for link, one in zip(topology["links"], gone, strict=True) if not one]}
+    result["brokers"] = {key: value for key, value in topology["brokers"].items() if key != broker}
+    groups = topology["groups"]
     result["groups"] = {
         key: kept for key, value in groups.items() if (kept := [one for one in value if not meant(one, {}) <= lost])
     }
     is_gone = {key for key in groups if key not in result["groups"]}
-    colours, before = {}, estate["failures"]["colours"]
+    colours, before = {}, topology["failures"]["colours"]
 
     def is_lost(item: str) -> bool:
         return item in is_gone or (item not in groups and meant(item, {}) <= lost)
@@ -329,7 +329,7 @@ def oracle(estate: dict[str, Any], kind: str, name: str) -> dict[str, Any]:
         colours[key] = [one for one in value if not is_lost(one)]
     away = set(before) - set(colours)
     rows = {}
-    for at, several in estate["failures"]["recovery"].items():
+    for at, several in topology["failures"]["recovery"].items():
         kept = []
         for row in several:
             key = "colours" if "colours" in row else "except"
@@ -340,12 +340,12 @@ def oracle(estate: dict[str, Any], kind: str, name: str) -> dict[str, Any]:
         if kept:
             rows[at] = kept
     takeover = {}
-    for failed, adopters in estate["failures"]["takeover"].items():
+    for failed, adopters in topology["failures"]["takeover"].items():
         left = [one for one in ([adopters] if isinstance(adopters, str) else adopters) if one != broker]
         if failed != broker and left:
             takeover[failed] = adopters if isinstance(adopters, str) else left
     tables = {}
-    for at, table in estate["routing"]["tables"].items():
+    for at, table in topology["routing"]["tables"].items():
         left = {
             hop: kept
             for hop, several in table.items()
@@ -355,7 +355,7 @@ def oracle(estate: dict[str, Any], kind: str, name: str) -> dict[str, Any]:
             tables[at] = left
     result["topics"] = {
         key: {side: [one for one in several if one != broker] for side, several in value.items()}
-        for key, value in estate["topics"].items()
+        for key, value in topology["topics"].items()
     }
     result["failures"] = {"colours": colours, "recovery": rows, "takeover": takeover}
     result["routing"] = {"protocol": "tables", "tables": tables}
@@ -380,18 +380,18 @@ def test_removal_agrees_with_the_oracle() -> None:
     tried = 0
     for seed in range(examples(300)):
         rng = random.Random(seed)
-        estate = estate_of(rng)
-        text = dumped(estate, rng) + "\n"
-        assert bare(yaml.load(text, yaml.BaseLoader)) == bare(estate), text
-        (loaded,) = open_bytes(text.encode(), "x.yaml", Access(None)).estates
-        assert loaded.estate is not None
+        topology = topology_of(rng)
+        text = dumped(topology, rng) + "\n"
+        assert bare(yaml.load(text, yaml.BaseLoader)) == bare(topology), text
+        (loaded,) = open_bytes(text.encode(), "x.yaml", Access(None)).topologies
+        assert loaded.topology is not None
         kind = rng.choice(["broker", "link"])
-        names = [one.id for one in (loaded.estate.brokers if kind == "broker" else loaded.estate.links)]
+        names = [one.id for one in (loaded.topology.brokers if kind == "broker" else loaded.topology.links)]
         if len(names) < 2:
             continue
         name = rng.choice(names)
         after, _ = removed(text, kind, name)
-        wanted = bare(oracle(estate, kind, name))
+        wanted = bare(oracle(topology, kind, name))
         found = bare(yaml.load(after, yaml.BaseLoader))
         for section in ("brokers", "colours"):
             (wanted if section == "brokers" else wanted["failures"]).setdefault(section, {})
@@ -400,12 +400,12 @@ def test_removal_agrees_with_the_oracle() -> None:
     assert tried > examples(270)
 
 
-def _filled(estate: dict[str, Any]) -> dict[str, Any]:
+def _filled(topology: dict[str, Any]) -> dict[str, Any]:
     """Normalise empty colours and brokers, which may be a mapping, a list or null."""
-    failures = estate.get("failures", {})
-    brokers = {name: one or {} for name, one in estate.get("brokers", {}).items()}
+    failures = topology.get("failures", {})
+    brokers = {name: one or {} for name, one in topology.get("brokers", {}).items()}
     colours = {name: one or [] for name, one in (failures.get("colours") or {}).items()}
-    return {**estate, "brokers": brokers, "failures": {**failures, "colours": colours}}
+    return {**topology, "brokers": brokers, "failures": {**failures, "colours": colours}}
 
 
 @pytest.mark.parametrize("kind", ["broker", "link"])

@@ -79,9 +79,9 @@ def test_two_failures_at_once_without_recovery_rows(tmp_path: Path) -> None:
     text = LINE.replace("  - {between: [b, c]}\n", "  - {between: [b, c]}\n  - {between: [a, c]}\n")
     session = opened(tmp_path, text)
     session.suppose(ask(session, links=["a--b", "a--c"], brokers=[]))
-    (estate,) = session.data()["estates"]
-    state = next(n for n, one in enumerate(estate["states"]) if sorted(one["links"]) == [0, 2])
-    (pair,) = [pair for pair in estate["pairs"] if (pair[0], pair[1]) == (0, 2)]
+    (topology,) = session.data()["estates"]
+    state = next(n for n, one in enumerate(topology["states"]) if sorted(one["links"]) == [0, 2])
+    (pair,) = [pair for pair in topology["pairs"] if (pair[0], pair[1]) == (0, 2)]
     assert [other[1] for other in pair[5] if other[0] == state] == ["cut"]
     # The failure stays active after an edit, until its element is removed.
     session.change(ask(session, do="add-broker", name="d"))
@@ -123,10 +123,10 @@ def test_only_the_topology_files_of_a_folder_are_editable(tmp_path: Path) -> Non
     session = Session(str(tmp_path), Options(), inputs=[str(first), str(second), str(compose)])
     assert session.data()["studio"]["editable"] == [True, True, False]
     with pytest.raises(Refused, match="cannot edit broker configuration"):
-        session.change(ask(session, estate=2, do="add-broker", name="d"))
+        session.change(ask(session, topology=2, do="add-broker", name="d"))
     with pytest.raises(Refused, match="not part of the topology"):
         session.write(ask(session, file=str(compose), text=""))
-    session.change(ask(session, estate=1, do="change-broker", old="a", name="renamed"))
+    session.change(ask(session, topology=1, do="change-broker", old="a", name="renamed"))
     session.save(ask(session))
     assert first.read_text() == LINE
     assert "[renamed, b]" in second.read_text()

@@ -89,8 +89,8 @@ def test_standard_input_is_drawn(
     monkeypatch.setattr("sys.stdin", CheckerInput)
     out = tmp_path / "report.html"
     assert run("view", "-q", "-", "-o", str(out)) == 0
-    (estate,) = Page(out.read_text(encoding="utf-8")).data["estates"]
-    assert (estate["name"], json.dumps([one["id"] for one in estate["brokers"]])) == ("triangle", '["1", "2", "3"]')
+    (topology,) = Page(out.read_text(encoding="utf-8")).data["estates"]
+    assert (topology["name"], json.dumps([one["id"] for one in topology["brokers"]])) == ("triangle", '["1", "2", "3"]')
 
 
 def test_proof_coverage_lists_unused_lines(tmp_path: Path) -> None:
@@ -98,10 +98,10 @@ def test_proof_coverage_lists_unused_lines(tmp_path: Path) -> None:
     out = tmp_path / "page.html"
     assert run("view", "-q", "--coverage", TRIANGLE, "-o", str(out)) == 0
     data = Page(out.read_text(encoding="utf-8")).data
-    (estate,) = data["estates"]
-    ((name, *shares),) = estate["coverage"]["files"]
+    (topology,) = data["estates"]
+    ((name, *shares),) = topology["coverage"]["files"]
     assert shares == [[6, 12], [3, 3], [4, 4]]
-    places = [data["places"][at] for _, at in estate["coverage"]["idle"]]
+    places = [data["places"][at] for _, at in topology["coverage"]["idle"]]
     assert places == [[name, line] for line in (36, 37, 39, 41, 43, 44)]
     text = Path(TRIANGLE).read_text(encoding="utf-8").splitlines()
     assert [data["lines"][name][str(line)] for _, line in places] == [text[line - 1] for _, line in places]
@@ -110,5 +110,5 @@ def test_proof_coverage_lists_unused_lines(tmp_path: Path) -> None:
 def test_topologies_without_routes_have_no_coverage(tmp_path: Path) -> None:
     out = tmp_path / "page.html"
     assert run("view", "-q", "--coverage", str(ROOT / "examples" / "relayed" / "plant.yaml"), "-o", str(out)) == 0
-    (estate,) = Page(out.read_text(encoding="utf-8")).data["estates"]
-    assert "coverage" not in estate
+    (topology,) = Page(out.read_text(encoding="utf-8")).data["estates"]
+    assert "coverage" not in topology

@@ -51,8 +51,8 @@ def test_names_of_all_kinds_stay_text(tmp_path: Path) -> None:
     assert "img" not in names
     assert not [key for _, attributes in found.elements for key in attributes if key.startswith("on")]
     assert found.texts["title"] == [EVIL]
-    (estate,) = found.data["estates"]
-    assert [broker["id"] for broker in estate["brokers"]] == [EVIL, "b"]
+    (topology,) = found.data["estates"]
+    assert [broker["id"] for broker in topology["brokers"]] == [EVIL, "b"]
     assert found.data["findings"]
     assert EVIL in found.data["findings"][0]["topics"]
 
@@ -151,13 +151,13 @@ def test_each_duplicate_of_a_bridged_message_has_a_path(tmp_path: Path) -> None:
 def test_native_files_are_drawn_and_a_loop_is_shown() -> None:
     found = _page("bridges/north.conf", "bridges/south.conf")
     finding = _finding(found.data, "MOM801")
-    (estate,) = found.data["estates"]
-    names = [broker["id"] for broker in estate["brokers"]]
+    (topology,) = found.data["estates"]
+    names = [broker["id"] for broker in topology["brokers"]]
     assert sorted(names) == ["north", "south"]
     (walk,) = finding["show"]["walks"]
     assert walk[0] == walk[-1]
     assert {names[stop] for stop in walk} == {"north", "south"}
-    assert {fare[4][0] for fare in estate["pairs"]} == {"endless"}
+    assert {fare[4][0] for fare in topology["pairs"]} == {"endless"}
 
 
 def test_an_undelivered_bridged_message_is_marked_lost(tmp_path: Path) -> None:
@@ -176,8 +176,8 @@ def test_an_undelivered_bridged_message_is_marked_lost(tmp_path: Path) -> None:
     [("sites/report/three-sites-1.yaml", "sites", 3), ("clients/live-list.yaml", "none", 0)],
 )
 def test_other_kinds_of_topology_are_drawn_where_possible(name: str, kind: str, brokers: int) -> None:
-    (estate,) = _page(name).data["estates"]
-    assert (estate["kind"], len(estate["brokers"])) == (kind, brokers)
+    (topology,) = _page(name).data["estates"]
+    assert (topology["kind"], len(topology["brokers"])) == (kind, brokers)
 
 
 def test_included_files_are_drawn_once(tmp_path: Path) -> None:

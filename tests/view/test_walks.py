@@ -7,12 +7,12 @@ from pathlib import Path
 
 import pytest
 
-from momlint.access import Access
-from momlint.disciplines import complete
-from momlint.estate.load import LoadedEstate
+from momlint.analysers.registry import complete
+from momlint.analysers.routed.overlay.build import build
+from momlint.base.access import Access
 from momlint.inputs.opening import open_bytes
 from momlint.lint import Options
-from momlint.routed.overlay.build import build
+from momlint.topology.load import LoadedTopology
 from momlint.view import routed
 from momlint.view.form import Delivery, DrawOptions, Picture, Places, Way
 from momlint.view.gathering import gather
@@ -79,7 +79,7 @@ def test_an_undelivered_message_has_a_reason() -> None:
     assert pair.others[states["1--2"]].status == "cut"
 
 
-def _random_estate(seed: int) -> str:
+def _random_topology(seed: int) -> str:
     """Generate a small topology with wrong and missing routes, with or without colours."""
     rng = random.Random(seed)
     n = rng.randrange(3, 7)
@@ -134,27 +134,29 @@ def _random_estate(seed: int) -> str:
     return "\n".join(text) + "\n"
 
 
-def _loaded(data: bytes, name: str) -> LoadedEstate:
-    (loaded,) = open_bytes(data, name, Access(None), complete).estates
-    assert loaded.estate is not None, [one.message for one in loaded.problems]
+def _loaded(data: bytes, name: str) -> LoadedTopology:
+    (loaded,) = open_bytes(data, name, Access(None), complete).topologies
+    assert loaded.topology is not None, [one.message for one in loaded.problems]
     return loaded
 
 
-def _hold(loaded: LoadedEstate) -> dict[str, int]:
+def _hold(loaded: LoadedTopology) -> dict[str, int]:
     """Compare every outcome in the diagram with the oracle, and count the outcomes by status."""
-    estate = loaded.estate
-    assert estate is not None
+    topology = loaded.topology
+    assert topology is not None
     picture = routed.draw(loaded, (), Places())
     met: dict[str, int] = {}
-    colours = {colour.name: number for number, colour in enumerate(estate.colours)} if estate.colours_declared else {}
+    colours = (
+        {colour.name: number for number, colour in enumerate(topology.colours)} if topology.colours_declared else {}
+    )
     usual: dict[tuple[int, int], list[int]] = {}
     for number, state in enumerate(picture.states):
         if state.kind == "colour":
-            oracle, colour = Oracle(build(estate)[0]), colours[state.name]
-        elif estate.recovery_rows is not None:
-            oracle, colour = Oracle(build(estate)[0]), 0
+            oracle, colour = Oracle(build(topology)[0]), colours[state.name]
+        elif topology.recovery_rows is not None:
+            oracle, colour = Oracle(build(topology)[0]), 0
         else:
-            overlay = build(estate, None, [(state.links, state.brokers)])[0]
+            overlay = build(topology, None, [(state.links, state.brokers)])[0]
             oracle, colour = Oracle(overlay), overlay.colours - 1
         for pair in picture.pairs:
             fare: Delivery = pair.others.get(number, pair.usual)
@@ -193,7 +195,7 @@ def test_tracing_one_scenario_agrees_with_tracing_all() -> None:
     """Check that on-demand tracing and reused paths give the same results as a full diagram."""
     seen = 0
     for seed in range(examples(50)):
-        loaded, places = _loaded(_random_estate(seed).encode(), "random.yaml"), Places()
+        loaded, places = _loaded(_random_topology(seed).encode(), "random.yaml"), Places()
         whole = routed.draw(loaded, (), places)
         before = routed.draw(loaded, (), places, DrawOptions(None, 0))
         assert _fares(before, 0) == _fares(whole, 0)
@@ -215,13 +217,13 @@ def test_tracing_one_scenario_agrees_with_tracing_all() -> None:
 @pytest.mark.parametrize("name", EXAMPLES)
 def test_examples_agree_with_the_oracle(name: str) -> None:
     file = ROOT / "examples" / name
-    for loaded in open_bytes(file.read_bytes(), str(file), Access(None), complete).estates:
+    for loaded in open_bytes(file.read_bytes(), str(file), Access(None), complete).topologies:
         _hold(loaded)
 
 
 def test_random_topologies_agree_with_the_oracle() -> None:
     met: dict[str, int] = {}
     for seed in range(examples(150)):
-        for status, times in _hold(_loaded(_random_estate(seed).encode(), "random.yaml")).items():
+        for status, times in _hold(_loaded(_random_topology(seed).encode(), "random.yaml")).items():
             met[status] = met.get(status, 0) + times
     assert {status for status, times in met.items() if times > 50} == {"ok", "moved", "lost", "cut"}

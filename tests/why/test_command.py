@@ -90,8 +90,8 @@ def test_invalid_queries_are_usage_errors(run: Run, tmp_path: Path) -> None:  # 
     assert run("why", TRIANGLE, "--from", "1", "--to", "9").code == 2
     assert run("why", TRIANGLE, "--from", "1", "--to", "1").code == 2
     assert run("why", TRIANGLE, "--from", "1", "--to", "2", "--engine", "nusmv").code == 2
-    relayed = str(ROOT / "examples" / "relayed" / "plant.yaml")
-    ran = run("why", relayed, "--from", "north", "--to", "south")
+    bridged = str(ROOT / "examples" / "relayed" / "plant.yaml")
+    ran = run("why", bridged, "--from", "north", "--to", "south")
     assert ran.code == 2
     assert "needs --topic" in ran.err
 

@@ -11,8 +11,8 @@ import pytest
 
 from tests.budget import examples
 from tests.cli.conftest import Run, run  # noqa: F401
-from tests.why.estates import Mode, random_estate
 from tests.why.test_lines import MODES, answers
+from tests.why.topologies import Mode, random_topology
 
 ROOT = Path(__file__).parents[2]
 
@@ -22,23 +22,23 @@ def test_coverage_matches_why_for_all_pairs(run: Run, tmp_path: Path, mode: Mode
     rng = random.Random(f"coverage {mode}")
     schema = json.loads(run("schema", "--of", "report").out)
     for number in range(examples(20)):
-        estate = random_estate(rng, mode, 4)
+        topology = random_topology(rng, mode, 4)
         path = tmp_path / f"{number}.yaml"
-        path.write_text(estate.text())
+        path.write_text(topology.text())
         ran = run("check", "--coverage", "--format", "json", "--engine", "graph", str(path))
         report = json.loads(ran.out)
         jsonschema.validate(report, schema)
         (found,) = report["coverage"]
         named = {
-            (line.kind, line.span.start.line) for _, _, _, one in answers(estate) if one.arrives for line in one.lines
+            (line.kind, line.span.start.line) for _, _, _, one in answers(topology) if one.arrives for line in one.lines
         }
-        lines = estate.text().splitlines()
+        lines = topology.text().splitlines()
         rows = [index for index, line in enumerate(lines, 1) if line.startswith(("      - {to:", "        - "))]
         every = {("link", index) for index, line in enumerate(lines, 1) if line.startswith("  - {id: k")}
         every |= {("colour", index) for index, line in enumerate(lines, 1) if line.startswith("    c")}
         every |= {("row", index) for index in rows}
         idle = {(line["kind"], line["span"]["start"]["line"]) for line in found["uncovered"]}
-        assert idle == every - named, estate.text()
+        assert idle == every - named, topology.text()
         (file,) = found["files"]
         for kind in ("row", "link", "colour"):
             whole = {one for one in every if one[0] == kind}

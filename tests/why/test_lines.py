@@ -9,39 +9,39 @@ from collections.abc import Iterator
 
 import pytest
 
-from momlint.access import Access
-from momlint.estate.load import LoadedEstate
+from momlint.analysers.routed.overlay import build_overlay
+from momlint.analysers.routed.why.answers import Answer, answer
+from momlint.analysers.routed.why.lines import Line
+from momlint.analysers.routed.why.question import Question
+from momlint.base.access import Access
 from momlint.inputs.opening import open_bytes
-from momlint.routed.overlay import build_overlay
-from momlint.routed.why.answers import Answer, answer
-from momlint.routed.why.lines import Line
-from momlint.routed.why.question import Question
+from momlint.topology.load import LoadedTopology
 from tests.budget import examples
-from tests.why.estates import Estate, Mode, random_estate
+from tests.why.topologies import Mode, Topology, random_topology
 
 MODES: tuple[Mode, ...] = ("recovery", "tables", "links", "both")
 
 
-def loaded_of(estate: Estate) -> LoadedEstate:
-    (loaded,) = open_bytes(estate.text().encode(), "a.yaml", Access.of("a.yaml")).estates
-    assert loaded.estate is not None
-    assert not loaded.problems, (estate.text(), loaded.problems)
+def loaded_of(topology: Topology) -> LoadedTopology:
+    (loaded,) = open_bytes(topology.text().encode(), "a.yaml", Access.of("a.yaml")).topologies
+    assert loaded.topology is not None
+    assert not loaded.problems, (topology.text(), loaded.problems)
     return loaded
 
 
-def answers(estate: Estate, engine: str = "graph") -> Iterator[tuple[int, int, int, Answer]]:
-    loaded = loaded_of(estate)
-    assert loaded.estate is not None
-    overlay = build_overlay(loaded.estate)
-    for colour in range(len(estate.colours)):
-        for source, dest in itertools.permutations(range(estate.n), 2):
-            question = Question(loaded.estate, overlay, colour, source, dest)
+def answers(topology: Topology, engine: str = "graph") -> Iterator[tuple[int, int, int, Answer]]:
+    loaded = loaded_of(topology)
+    assert loaded.topology is not None
+    overlay = build_overlay(loaded.topology)
+    for colour in range(len(topology.colours)):
+        for source, dest in itertools.permutations(range(topology.n), 2):
+            question = Question(loaded.topology, overlay, colour, source, dest)
             yield source, dest, colour, answer(loaded, question, engine, 60)  # type: ignore[arg-type]
 
 
-def place_of(estate: Estate, line: Line) -> tuple[str, int]:
+def place_of(topology: Topology, line: Line) -> tuple[str, int]:
     """Parse the source line and return its kind (route, link or colour) and index."""
-    lines = estate.text().splitlines()
+    lines = topology.text().splitlines()
     text = lines[line.span.start.line - 1]
     if line.kind == "link":
         found = re.search(r"id: k([0-9]+),", text)
@@ -51,95 +51,106 @@ def place_of(estate: Estate, line: Line) -> tuple[str, int]:
         return "colour", int(text.strip().partition(":")[0][1:])
     above = lines[: line.span.start.line]
     at = next(int(one.strip()[:-1]) for one in reversed(above) if re.fullmatch(r"    [0-9]+:", one))
-    if estate.mode == "recovery":
+    if topology.mode == "recovery":
         found = re.fullmatch(r"      - \{to: ([0-9]), via: ([0-9]), colours: \[(.*)\]\}", text)
         assert found is not None
         wanted = (at, int(found[1]), int(found[2]), [int(one[1:]) for one in found[3].split(", ")])
     else:
         via = next(int(one.strip()[:-1]) for one in reversed(above) if re.fullmatch(r"      [0-9]+:", one))
         wanted = (at, int(text.strip()[2:]), via, None)
-    for number, row in enumerate(estate.rows):
+    for number, row in enumerate(topology.rows):
         if row is not None and (row.at, row.to, row.via, row.colours) == wanted:
             return "row", number
     raise AssertionError(line)
 
 
-def check_pass(estate: Estate, source: int, dest: int, colour: int, found: Answer) -> None:
-    reported = {place_of(estate, line) for line in found.lines}
+def check_pass(topology: Topology, source: int, dest: int, colour: int, found: Answer) -> None:
+    reported = {place_of(topology, line) for line in found.lines}
     assert ("colour", colour) in reported
-    for kind, items, changes in (("row", estate.rows, estate.row_changes), ("link", estate.links, estate.link_changes)):
+    for kind, items, changes in (
+        ("row", topology.rows, topology.row_changes),
+        ("link", topology.links, topology.link_changes),
+    ):
         for number in range(len(items)):
             verdicts = [one.arrives(source, dest, colour) for one in changes(number)]
-            what = (estate.text(), source, dest, colour, kind, number)
+            what = (topology.text(), source, dest, colour, kind, number)
             assert ((kind, number) in reported) == (not all(verdicts)), what
     for group in found.either:
         assert len(group) > 1
-        without = [place_of(estate, line)[1] for line in group]
-        one = random_copy(estate)
+        without = [place_of(topology, line)[1] for line in group]
+        one = random_copy(topology)
         for number in without:
             one.links[number] = None
         assert not one.arrives(source, dest, colour)
         assert not reported & {("link", number) for number in without}
 
 
-def random_copy(estate: Estate) -> Estate:
-    return Estate(estate.n, estate.mode, list(estate.links), list(estate.rows), list(estate.colours), estate.stubs)
+def random_copy(topology: Topology) -> Topology:
+    return Topology(
+        topology.n, topology.mode, list(topology.links), list(topology.rows), list(topology.colours), topology.stubs
+    )
 
 
-def check_failure(estate: Estate, source: int, dest: int, colour: int, found: Answer) -> None:
+def check_failure(topology: Topology, source: int, dest: int, colour: int, found: Answer) -> None:
     way = [int(one) for one in found.way]
     kinds = [line.kind for line in found.lines]
     assert found.lines
     if "colour" in kinds or "new-link" in kinds:
-        assert not estate.connected(source, dest, colour)
+        assert not topology.connected(source, dest, colour)
         if "new-link" not in kinds:
-            assert estate.connected(source, dest, None)
+            assert topology.connected(source, dest, None)
         return
     # Applying the suggested next hops must deliver the message.
     hops = dict(itertools.pairwise(way))
     changed = {int(line.name.split()[-3]) for line in found.lines}
-    assert estate.arrives(source, dest, colour, {at: hops[at] for at in changed})
+    assert topology.arrives(source, dest, colour, {at: hops[at] for at in changed})
     for line in found.lines:
         if line.kind == "row":
-            kind, number = place_of(estate, line)
-            row = estate.rows[number]
+            kind, number = place_of(topology, line)
+            row = topology.rows[number]
             assert row is not None
             assert (kind, row.at in changed, row.to) == ("row", True, dest)
     # No smaller set of changes may deliver it.
-    others = [one for one in range(estate.n) if one != dest]
+    others = [one for one in range(topology.n) if one != dest]
     for size in range(len(changed)):
         for places in itertools.combinations(others, size):
-            for vias in itertools.product(range(estate.n), repeat=size):
+            for vias in itertools.product(range(topology.n), repeat=size):
                 instead = dict(zip(places, vias, strict=True))
-                assert not estate.arrives(source, dest, colour, instead), (estate.text(), source, dest, colour, instead)
+                assert not topology.arrives(source, dest, colour, instead), (
+                    topology.text(),
+                    source,
+                    dest,
+                    colour,
+                    instead,
+                )
 
 
-def check_estates(rng: random.Random, mode: Mode, number: int, most: int) -> None:
+def check_topologies(rng: random.Random, mode: Mode, number: int, most: int) -> None:
     verdicts = {True: 0, False: 0}
     for _ in range(number):
-        estate = random_estate(rng, mode, most)
-        for source, dest, colour, found in answers(estate):
-            assert found.arrives == estate.arrives(source, dest, colour), (estate.text(), source, dest, colour)
+        topology = random_topology(rng, mode, most)
+        for source, dest, colour, found in answers(topology):
+            assert found.arrives == topology.arrives(source, dest, colour), (topology.text(), source, dest, colour)
             verdicts[found.arrives] += 1
-            (check_pass if found.arrives else check_failure)(estate, source, dest, colour, found)
+            (check_pass if found.arrives else check_failure)(topology, source, dest, colour, found)
     assert min(verdicts.values()) > number
 
 
 @pytest.mark.parametrize("mode", MODES)
 def test_line_is_listed_if_changing_it_can_stop_delivery(mode: Mode) -> None:
-    check_estates(random.Random(f"small {mode}"), mode, examples(30), 3)
+    check_topologies(random.Random(f"small {mode}"), mode, examples(30), 3)
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("mode", MODES)
 def test_line_is_listed_if_changing_it_can_stop_delivery_in_larger_topologies(mode: Mode) -> None:
-    check_estates(random.Random(f"lines {mode}"), mode, 6, 5)
+    check_topologies(random.Random(f"lines {mode}"), mode, 6, 5)
 
 
 @pytest.mark.parametrize("mode", ["recovery", "tables", "links"])
 def test_smt_and_graph_list_the_same_lines(mode: Mode) -> None:
     rng = random.Random(f"cores {mode}")
     for _ in range(examples(10)):
-        estate = random_estate(rng, mode)
-        for (*_, by_graph), (*_, by_smt) in zip(answers(estate), answers(estate, "smt"), strict=True):
+        topology = random_topology(rng, mode)
+        for (*_, by_graph), (*_, by_smt) in zip(answers(topology), answers(topology, "smt"), strict=True):
             assert by_smt == by_graph

@@ -31,7 +31,7 @@ from momlint.cli.commands.options import (
     VarFile,
 )
 from momlint.cli.completing import words
-from momlint.config import FORMATS
+from momlint.run.config import FORMATS
 
 
 def check(

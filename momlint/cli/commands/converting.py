@@ -7,7 +7,6 @@ from typing import Annotated
 import typer
 
 from momlint.cli.commands.options import (
-    EstateName,
     FilePaths,
     MaxFileMb,
     Output,
@@ -16,6 +15,7 @@ from momlint.cli.commands.options import (
     Root,
     ShardSeconds,
     SparkConf,
+    TopologyName,
     TopologyPath,
     Values,
     Var,
@@ -38,7 +38,7 @@ def init(
         str | None,
         typer.Option("--from", metavar="KIND", help="Print a manifest for configuration files of this broker product."),
     ] = None,
-    estate: EstateName = None,
+    topology: TopologyName = None,
     root: Root = None,
     var: Var = None,
     var_file: VarFile = None,
@@ -49,19 +49,19 @@ def init(
 
     To print a manifest for existing files, use --from, as in `momlint init --from mosquitto *.conf`.
     """
+    from momlint.base.errors import UsageError
     from momlint.cli.init import init as run_init
     from momlint.cli.init import manifest
-    from momlint.errors import UsageError
 
     if kind is not None:
         manifest(
             kind,
             paths or [],
-            estate,
+            topology,
             Reading(root, var=var or (), var_file=var_file or (), render=render, values=values or ()),
         )
         return
-    if estate or root or var or var_file:
+    if topology or root or var or var_file:
         raise UsageError("--estate, --root, --var and --var-file apply only with --from")
     if render or values:
         raise UsageError("--render and --values apply only with --from")
@@ -87,7 +87,7 @@ def import_(
         typer.Option(metavar="NAME", help="The topology's name. Default: the graph's file name or the broker family."),
     ] = None,
     output: Output = None,
-    estate: EstateName = None,
+    topology: TopologyName = None,
     root: Root = None,
     var: Var = None,
     var_file: VarFile = None,
@@ -110,7 +110,7 @@ def import_(
             label,
             name,
             output,
-            estate,
+            topology,
             Reading(root, var=var or (), var_file=var_file or (), render=render, values=values or ()),
         )
     )
@@ -136,7 +136,7 @@ def render(
     dest: Annotated[
         str | None, typer.Option("--dest", metavar="BROKER", help="For smt2, include only messages to this broker.")
     ] = None,
-    estate: EstateName = None,
+    topology: TopologyName = None,
     output: Output = None,
     root: Root = None,
     max_file_mb: MaxFileMb = None,
@@ -155,7 +155,7 @@ def render(
     from momlint.cli.render import render as run_render
 
     reading = Reading(root, max_file_mb, var or (), var_file or (), render, values or ())
-    raise typer.Exit(run_render(Arguments(path, to, dest, model, all_pairs, literal, estate, output, reading)))
+    raise typer.Exit(run_render(Arguments(path, to, dest, model, all_pairs, literal, topology, output, reading)))
 
 
 def inventory(

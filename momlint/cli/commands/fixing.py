@@ -8,7 +8,6 @@ import typer
 
 from momlint.cli.commands.options import (
     ConfigFile,
-    EstateName,
     Exclude,
     Ignore,
     MaxFileMb,
@@ -18,6 +17,7 @@ from momlint.cli.commands.options import (
     Root,
     Select,
     Timeout,
+    TopologyName,
     TopologyPath,
     Values,
     Var,
@@ -97,7 +97,7 @@ def plan(
             help="List the colours that a route applies to, or the exceptions. auto uses the shorter form.",
         ),
     ] = "auto",
-    estate: EstateName = None,
+    topology: TopologyName = None,
     spark: Annotated[
         str | None, typer.Option(metavar="MASTER", help="Run on this Spark master. --output must be a folder.")
     ] = None,
@@ -130,5 +130,5 @@ def plan(
 
     reading = Reading(root, max_file_mb, var or (), var_file or (), render, values or ())
     raise typer.Exit(
-        run_plan(Arguments(path, output, show, broker, sets, estate, spark, jobs, names, in_place, reading))
+        run_plan(Arguments(path, output, show, broker, sets, topology, spark, jobs, names, in_place, reading))
     )

@@ -64,10 +64,12 @@ Coverage = Annotated[
     bool, typer.Option("--coverage", help="Also list the routes, links and colours that no proof depends on.")
 ]
 Quiet = Annotated[bool, typer.Option("--quiet", "-q", help="Hide progress and status messages.")]
-EstateName = Annotated[
+TopologyName = Annotated[
     str | None,
     typer.Option("--estate", "--deployment", metavar="NAME", help="Select one of several topologies or deployments."),
 ]
+#: The former name of `TopologyName`.
+EstateName = TopologyName
 Source = Annotated[str, typer.Option("--from", metavar="BROKER", help="The broker where the message is published.")]
 Destination = Annotated[str, typer.Option("--to", metavar="BROKER", help="The destination broker.")]
 Colour = Annotated[

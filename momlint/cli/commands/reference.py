@@ -24,7 +24,7 @@ def explain(
     """Explain a rule, with examples."""
     import shutil
 
-    from momlint.catalog import load_rules
+    from momlint.analysers.catalogue import load_rules
     from momlint.cli.console import write
     from momlint.cli.explain import find, own_rules, page
 
@@ -37,10 +37,10 @@ def rules(
     ] = "text",
 ) -> None:
     """List the rules."""
-    from momlint.catalog import load_rules
+    from momlint.analysers.catalogue import load_rules
     from momlint.cli.console import write
     from momlint.cli.explain import own_rules, table
-    from momlint.config import choice
+    from momlint.run.config import choice
 
     write(table([*load_rules(), *own_rules()], choice("--format", format, ("text", "json", "markdown"))))
 

@@ -7,12 +7,12 @@ from typing import Annotated
 import typer
 
 from momlint.cli.commands.options import (
-    EstateName,
     Jobs,
     MaxFileMb,
     Output,
     Render,
     Root,
+    TopologyName,
     TopologyPath,
     Values,
     Var,
@@ -53,7 +53,7 @@ def simulate(
     plot: Annotated[str | None, typer.Option(metavar="FILE", help="Write an SVG chart to this file.")] = None,
     jobs: Jobs = None,
     spark: Annotated[str | None, typer.Option(metavar="MASTER", help="Run on this Spark master.")] = None,
-    estate: EstateName = None,
+    topology: TopologyName = None,
     root: Root = None,
     max_file_mb: MaxFileMb = None,
     var: Var = None,
@@ -90,7 +90,7 @@ def simulate(
                 plot,
                 jobs,
                 spark,
-                estate,
+                topology,
                 reading,
             )
         )

@@ -9,13 +9,13 @@ import typer
 from momlint.cli.commands.options import (
     Colour,
     Destination,
-    EstateName,
     MaxFileMb,
     Output,
     Render,
     Root,
     Source,
     TextOrJson,
+    TopologyName,
     Values,
     Var,
     VarFile,
@@ -43,7 +43,7 @@ def trace(
     ] = None,
     format: TextOrJson = "text",
     colour: Colour = None,
-    estate: EstateName = None,
+    topology: TopologyName = None,
     root: Root = None,
     max_file_mb: MaxFileMb = None,
     var: Var = None,
@@ -63,7 +63,7 @@ def trace(
     from momlint.cli.trace import trace as run_trace
 
     reading = Reading(root, max_file_mb, var or (), var_file or (), render, values or ())
-    raise typer.Exit(run_trace(Arguments(paths, source, dest, topic, colour, estate, format, reading), fail or ()))
+    raise typer.Exit(run_trace(Arguments(paths, source, dest, topic, colour, topology, format, reading), fail or ()))
 
 
 def why(
@@ -72,7 +72,7 @@ def why(
     dest: Destination,
     topic: _Topic = None,
     colour: Colour = None,
-    estate: EstateName = None,
+    topology: TopologyName = None,
     engine: Annotated[
         str | None,
         typer.Option(**words("auto|graph|smt"), help="The engine. The default, auto, runs both and compares them."),
@@ -95,7 +95,7 @@ def why(
     from momlint.cli.why import why as run_why
 
     reading = Reading(root, max_file_mb, var or (), var_file or (), render, values or ())
-    raise typer.Exit(run_why(Arguments(paths, source, dest, topic, colour, estate, format, reading), engine))
+    raise typer.Exit(run_why(Arguments(paths, source, dest, topic, colour, topology, format, reading), engine))
 
 
 def diff(
@@ -114,7 +114,7 @@ def diff(
         str, typer.Option("--format", "-f", **words("text|json|markdown"), help="The output format.")
     ] = "text",
     output: Output = None,
-    estate: EstateName = None,
+    topology: TopologyName = None,
     root: Root = None,
     max_file_mb: MaxFileMb = None,
     var: Var = None,
@@ -134,4 +134,4 @@ def diff(
     from momlint.cli.diff import diff as run_diff
 
     reading = Reading(root, max_file_mb, var or (), var_file or (), render, values or ())
-    raise typer.Exit(run_diff(Arguments(paths or (), base, form, estate, output, strict, reading)))
+    raise typer.Exit(run_diff(Arguments(paths or (), base, form, topology, output, strict, reading)))

@@ -29,7 +29,7 @@ def view(
     paths: Paths = None,
     output: Output = None,
     svg: Annotated[bool, typer.Option("--svg", help="Write an SVG diagram of one topology instead of HTML.")] = False,
-    estate: Annotated[
+    topology: Annotated[
         str | None,
         typer.Option("--estate", "--deployment", metavar="NAME", help="With --svg, select the topology to draw."),
     ] = None,
@@ -84,7 +84,7 @@ def view(
         render=render,
         values=values or (),
     )
-    raise typer.Exit(run_view(arguments, Drawing(estate, colour, source, dest) if svg else None))
+    raise typer.Exit(run_view(arguments, Drawing(topology, colour, source, dest) if svg else None))
 
 
 def studio(

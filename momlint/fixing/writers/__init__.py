@@ -4,14 +4,14 @@ from __future__ import annotations
 
 from collections.abc import Callable
 
-from momlint.estate.rewriting import Rewriting
+from momlint.analysers.routed.recovery.quoting import yaml_name
 from momlint.fixing.writers.bridges import MosquittoWriter, VerneMQWriter
 from momlint.fixing.writers.form import Writer
 from momlint.fixing.writers.settings import ActiveMQWriter, MirrorMakerWriter
 from momlint.fixing.writers.topology import TopologyWriter
 from momlint.fixing.writers.trees import HoconWriter, NatsWriter, RabbitMQWriter
-from momlint.routed.recovery.quoting import yaml_name
 from momlint.source.patching import Patches, Unpatchable
+from momlint.topology.rewriting import Rewriting
 
 _WRITERS: dict[str, Callable[[Patches], Writer]] = {
     "mosquitto": MosquittoWriter,

@@ -7,7 +7,7 @@ from collections.abc import Callable
 from typing import NamedTuple
 
 from momlint.fixing.writers.form import Site, Writer
-from momlint.native.mqtt.mosquitto_syntax import is_bridge_setting
+from momlint.products.mqtt.mosquitto_syntax import is_bridge_setting
 from momlint.source.patching import Patches, Unpatchable
 
 #: The settings that identify a bridge.

@@ -6,10 +6,10 @@ import re
 from collections.abc import Mapping, Sequence
 from typing import NamedTuple
 
-from momlint.estate.rewriting import NewRow
-from momlint.routed.recovery.csv_tables import column_names, find_header
-from momlint.routed.recovery.quoting import cell_name, split_names
+from momlint.analysers.routed.recovery.csv_tables import column_names, find_header
+from momlint.analysers.routed.recovery.quoting import cell_name, split_names
 from momlint.source.patching import Patches, Unpatchable
+from momlint.topology.rewriting import NewRow
 
 _COLUMNS = ("broker", "to", "via", "colours")
 #: The separator between names in a cell.

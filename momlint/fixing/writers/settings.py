@@ -5,9 +5,9 @@ from __future__ import annotations
 import re
 
 from momlint.fixing.writers.form import Site, Writer
-from momlint.native.form import NativeFile
-from momlint.native.properties_syntax import Setting, read_properties
-from momlint.native.xml_syntax import Element, read_xml
+from momlint.products.form import NativeFile
+from momlint.products.properties_syntax import Setting, read_properties
+from momlint.products.xml_syntax import Element, read_xml
 from momlint.source.patching import Patches, Unpatchable
 
 

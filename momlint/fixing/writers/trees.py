@@ -10,9 +10,9 @@ from itertools import pairwise
 from typing import ClassVar
 
 from momlint.fixing.writers.form import Site, Writer
-from momlint.native.form import At, NativeFile
-from momlint.native.mqtt.hocon_syntax import read_hocon
-from momlint.native.nats_syntax import Items, Map, Value, read_conf
+from momlint.products.form import At, NativeFile
+from momlint.products.mqtt.hocon_syntax import read_hocon
+from momlint.products.nats_syntax import Items, Map, Value, read_conf
 from momlint.source import read_source
 from momlint.source.nodes import MappingNode, Node, ScalarNode, SequenceNode
 from momlint.source.patching import Patches, Unpatchable

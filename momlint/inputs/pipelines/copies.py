@@ -10,8 +10,8 @@ import re
 from collections.abc import Iterable, Sequence
 
 from momlint.inputs.pipelines.reader import End, Pipeline
-from momlint.native.form import NativeFile
-from momlint.native.mqtt.filters import overlap
+from momlint.products.form import NativeFile
+from momlint.products.mqtt.filters import overlap
 
 
 class Brokers:

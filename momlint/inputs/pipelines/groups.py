@@ -8,9 +8,9 @@ from typing import NamedTuple
 
 from momlint.inputs.model import Deployment, enclosing_folders
 from momlint.inputs.pipelines.reader import End
-from momlint.native.components import connected
-from momlint.native.endpoints import Endpoint
-from momlint.native.form import NativeFile
+from momlint.products.components import connected
+from momlint.products.endpoints import Endpoint
+from momlint.products.form import NativeFile
 
 
 class Site(NamedTuple):

@@ -9,9 +9,9 @@ from functools import reduce
 from operator import add, or_
 from typing import Final, NamedTuple
 
-from momlint.native.addresses import is_loopback, read_address
-from momlint.native.form import TOP
-from momlint.native.placeholders import unknown_names
+from momlint.products.addresses import is_loopback, read_address
+from momlint.products.form import TOP
+from momlint.products.placeholders import unknown_names
 from momlint.source.value_parsing import parse
 from momlint.source.values import Invalid, Scalar, Source, Table, walk
 

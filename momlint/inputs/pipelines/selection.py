@@ -10,18 +10,18 @@ from functools import partial, reduce
 from operator import or_
 from typing import Final
 
-from momlint.inputs.formats.filesystem import open_source
-from momlint.inputs.formats.model import Service
+from momlint.base.read_cache import real_path
+from momlint.formats.filesystem import open_source
+from momlint.formats.model import Service
 from momlint.inputs.kinds import TOPOLOGY
 from momlint.inputs.model import Deployment, Workspace, attempt
 from momlint.inputs.packages import read_packages
 from momlint.inputs.pipelines.copies import Brokers, suspects
 from momlint.inputs.pipelines.groups import groups, site_of
 from momlint.inputs.pipelines.reader import Pipeline, read_pipeline
-from momlint.native.commands import commands_of
-from momlint.native.endpoints import Endpoint
-from momlint.native.form import NativeFile
-from momlint.read_cache import real_path
+from momlint.products.commands import commands_of
+from momlint.products.endpoints import Endpoint
+from momlint.products.form import NativeFile
 from momlint.source.values import Invalid, Source, folder_of
 
 #: The largest number of input and output topics that are compared in one group.

@@ -12,7 +12,7 @@ import shlex
 from collections.abc import Callable, Iterable, Mapping
 from typing import Any
 
-from momlint.clock import limited
+from momlint.base.clock import limited
 from momlint.source.jinja.limits import TooLarge, check_size
 from momlint.source.jinja.unknown import Missing, Undecided, Unknown, require
 

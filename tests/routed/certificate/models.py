@@ -15,8 +15,8 @@ from fractions import Fraction
 from functools import cached_property
 from typing import Any
 
-from momlint.estate import Estate, load_source
 from momlint.source import read_source
+from momlint.topology import Topology, load_source
 from tests.oracles import Arc, shortest
 
 #: Link costs in tenths, chosen so that path costs often tie.
@@ -272,11 +272,11 @@ class Model:
                 lines.append(f"      - {{to: b{dest}, via: b{via}, {word}: [{names}]}}")
         return lines
 
-    def estate(self) -> Estate:
+    def topology(self) -> Topology:
         (loaded,) = load_source(read_source(self.text().encode(), "estate.yaml"))
-        assert loaded.estate is not None
+        assert loaded.topology is not None
         assert not [problem for problem in loaded.problems if problem.code != "MOM105"], (loaded.problems, self.text())
-        return loaded.estate
+        return loaded.topology
 
 
 def _names(brokers: list[int]) -> str:

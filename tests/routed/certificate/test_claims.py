@@ -14,23 +14,23 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from momlint.estate import Estate, load_source
-from momlint.routed.certificate.accept import check_record
-from momlint.routed.certificate.form import LEGACY_CLAIMS, Refused, read_potentials
-from momlint.routed.certificate.given import CheckerInput, States
-from momlint.routed.certificate.make import claims
-from momlint.routed.certificate.verify import verify
-from momlint.routed.overlay import build_overlay
+from momlint.analysers.routed.certificate.accept import check_record
+from momlint.analysers.routed.certificate.form import LEGACY_CLAIMS, Refused, read_potentials
+from momlint.analysers.routed.certificate.given import CheckerInput, States
+from momlint.analysers.routed.certificate.make import claims
+from momlint.analysers.routed.certificate.verify import verify
+from momlint.analysers.routed.overlay import build_overlay
 from momlint.source import read_source
+from momlint.topology import Topology, load_source
 from tests.budget import examples
 from tests.routed.certificate.models import Model, damage, decode, encode, is_true, random_model
 
 SEEDS = st.integers(0, 2**32 - 1)
 
 
-def accepts(estate: Estate, data: dict[str, Any]) -> bool:
+def accepts(topology: Topology, data: dict[str, Any]) -> bool:
     try:
-        check_record(estate, data)
+        check_record(topology, data)
     except Refused:
         return False
     return True
@@ -45,14 +45,14 @@ def believed(model: Model, data: dict[str, Any]) -> bool:
 
 
 def made(model: Model) -> dict[str, Any]:
-    estate = model.estate()
-    return json.loads(json.dumps(claims(estate, build_overlay(estate))))  # type: ignore[no-any-return]
+    topology = model.topology()
+    return json.loads(json.dumps(claims(topology, build_overlay(topology))))  # type: ignore[no-any-return]
 
 
 def check_made(seed: int, *, static: bool = False) -> None:
     model = random_model(seed, static=static)
     data = made(model)
-    accepted = accepts(model.estate(), data)
+    accepted = accepts(model.topology(), data)
     assert accepted == model.is_sound()
     assert accepted == believed(model, data)
 
@@ -110,7 +110,7 @@ def check_other_tables(seed: int) -> None:
         down = other.colours[rng.randrange(len(other.colours))][0]
         down ^= {rng.randrange(len(other.links))}
     other.forget()
-    assert accepts(other.estate(), data) == believed(other, data)
+    assert accepts(other.topology(), data) == believed(other, data)
 
 
 @settings(max_examples=examples(200), deadline=None)
@@ -158,7 +158,7 @@ def check_changed_numbers(seed: int, other: int, times: int) -> None:
     data = made(model)
     for _ in range(times):
         numbers_changed(data, rng)
-    assert accepts(model.estate(), data) == believed(model, data)
+    assert accepts(model.topology(), data) == believed(model, data)
 
 
 @settings(max_examples=examples(300), deadline=None)
@@ -204,7 +204,7 @@ def test_changed_fields(seed: int, junk: Any, data: st.DataObject) -> None:
         del where[key]
     else:
         where[key] = junk
-    accepted = accepts(model.estate(), record)
+    accepted = accepts(model.topology(), record)
     if accepted:
         # The change is in a part of the record that this topology does not use.
         for name in ("distances", "walks", "levels"):
@@ -233,7 +233,7 @@ def test_the_parts_of_a_certificate() -> None:
     # To 0: from 1 in 4, from 2 in 3. To 1: from 0 in 4. To 2: from 0 in 3. Cells 1, 2, 3, 6.
     assert decode(walks["cells"]) == [1, 1, 1, 3]
     assert [number - 2 for number in decode(walks["values"])] == [4, 3, 4, 3]
-    assert accepts(model.estate(), data)
+    assert accepts(model.topology(), data)
 
 
 def test_the_cost_unit_is_checked() -> None:
@@ -241,11 +241,11 @@ def test_the_cost_unit_is_checked() -> None:
     data = made(model)
     assert (data["unit"], decode(data["distances"]["base"])) == ("3/10", [2, 3, 3, 2])
     data["unit"] = "1/10"  # a finer unit would do, with other potentials
-    assert not accepts(model.estate(), data)
+    assert not accepts(model.topology(), data)
     data["distances"]["base"] = encode([2, 5, 5, 2])
-    assert accepts(model.estate(), data)
+    assert accepts(model.topology(), data)
     data["unit"] = "1/5"  # 0.3 is no multiple of 0.2
-    assert not accepts(model.estate(), data)
+    assert not accepts(model.topology(), data)
 
 
 def test_costs_beyond_int64() -> None:
@@ -253,10 +253,10 @@ def test_costs_beyond_int64() -> None:
     data = made(model)
     assert data["unit"] == f"1/{10**30}"
     assert max(decode(data["distances"]["base"])) == 10**45 + 1 + 2
-    assert accepts(model.estate(), data)
+    assert accepts(model.topology(), data)
     numbers = decode(data["distances"]["base"])
     data["distances"]["base"] = encode([number + (number > 10**45 + 2) for number in numbers])
-    assert not accepts(model.estate(), data)
+    assert not accepts(model.topology(), data)
 
 
 def test_a_loop_has_no_potentials() -> None:
@@ -265,12 +265,12 @@ def test_a_loop_has_no_potentials() -> None:
     model = Model(3, links, protocol="tables", topics=[([0], [2])])
     model.rows = {(0, 2, 0): 1, (0, 2, 1): 0}
     data = made(model)
-    assert not accepts(model.estate(), data)
+    assert not accepts(model.topology(), data)
     for first in range(6):
         for second in range(6):
             data["walks"]["base"] = encode([2, 0, 0, 0, 2, 0, first, second, 2])
             data["levels"] = encode([0, 0, 0])
-            assert not accepts(model.estate(), data)
+            assert not accepts(model.topology(), data)
 
 
 def doubled(colours: list[tuple[set[int], set[int]]], row: int) -> Model:
@@ -298,8 +298,8 @@ def test_static_route_withdrawal(down: tuple[set[int], set[int]], row: int, pric
     model = doubled([down], row)
     walk = model.walk(0, 2, 0)
     assert (None if walk is None else walk[1]) == price
-    states = States.of(model.estate())
-    given = CheckerInput.of(model.estate(), states, Fraction(1))
+    states = States.of(model.topology())
+    given = CheckerInput.of(model.topology(), states, Fraction(1))
     shortest = made(model)["distances"]
     distances = read_potentials(shortest, 4, len(states.failed))
     assert distances is not None
@@ -322,7 +322,7 @@ def test_unexpected_potentials_are_refused() -> None:
     given_rows.rows = {(0, *cell): hop for cell, hop in healed.intact_best[1].items()}
     for model, part, state in ((healed, "distances", 0), (given_rows, "distances", 0), (given_rows, "walks", 1)):
         data = made(model)
-        assert accepts(model.estate(), data)
+        assert accepts(model.topology(), data)
         base, counts = decode(data[part]["base"]), decode(data[part]["counts"])
         # Add a difference that repeats the base value.
         counts[state] += 1
@@ -332,31 +332,31 @@ def test_unexpected_potentials_are_refused() -> None:
         data[part]["cells"] = encode([*cells[:here], 1, *cells[here:]])
         data[part]["values"] = encode([*values[:here], base[1], *values[here:]])
         assert not believed(model, data)
-        assert not accepts(model.estate(), data), (part, state)
+        assert not accepts(model.topology(), data), (part, state)
 
 
 def test_every_claim_is_required() -> None:
     model = Model(2, [(0, 1, "1", False)], tolerate=(1, 0, 0))
     whole = made(model)
-    assert accepts(model.estate(), whole)
+    assert accepts(model.topology(), whole)
     for name in whole["claims"]:
         for other in (None, "1", 7):
             data = copy.deepcopy(whole)
             data["claims"][name] = other
-            assert not accepts(model.estate(), data), name
+            assert not accepts(model.topology(), data), name
         del data["claims"][name]
-        assert not accepts(model.estate(), data), name
+        assert not accepts(model.topology(), data), name
 
 
 def test_a_null_claim_is_required_too(monkeypatch: pytest.MonkeyPatch) -> None:
     """`unspoken` is null if there are too many states. That differs from a missing claim."""
-    monkeypatch.setattr("momlint.routed.certificate.given._MAX_PROMISED", 1)
+    monkeypatch.setattr("momlint.analysers.routed.certificate.given._MAX_PROMISED", 1)
     model = Model(2, [(0, 1, "1", False)], tolerate=(1, 0, 0))
     data = made(model)
     assert data["claims"]["unspoken"] is None
-    assert accepts(model.estate(), data)
+    assert accepts(model.topology(), data)
     del data["claims"]["unspoken"]
-    assert not accepts(model.estate(), data)
+    assert not accepts(model.topology(), data)
 
 
 def test_conflicting_routes_are_refused() -> None:
@@ -366,26 +366,26 @@ def test_conflicting_routes_are_refused() -> None:
     for written, wanted in ((rows[:1], True), (rows, False)):
         body = text + "".join(f"      - {row}\n" for row in written)
         (loaded,) = load_source(read_source(body.encode(), "estate.yaml"))
-        assert loaded.estate is not None
-        data = claims(loaded.estate, build_overlay(loaded.estate))
+        assert loaded.topology is not None
+        data = claims(loaded.topology, build_overlay(loaded.topology))
         if wanted:
-            check_record(loaded.estate, data)
+            check_record(loaded.topology, data)
         else:
             with pytest.raises(Refused, match="two routing entries of broker `b0` give a next hop for `b1`"):
-                check_record(loaded.estate, data)
+                check_record(loaded.topology, data)
 
 
 def test_a_legacy_record_is_accepted_only_for_correct_colours(monkeypatch: pytest.MonkeyPatch) -> None:
     """Build records for the declared colours alone, and compare the verdicts with brute force."""
-    colours_only = SimpleNamespace(of=lambda estate: States.of(estate, colours_only=True))
-    monkeypatch.setattr("momlint.routed.certificate.make.States", colours_only)
+    colours_only = SimpleNamespace(of=lambda topology: States.of(topology, colours_only=True))
+    monkeypatch.setattr("momlint.analysers.routed.certificate.make.States", colours_only)
     verdicts = set()
     for seed in range(examples(400)):
         model = random_model(seed, static=seed % 3 == 0)
         data = made(model)
         data["claims"] = {name: data["claims"][name] for name in LEGACY_CLAIMS}
         data["claims"]["colours"] = len(model.colours) or 1
-        accepted = accepts(model.estate(), data)
+        accepted = accepts(model.topology(), data)
         model.forget()
         model.failed = model.colours or [(set(), set())]
         assert model.is_sound() or not accepted, seed

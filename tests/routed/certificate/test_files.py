@@ -15,11 +15,11 @@ import pytest
 from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
-from momlint.routed.certificate.accept import verify_file
-from momlint.routed.certificate.form import Refused
+from momlint.analysers.routed.certificate.accept import verify_file
+from momlint.analysers.routed.certificate.form import Refused
 from tests.budget import examples
 from tests.cli.conftest import Run, run
-from tests.cli.estates import BLACK_HOLE, GOOD, LOOP, WARNING
+from tests.cli.topologies import BLACK_HOLE, GOOD, LOOP, WARNING
 from tests.routed.certificate.models import encode
 
 __all__ = ["run"]
@@ -363,7 +363,7 @@ def test_any_byte_damaged(tmp_path_factory: pytest.TempPathFactory, rng: random.
     except Refused:
         return
     ((damaged,), (original,)) = accepted, verify_file(str(path))
-    assert (damaged.file, damaged.estate) == (original.file, original.estate)
+    assert (damaged.file, damaged.topology) == (original.file, original.topology)
     assert damaged.shown._replace(shortest=0, smallest=0) == original.shown._replace(shortest=0, smallest=0)
     assert damaged.shown.shortest <= original.shown.shortest
     assert damaged.shown.smallest <= original.shown.smallest

@@ -9,7 +9,7 @@ import sys
 import tokenize
 from pathlib import Path
 
-FOLDER = Path(__file__).parents[3] / "momlint" / "routed" / "certificate"
+FOLDER = Path(__file__).parents[3] / "momlint" / "analysers" / "routed" / "certificate"
 CHECKER = ("form", "given", "verify")
 
 
@@ -18,7 +18,7 @@ def test_the_checker_loads_few_modules() -> None:
     code = """
 import sys
 before = set(sys.modules)
-import momlint.routed.certificate.verify
+import momlint.analysers.routed.certificate.verify
 loaded = {name for name in set(sys.modules) - before}
 print(sorted(name for name in loaded if name.partition(".")[0] == "momlint"))
 print(sorted({name.partition(".")[0] for name in loaded} - set(sys.stdlib_module_names) - {"momlint", "numpy"}))
@@ -27,11 +27,14 @@ print(sorted({name.partition(".")[0] for name in loaded} - set(sys.stdlib_module
     momlint, others = done.stdout.splitlines()
     assert ast.literal_eval(momlint) == [
         "momlint",
-        "momlint.routed",
-        "momlint.routed.certificate",
-        "momlint.routed.certificate.form",
-        "momlint.routed.certificate.given",
-        "momlint.routed.certificate.verify",
+        "momlint.analysers",
+        "momlint.analysers.routed",
+        "momlint.analysers.routed.certificate",
+        "momlint.analysers.routed.certificate.form",
+        "momlint.analysers.routed.certificate.given",
+        "momlint.analysers.routed.certificate.verify",
+        "momlint.compat",
+        "momlint.compat.moved",
         "momlint.version",
     ]
     assert [name for name in ast.literal_eval(others) if not name.startswith("_")] == []
@@ -55,27 +58,27 @@ def test_the_checker_imports_only_allowed_modules() -> None:
                 assert module is not None
                 allowed = {*sys.stdlib_module_names, "numpy"}
                 assert module.partition(".")[0] in allowed or module in {
-                    "momlint.routed.certificate.form",
-                    "momlint.routed.certificate.given",
+                    "momlint.analysers.routed.certificate.form",
+                    "momlint.analysers.routed.certificate.given",
                 }, (name, module)
                 assert "importlib" not in module
 
 
 def test_verifying_a_file_computes_no_path(tmp_path: Path) -> None:
     """For a topology without a table file, ``momlint verify`` loads no engine, planner or overlay."""
-    estate = tmp_path / "estate.yaml"
-    estate.write_text("momlint: 1\nbrokers: {1: , 2: }\nlinks: [{between: [1, 2]}]\nfailures: {colours: {1: []}}\n")
+    topology = tmp_path / "estate.yaml"
+    topology.write_text("momlint: 1\nbrokers: {1: , 2: }\nlinks: [{between: [1, 2]}]\nfailures: {colours: {1: []}}\n")
     certificate = str(tmp_path / "x.cert")
-    check = [sys.executable, "-m", "momlint", "check", "-q", "--certificate", certificate, str(estate)]
+    check = [sys.executable, "-m", "momlint", "check", "-q", "--certificate", certificate, str(topology)]
     subprocess.run(check, check=True, timeout=60)
     code = f"""
 import sys
 from momlint.cli import main
 assert main(["verify", {certificate!r}]) == 0
 print([name for name in sys.modules if name.startswith((
-    "momlint.routed.graph", "momlint.routed.smt", "momlint.routed.checks", "momlint.lint",
-    "momlint.routed.overlay", "momlint.routed.recovery",
-    "momlint.routed.certificate.make", "rustworkx", "networkx", "z3", "pysmt"))])
+    "momlint.analysers.routed.graph", "momlint.analysers.routed.smt", "momlint.analysers.routed.checks", "momlint.lint",
+    "momlint.analysers.routed.overlay", "momlint.analysers.routed.recovery",
+    "momlint.analysers.routed.certificate.make", "rustworkx", "networkx", "z3", "pysmt"))])
 """
     done = subprocess.run([sys.executable, "-c", code], capture_output=True, text=True, check=True, timeout=60)
     assert done.stdout.splitlines()[-1] == "[]"

@@ -14,7 +14,7 @@ import pytest
 from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
-from momlint.routed.certificate import given as given_module
+from momlint.analysers.routed.certificate import given as given_module
 from tests.budget import examples
 from tests.cli.conftest import Run, folder, run
 from tests.routed.certificate.models import decode, random_model
@@ -160,15 +160,15 @@ CASES = {
 @pytest.mark.parametrize("name", CASES)
 def test_each_routing_feature(folder: Path, run: Run, name: str) -> None:
     case = CASES[name]
-    estate, proof = folder / "square.yaml", folder / "proof.cert"
-    estate.write_text(case.text)
+    topology, proof = folder / "square.yaml", folder / "proof.cert"
+    topology.write_text(case.text)
     done = run("check", "-q", "--certificate", "proof.cert", "square.yaml")
     assert (done.code, done.err) == (0, "")
     assert run("verify", "proof.cert") == (0, f"square.yaml: `square`: {case.expected}\nAccepted: 1 topology.\n", "")
 
     other = case.text.replace(case.old, case.new)
     assert other != case.text
-    estate.write_text(other)
+    topology.write_text(other)
     changed(proof, lambda data: data["sources"][0].__setitem__(1, hashlib.sha256(other.encode()).hexdigest()))
     done = run("verify", "proof.cert")
     assert (done.code, done.err) == (1, "")

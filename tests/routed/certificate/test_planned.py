@@ -17,27 +17,27 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from momlint.estate.resolved import Colour, Estate, RecoveryRow, Tolerate
+from momlint.analysers.routed.certificate.accept import check_record
+from momlint.analysers.routed.certificate.form import Refused, unpack
+from momlint.analysers.routed.certificate.make import claims
+from momlint.analysers.routed.overlay import build_overlay
+from momlint.analysers.routed.recovery.planning import plan
 from momlint.findings import Place
-from momlint.routed.certificate.accept import check_record
-from momlint.routed.certificate.form import Refused, unpack
-from momlint.routed.certificate.make import claims
-from momlint.routed.overlay import build_overlay
-from momlint.routed.recovery.planning import plan
-from tests.routed.recovery.estates import make_estate
+from momlint.topology.resolved import Colour, RecoveryRow, Tolerate, Topology
+from tests.routed.recovery.topologies import make_topology
 
 NOWHERE = Place(0, ())
 
 
-def planned(seed: int, n: int) -> Estate:
+def planned(seed: int, n: int) -> Topology:
     """Return a random connected topology with tables planned for any single link or broker failure."""
     rng = random.Random(seed)
     graph = nx.random_labeled_tree(n, seed=seed)
     for _ in range(n):
         graph.add_edge(*rng.sample(range(n), 2))
     links = [(a, b, rng.choice((1.0, 1.0, 2.0, 0.5))) for a, b in sorted(graph.edges)]
-    estate = make_estate(n, links, Tolerate(links=1, brokers=1) if seed % 2 else Tolerate(brokers=1), None)
-    made = plan(estate)
+    topology = make_topology(n, links, Tolerate(links=1, brokers=1) if seed % 2 else Tolerate(brokers=1), None)
+    made = plan(topology)
     table = made.table()
     rows = [
         RecoveryRow(
@@ -51,12 +51,12 @@ def planned(seed: int, n: int) -> Estate:
         for row in range(table.rows)
     ]
     colours = [Colour(one.name, NOWHERE, one.failure.links, one.failure.brokers) for one in made.colours]
-    return replace(estate, colours=colours, colours_declared=True, recovery_rows=rows)
+    return replace(topology, colours=colours, colours_declared=True, recovery_rows=rows)
 
 
-def accepted(estate: Estate, data: dict[str, Any]) -> bool:
+def accepted(topology: Topology, data: dict[str, Any]) -> bool:
     try:
-        check_record(estate, data)
+        check_record(topology, data)
     except Refused:
         return False
     return True
@@ -66,18 +66,20 @@ def accepted(estate: Estate, data: dict[str, Any]) -> bool:
 @settings(max_examples=20, deadline=None)
 @given(st.integers(0, 2**32 - 1), st.integers(4, 14))
 def test_every_altered_row_is_refused(seed: int, n: int) -> None:
-    estate = planned(seed, n)
-    data = claims(estate, build_overlay(estate))
-    assert accepted(estate, data)
-    shown = check_record(estate, data)
+    topology = planned(seed, n)
+    data = claims(topology, build_overlay(topology))
+    assert accepted(topology, data)
+    shown = check_record(topology, data)
     assert (shown.shortest, shown.smallest) == (n, n)  # the tie-break holds for every destination
     rng = random.Random(seed)
-    rows = list(estate.recovery_rows or ())
+    rows = list(topology.recovery_rows or ())
     for _ in range(25):
         at = rng.randrange(len(rows))
         row = rows[at]
-        dead = {c for c, one in enumerate(estate.colours) if {row.location, row.destination} & set(one.failed_brokers)}
-        holds = set(range(len(estate.colours))) - set(row.colours) if row.inverted else set(row.colours)
+        dead = {
+            c for c, one in enumerate(topology.colours) if {row.location, row.destination} & set(one.failed_brokers)
+        }
+        holds = set(range(len(topology.colours))) - set(row.colours) if row.inverted else set(row.colours)
         others = [broker for broker in range(n) if broker != row.via]
         altered: list[RecoveryRow]
         what = rng.randrange(5)
@@ -92,7 +94,7 @@ def test_every_altered_row_is_refused(seed: int, n: int) -> None:
         else:
             altered = [row, row]
         assert holds - dead  # every planned row is needed in at least one colour
-        other = replace(estate, recovery_rows=[*rows[:at], *altered, *rows[at + 1 :]])
+        other = replace(topology, recovery_rows=[*rows[:at], *altered, *rows[at + 1 :]])
         assert not accepted(other, data), (what, row)
 
 
@@ -102,10 +104,10 @@ def test_certificate_size_follows_the_changed_routes() -> None:
     def numbers(graph: nx.Graph) -> tuple[int, int]:
         n = graph.number_of_nodes()
         links = [(a, b) for a, b in sorted(graph.edges)]
-        estate = make_estate(n, links, Tolerate(links=1))
-        colours = plan(estate).colours
+        topology = make_topology(n, links, Tolerate(links=1))
+        colours = plan(topology).colours
         failing = [Colour(one.name, NOWHERE, one.failure.links, one.failure.brokers) for one in colours]
-        healing = replace(estate, colours=failing, colours_declared=True)
+        healing = replace(topology, colours=failing, colours_declared=True)
         data = claims(healing, build_overlay(healing))
         assert accepted(healing, data)
         return len(base64.b64decode(data["distances"]["values"])), len(colours) * n * n
@@ -156,16 +158,16 @@ def test_the_levels_of_destinations() -> None:
     wrong = {(2, 1): 0, (2, 0): 3}
 
     def levels(table: dict[tuple[int, int], int]) -> list[int]:
-        base = make_estate(4, [(0, 1), (1, 2), (2, 3), (3, 0)])
+        base = make_topology(4, [(0, 1), (1, 2), (2, 3), (3, 0)])
         colours = plan(replace(base, tolerate=Tolerate())).colours
-        estate = replace(
+        topology = replace(
             base,
             colours=[Colour(colours[0].name, NOWHERE)],
             colours_declared=True,
             recovery_rows=[RecoveryRow(NOWHERE, loc, dest, via, (0,)) for (dest, loc), via in table.items()],
         )
-        data = claims(estate, build_overlay(estate))
-        assert accepted(estate, data)
+        data = claims(topology, build_overlay(topology))
+        assert accepted(topology, data)
         return np.asarray(unpack(data["levels"], 4)).tolist()  # type: ignore[no-any-return]
 
     # From 1 to 3, the paths via 0 and via 2 tie. The route uses 2, which is not the smaller hop.

@@ -9,19 +9,19 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from momlint.routed.checks.report_availability import explain, served
-from momlint.routed.overlay.probabilities import weights
-from tests.routed.checks.timed_estates import CHANCES, Reference, context_of, random_text
+from momlint.analysers.routed.checks.report_availability import explain, served
+from momlint.analysers.routed.overlay.probabilities import weights
+from tests.routed.checks.timed_topologies import CHANCES, Reference, context_of, random_text
 
 
 def chance_of(reference: Reference, colour: int) -> Fraction:
     """Return the probability that exactly the colour's elements fail."""
     chance = Fraction(1)
     links, brokers = reference.oracle.failed_links[colour], reference.oracle.failed_brokers[colour]
-    for index, link in enumerate(reference.estate.links):
+    for index, link in enumerate(reference.topology.links):
         up = Fraction(1) if link.availability is None else Fraction(str(link.availability))
         chance *= 1 - up if index in links else up
-    for index, broker in enumerate(reference.estate.brokers):
+    for index, broker in enumerate(reference.topology.brokers):
         up = Fraction(1) if broker.availability is None else Fraction(str(broker.availability))
         chance *= 1 - up if index in brokers else up
     return chance
@@ -43,7 +43,7 @@ def test_availability_matches_enumeration(seed: int, every: bool) -> None:
     if every:
         assert covered == 1
     wanted = []
-    for topic in context.estate.topics:
+    for topic in context.topology.topics:
         for source, dest in product(topic.publishers, topic.subscribers):
             total = Fraction(0)
             for colour in first:

@@ -7,35 +7,35 @@ from itertools import product
 import numpy as np
 import pytest
 
+from momlint.analysers.routed.checks.find_bad_takeover import find
+from momlint.analysers.routed.overlay.latency import placed
 from momlint.findings import Draft
-from momlint.routed.checks.find_bad_takeover import find
-from momlint.routed.overlay.latency import placed
-from tests.routed.checks.timed_estates import Reference, context_of, random_text
+from tests.routed.checks.timed_topologies import Reference, context_of, random_text
 
 
 def expected(text: str) -> tuple[set[tuple[str, str]], dict[str, tuple[int, tuple[str, ...]]]]:
     """Return the expected (fault, broker) set, and the lost pair count and topics per ``takeover`` entry."""
     context = context_of(text)
-    estate, reference = context.estate, Reference(context)
+    topology, reference = context.topology, Reference(context)
     colours = range(reference.oracle.colours)
     failed = reference.oracle.failed_brokers
-    name = {index: broker.id for index, broker in enumerate(estate.brokers)}
+    name = {index: broker.id for index, broker in enumerate(topology.brokers)}
     kinds: set[tuple[str, str]] = set()
-    if not estate.takeover:
+    if not topology.takeover:
         return kinds, {}
-    for broker, (adopter,) in estate.takeover.items():
+    for broker, (adopter,) in topology.takeover.items():
         if broker == adopter:
             kinds.add(("itself", name[broker]))
         elif any({broker, adopter} <= failed[c] for c in colours):
             kinds.add(("together", name[broker]))
         if all(broker in failed[c] for c in colours):
             kinds.add(("never back", name[broker]))
-    clients = {b for topic in estate.topics for b in (*topic.publishers, *topic.subscribers)}
+    clients = {b for topic in topology.topics for b in (*topic.publishers, *topic.subscribers)}
     for broker in clients:
-        if broker not in estate.takeover and any(broker in failed[c] for c in colours):
+        if broker not in topology.takeover and any(broker in failed[c] for c in colours):
             kinds.add(("nobody", name[broker]))
     lost: dict[str, tuple[set[tuple[int, int]], set[str]]] = {}
-    for topic in estate.topics:
+    for topic in topology.topics:
         for source, dest in product(topic.publishers, topic.subscribers):
             for colour in colours:
                 at, to = reference.place(colour, source), reference.place(colour, dest)
@@ -49,10 +49,10 @@ def expected(text: str) -> tuple[set[tuple[str, str]], dict[str, tuple[int, tupl
     for pairs, topics in lost.values():
         topics.update(
             topic.name
-            for topic in estate.topics
+            for topic in topology.topics
             if any((s, d) in pairs for s, d in product(topic.publishers, topic.subscribers))
         )
-    order = [topic.name for topic in estate.topics]
+    order = [topic.name for topic in topology.topics]
     return kinds, {
         entry: (len(pairs), tuple(sorted(topics, key=order.index))) for entry, (pairs, topics) in lost.items()
     }
@@ -116,7 +116,7 @@ def places(text: str, colour: int) -> list[int]:
     context = context_of(text)
     brokers = np.arange(context.overlay.n, dtype=np.int32)
     colours = np.full(brokers.size, colour)
-    return (placed(context.overlay, colours, brokers, context.estate.takeover) + 1).tolist()
+    return (placed(context.overlay, colours, brokers, context.topology.takeover) + 1).tolist()
 
 
 def test_clients_fail_over_around_a_ring() -> None:
@@ -138,7 +138,7 @@ def test_clients_return_when_their_broker_recovers(seed: int) -> None:
     context = context_of(random_text(seed))
     brokers = np.arange(context.overlay.n, dtype=np.int32)
     there = [
-        placed(context.overlay, np.full(brokers.size, colour), brokers, context.estate.takeover)
+        placed(context.overlay, np.full(brokers.size, colour), brokers, context.topology.takeover)
         for colour in range(context.overlay.colours)
     ]
     for before, after in product(range(context.overlay.colours), repeat=2):
@@ -157,13 +157,13 @@ def test_failover_is_not_transitive() -> None:
 
 
 def test_temporal_model_agrees_on_client_placement() -> None:
-    """One step after a failure, `momlint.routed.specs` puts clients on the same brokers as `placed`."""
-    from momlint.routed.specs.formula import Attached
-    from momlint.routed.specs.takeover import Takeover
-    from momlint.routed.specs.vocabulary import names_of
+    """One step after a failure, `momlint.analysers.routed.specs` puts clients on the same brokers as `placed`."""
+    from momlint.analysers.routed.specs.formula import Attached
+    from momlint.analysers.routed.specs.takeover import Takeover
+    from momlint.analysers.routed.specs.vocabulary import names_of
 
     context = context_of(THREE)
-    model = Takeover(names_of(context.estate))
+    model = Takeover(names_of(context.topology))
     for colour in range(4):
         for number, end in enumerate(model.ends.nodes):
             where = [broker for broker in range(3) if model.atom(Attached(number, broker))[colour, 0]]

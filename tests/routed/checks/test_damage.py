@@ -11,7 +11,7 @@ from hypothesis import strategies as st
 from momlint.findings import Finding
 from momlint.lint import Options, lint_bytes, merge
 from tests.budget import examples
-from tests.routed.checks.estates import Tables, outcome, shortest_tables, write
+from tests.routed.checks.topologies import Tables, outcome, shortest_tables, write
 
 GRAPH = Options(engine="graph", ignore=("MOM5",))
 

@@ -7,10 +7,10 @@ from typing import NamedTuple
 
 import pytest
 
-from momlint.decimals import written
+from momlint.analysers.routed.checks.find_latency_budget_exceeded import find
+from momlint.base.decimals import written
 from momlint.lint import Options, lint_bytes, merge
-from momlint.routed.checks.find_latency_budget_exceeded import find
-from tests.routed.checks.timed_estates import Reference, context_of, random_text
+from tests.routed.checks.timed_topologies import Reference, context_of, random_text
 
 
 class Late(NamedTuple):
@@ -24,7 +24,7 @@ def expected(text: str) -> list[Late]:
     context = context_of(text)
     reference = Reference(context)
     found = []
-    for topic in context.estate.topics:
+    for topic in context.topology.topics:
         if topic.max_latency_ms is None:
             continue
         budget = Fraction(str(topic.max_latency_ms))
@@ -39,7 +39,7 @@ def expected(text: str) -> list[Late]:
             # Take the slowest pair. Break ties by colour, then by pair.
             _, colour, _, _, walk = min(late)
             pairs = {(source, dest) for _, _, source, dest, _ in late}
-            names = tuple(context.estate.brokers[at].id for at in walk)
+            names = tuple(context.topology.brokers[at].id for at in walk)
             found.append(Late(topic.name, f"c{colour}", names, len(pairs)))
     return found
 
@@ -65,7 +65,7 @@ def test_some_random_topologies_exceed_their_budgets() -> None:
 @pytest.mark.slow
 def test_each_pair_is_measured_once_for_all_topics(monkeypatch: pytest.MonkeyPatch) -> None:
     """Twenty thousand topics on two broker pairs need only two measurements."""
-    import momlint.routed.checks.find_latency_budget_exceeded as check
+    import momlint.analysers.routed.checks.find_latency_budget_exceeded as check
 
     asked = []
     timed = check.timed

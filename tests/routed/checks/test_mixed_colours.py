@@ -4,11 +4,11 @@ from __future__ import annotations
 
 import pytest
 
+from momlint.analysers.routed.checks import find_mixed_colour_loop
+from momlint.analysers.routed.checks.explain_transients import explain
+from momlint.analysers.routed.checks.find_mixed_colour_loop import find
 from momlint.lint import Options, lint_bytes, merge
-from momlint.routed.checks import find_mixed_colour_loop
-from momlint.routed.checks.explain_transients import explain
-from momlint.routed.checks.find_mixed_colour_loop import find
-from tests.routed.checks.timed_estates import context_of
+from tests.routed.checks.timed_topologies import context_of
 
 
 def ring(colours: str, size: int = 4) -> str:

@@ -13,7 +13,7 @@ from hypothesis import strategies as st
 from momlint.findings import Finding, Severity
 from momlint.lint import Options, lint_bytes, merge
 from tests.budget import examples
-from tests.routed.checks.recovery_estates import Recovery, Row, plan
+from tests.routed.checks.recovery_topologies import Recovery, Row, plan
 from tests.routed.checks.test_damage import graphs
 
 #: Ignore resilience findings and transient loops, which correct tables can have too.

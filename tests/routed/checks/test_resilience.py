@@ -15,14 +15,14 @@ import topohub
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
+from momlint.analysers.routed.graph import GraphEngine, cutsets
+from momlint.analysers.routed.questions.failures import Cut, Smallest
+from momlint.analysers.routed.questions.question import Undecided
+from momlint.analysers.routed.smt import SmtEngine
 from momlint.findings import Finding
 from momlint.lint import Options, lint_bytes, merge
-from momlint.routed.graph import GraphEngine, cutsets
-from momlint.routed.questions.failures import Cut, Smallest
-from momlint.routed.questions.question import Undecided
-from momlint.routed.smt import SmtEngine
 from tests.budget import examples
-from tests.failing import Estate, random_estate
+from tests.failing import Topology, random_topology
 from tests.strategies import L
 
 RESILIENCE = ("MOM501", "MOM502", "MOM9")
@@ -42,33 +42,33 @@ def check(text: str, engine: str = "graph", select: tuple[str, ...] = RESILIENCE
     return found
 
 
-def written(estate: Estate, promise: tuple[int, int, int] | None = None, *, topics: bool = True) -> str:
+def written(topology: Topology, promise: tuple[int, int, int] | None = None, *, topics: bool = True) -> str:
     """Write the topology with brokers b0…, links l0…, groups g0… and, if `topics`, one topic per pair."""
-    lines = ["momlint: 1", "brokers:", *(f"  b{b}:" for b in range(estate.n))]
-    if estate.links:
+    lines = ["momlint: 1", "brokers:", *(f"  b{b}:" for b in range(topology.n))]
+    if topology.links:
         lines.append("links:")
-    for index, link in enumerate(estate.links):
+    for index, link in enumerate(topology.links):
         ends = f"from: b{link.tail}, to: b{link.head}" if link.one_way else f"between: [b{link.tail}, b{link.head}]"
         lines.append(f"  - {{id: l{index}, {ends}, cost: {link.cost}}}")
-    if estate.groups:
+    if topology.groups:
         lines.append("groups:")
-    for index, (links, brokers) in enumerate(estate.groups):
+    for index, (links, brokers) in enumerate(topology.groups):
         members = [f"l{link}" for link in links] + [f"b{broker}" for broker in brokers]
         lines.append(f"  g{index}: [{', '.join(members)}]")
     if topics:
         lines.append("topics:")
-        lines += [f"  t{s}-{d}: {{publishers: [b{s}], subscribers: [b{d}]}}" for s, d in estate.pairs]
+        lines += [f"  t{s}-{d}: {{publishers: [b{s}], subscribers: [b{d}]}}" for s, d in topology.pairs]
     if promise is not None:
         links, brokers, groups = promise
         lines.append(f"failures: {{tolerate: {{links: {links}, brokers: {brokers}, groups: {groups}}}}}")
     return "\n".join(lines) + "\n"
 
 
-def named(estate: Estate, element: int) -> str:
-    if element < len(estate.links):
+def named(topology: Topology, element: int) -> str:
+    if element < len(topology.links):
         return f"l{element}"
-    element -= len(estate.links)
-    return f"b{element}" if element < estate.n else f"g{element - estate.n}"
+    element -= len(topology.links)
+    return f"b{element}" if element < topology.n else f"g{element - topology.n}"
 
 
 def as_cut(finding: Finding) -> tuple[tuple[str, ...], str | None, str | None, int, tuple[str, ...]]:
@@ -78,57 +78,57 @@ def as_cut(finding: Finding) -> tuple[tuple[str, ...], str | None, str | None, i
     return witness.cut, witness.source, witness.destination, affected.pairs, affected.topics
 
 
-def expected_cut(estate: Estate, failed: tuple[int, ...], cut: list[tuple[int, int]]) -> tuple[Any, ...]:
+def expected_cut(topology: Topology, failed: tuple[int, ...], cut: list[tuple[int, int]]) -> tuple[Any, ...]:
     topics = tuple(f"t{s}-{d}" for s, d in cut)
-    return tuple(named(estate, e) for e in failed), f"b{cut[0][0]}", f"b{cut[0][1]}", len(cut), topics
+    return tuple(named(topology, e) for e in failed), f"b{cut[0][0]}", f"b{cut[0][1]}", len(cut), topics
 
 
-def alone(estate: Estate, element: int, others: set[int]) -> list[tuple[int, int]]:
+def alone(topology: Topology, element: int, others: set[int]) -> list[tuple[int, int]]:
     """Return the pairs that an element disconnects, excluding those that a group member in `others` disconnects."""
-    cut = estate.cut((element,))
-    base = len(estate.links) + estate.n
+    cut = topology.cut((element,))
+    base = len(topology.links) + topology.n
     if element < base:
         return cut
-    links, brokers = estate.groups[element - base]
-    members = {*links, *(len(estate.links) + broker for broker in brokers)}
-    mine = {pair for member in members & others for pair in estate.cut((member,))}
+    links, brokers = topology.groups[element - base]
+    members = {*links, *(len(topology.links) + broker for broker in brokers)}
+    mine = {pair for member in members & others for pair in topology.cut((member,))}
     return [pair for pair in cut if pair not in mine]
 
 
 @settings(max_examples=examples(150), deadline=None)
 @given(st.integers(0, 2**32 - 1), st.tuples(st.integers(0, 2), st.integers(0, 2), st.integers(0, 1)))
 def test_both_rules_match_enumeration(seed: int, promise: tuple[int, int, int]) -> None:
-    estate = random_estate(seed, most=7)
-    if not estate.pairs:
+    topology = random_topology(seed, most=7)
+    if not topology.pairs:
         return
-    elements = range(len(estate.links) + estate.n + len(estate.groups))
+    elements = range(len(topology.links) + topology.n + len(topology.groups))
     notes = []
     for element in elements:
-        cut = alone(estate, element, set(elements))
+        cut = alone(topology, element, set(elements))
         if cut:
-            notes.append(expected_cut(estate, (element,), cut))
-    limits = [len(estate.links), len(estate.links) + estate.n, len(elements)]
+            notes.append(expected_cut(topology, (element,), cut))
+    limits = [len(topology.links), len(topology.links) + topology.n, len(elements)]
     kinds = (range(limits[0]), range(*limits[:2]), range(*limits[1:]))
     within = {element for kind, number in zip(kinds, promise, strict=True) if number for element in kind}
     errors = []
     for element in sorted(within):
-        cut = alone(estate, element, within)
+        cut = alone(topology, element, within)
         if cut:
-            errors.append(expected_cut(estate, (element,), cut))
+            errors.append(expected_cut(topology, (element,), cut))
     # Each pair is a topic. Search the pairs that survive single failures until no combination disconnects more.
-    single = {pair for element in within for pair in estate.cut((element,))}
-    left, sets, cut = sorted(set(estate.pairs) - single), [], set()
-    while (smallest := replace(estate, pairs=left).smallest(*promise)) is not None:
+    single = {pair for element in within for pair in topology.cut((element,))}
+    left, sets, cut = sorted(set(topology.pairs) - single), [], set()
+    while (smallest := replace(topology, pairs=left).smallest(*promise)) is not None:
         sets.append(smallest)
-        cut.update(pair for pair in estate.cut(smallest) if pair not in single)
+        cut.update(pair for pair in topology.cut(smallest) if pair not in single)
         left = [pair for pair in left if pair not in cut]
     if sets:
-        first = expected_cut(estate, sets[0], [pair for pair in estate.cut(sets[0]) if pair not in single])
-        errors.append((*first[:3], *expected_cut(estate, sets[0], sorted(cut))[3:]))
+        first = expected_cut(topology, sets[0], [pair for pair in topology.cut(sets[0]) if pair not in single])
+        errors.append((*first[:3], *expected_cut(topology, sets[0], sorted(cut))[3:]))
     # MOM502 supersedes MOM501 for the same element.
     promised = {failed for failed, *_ in errors if len(failed) == 1}
     notes = [note for note in notes if note[0] not in promised]
-    text = written(estate, promise)
+    text = written(topology, promise)
     for engine in ("auto", "smt"):
         found = check(text, engine)
         assert sorted(as_cut(f) for f in found if f.code == "MOM501") == sorted(notes)
@@ -149,8 +149,8 @@ def test_real_networks(key: str) -> None:
     single = {frozenset(pair) for pair in ends if ends.count(pair) + ends.count(pair[::-1]) == 1}
     bridges = {frozenset(bridge) for bridge in nx.bridges(graph)} & single
     points = set(nx.articulation_points(graph))
-    estate = Estate(len(dense), [L(a, b) for a, b in ends], [])
-    found = {finding.witness.cut[0]: finding for finding in check(written(estate, topics=False)) if finding.witness}
+    topology = Topology(len(dense), [L(a, b) for a, b in ends], [])
+    found = {finding.witness.cut[0]: finding for finding in check(written(topology, topics=False)) if finding.witness}
     names = {f"l{i}" for i, pair in enumerate(ends) if frozenset(pair) in bridges} | {f"b{p}" for p in points}
     assert set(found) == names
     # The affected pairs are those between the pieces of the split component.
@@ -174,8 +174,8 @@ def test_only_failures_that_affect_a_topic_are_reported() -> None:
         n = draw.randrange(4, 12)
         graph = nx.gnm_random_graph(n, n + draw.randrange(3), seed=draw.randrange(10**6))
         pairs = sorted({tuple(draw.sample(range(n), 2)) for _ in range(draw.randrange(1, 4))})
-        estate = Estate(n, [L(a, b) for a, b in graph.edges], pairs)
-        noted = {f.witness.cut[0] for f in check(written(estate)) if f.witness}
+        topology = Topology(n, [L(a, b) for a, b in graph.edges], pairs)
+        noted = {f.witness.cut[0] for f in check(written(topology)) if f.witness}
         wanted = set()
         for index, edge in enumerate(graph.edges):
             rest = graph.copy()
@@ -210,8 +210,8 @@ def test_single_point_of_failure_location_and_message() -> None:
 
 def test_two_link_failure_is_reported() -> None:
     """In a ring of six, the finding lists the first link of each of the two paths."""
-    estate = Estate(6, [L(i, (i + 1) % 6) for i in range(6)], [(0, 3)])
-    (finding,) = check(written(estate, (2, 0, 0)), select=("MOM502",))
+    topology = Topology(6, [L(i, (i + 1) % 6) for i in range(6)], [(0, 3)])
+    (finding,) = check(written(topology, (2, 0, 0)), select=("MOM502",))
     assert finding.severity == "error"
     assert finding.message == "if link `l0` and link `l3` fail together, no path leads from `b0` to `b3`"
     assert finding.label == "no smaller set of failures violates this requirement"
@@ -224,8 +224,8 @@ def test_two_link_failure_is_reported() -> None:
 
 def test_combined_failures_are_reported_alongside_single_ones() -> None:
     """In a ring of four with a leaf, one link isolates the leaf and two links separate 0 from 2."""
-    estate = Estate(5, [L(0, 1), L(1, 2), L(2, 3), L(3, 0), L(0, 4)], [(0, 2), (0, 4)])
-    both, single = check(written(estate, (2, 0, 0)), select=("MOM502",))
+    topology = Topology(5, [L(0, 1), L(1, 2), L(2, 3), L(3, 0), L(0, 4)], [(0, 2), (0, 4)])
+    both, single = check(written(topology, (2, 0, 0)), select=("MOM502",))
     assert single.message == "if link `l4` fails, no path leads from `b0` to `b4`"
     assert both.message == "if link `l0` and link `l2` fail together, no path leads from `b0` to `b2`"
     assert both.label == "no smaller set of failures violates this requirement"
@@ -235,8 +235,8 @@ def test_combined_failures_are_reported_alongside_single_ones() -> None:
 
 def test_further_combinations_are_counted_in_one_finding() -> None:
     """Two triangles share broker 0. Links l0 and l1 isolate broker 1, and l3 and l4 isolate broker 3."""
-    estate = Estate(5, [L(0, 1), L(1, 2), L(2, 0), L(0, 3), L(3, 4), L(4, 0)], [(0, 1), (0, 3)])
-    (found,) = check(written(estate, (2, 0, 0)), select=("MOM502",))
+    topology = Topology(5, [L(0, 1), L(1, 2), L(2, 0), L(0, 3), L(3, 4), L(4, 0)], [(0, 1), (0, 3)])
+    (found,) = check(written(topology, (2, 0, 0)), select=("MOM502",))
     assert found.message == "if link `l0` and link `l1` fail together, no path leads from `b0` to `b1`"
     assert (
         found.label
@@ -246,10 +246,10 @@ def test_further_combinations_are_counted_in_one_finding() -> None:
     assert (found.affected.pairs, found.affected.topics) == (2, ("t0-1", "t0-3"))
 
 
-def rings(number: int) -> Estate:
+def rings(number: int) -> Topology:
     """Build triangles that share broker 0, each with a topic that its first two links disconnect."""
     links = [L(*ends) for at in range(1, 2 * number, 2) for ends in ((0, at), (at, at + 1), (at + 1, 0))]
-    return Estate(2 * number + 1, links, [(0, at) for at in range(1, 2 * number, 2)])
+    return Topology(2 * number + 1, links, [(0, at) for at in range(1, 2 * number, 2)])
 
 
 @pytest.mark.parametrize("engine", ["graph", "smt", "auto"])
@@ -386,23 +386,25 @@ def test_static_route_fails_when_all_parallel_links_fail(promise: str, cut: tupl
     assert all(f"`{cut[0]}`" in f.message and "fail together" in f.message for f in found if cut)
 
 
-def lost_by_static_tables(estate: Estate, hops: dict[tuple[int, int], int], promise: tuple[int, int, int]) -> set[Any]:
+def lost_by_static_tables(
+    topology: Topology, hops: dict[tuple[int, int], int], promise: tuple[int, int, int]
+) -> set[Any]:
     """Return the pairs that stay connected under a tolerated failure but lose their static path in `hops`."""
     lost = set()
     for size in range(1, sum(promise) + 1):
-        for failed in estate.failures(*promise, size):
-            reach, down = estate.reach(failed)
-            links = {e for e in failed if e < len(estate.links)}
+        for failed in topology.failures(*promise, size):
+            reach, down = topology.reach(failed)
+            links = {e for e in failed if e < len(topology.links)}
             for e in failed:
-                if e >= len(estate.links) + estate.n:
-                    links.update(estate.groups[e - len(estate.links) - estate.n][0])
+                if e >= len(topology.links) + topology.n:
+                    links.update(topology.groups[e - len(topology.links) - topology.n][0])
             live = {
                 arc
-                for index, link in enumerate(estate.links)
+                for index, link in enumerate(topology.links)
                 if index not in links
                 for arc in [(link.tail, link.head), *([] if link.one_way else [(link.head, link.tail)])]
             }
-            for source, dest in estate.pairs:
+            for source, dest in topology.pairs:
                 at = source
                 while at != dest and (at, dest) in hops:
                     to = hops[at, dest]
@@ -418,12 +420,14 @@ def lost_by_static_tables(estate: Estate, hops: dict[tuple[int, int], int], prom
 @given(st.integers(0, 2**32 - 1), st.tuples(st.integers(0, 2), st.integers(0, 1), st.integers(0, 1)))
 def test_static_route_failures_match_enumeration(seed: int, promise: tuple[int, int, int]) -> None:
     rng = random.Random(seed)
-    estate = random_estate(seed, most=5)
+    topology = random_topology(seed, most=5)
     # Add parallel links, which survive a single failure.
-    estate = replace(estate, links=[*estate.links, *(rng.choice(estate.links) for _ in range(2) if estate.links)])
+    topology = replace(
+        topology, links=[*topology.links, *(rng.choice(topology.links) for _ in range(2) if topology.links)]
+    )
     graph = nx.DiGraph()
-    graph.add_nodes_from(range(estate.n))
-    for link in estate.links:
+    graph.add_nodes_from(range(topology.n))
+    for link in topology.links:
         graph.add_edge(link.tail, link.head)
         if not link.one_way:
             graph.add_edge(link.head, link.tail)
@@ -433,8 +437,8 @@ def test_static_route_failures_match_enumeration(seed: int, promise: tuple[int, 
         for dest, path in paths.items()
         if len(path) > 1
     }
-    pairs = [pair for pair in estate.pairs if pair in hops]
-    estate = replace(estate, pairs=pairs)
+    pairs = [pair for pair in topology.pairs if pair in hops]
+    topology = replace(topology, pairs=pairs)
     if not pairs or not sum(promise):
         return
     tables: dict[int, dict[int, list[str]]] = {}
@@ -443,8 +447,8 @@ def test_static_route_failures_match_enumeration(seed: int, promise: tuple[int, 
     lines = ["routing:", "  protocol: tables", "  tables:"]
     for at, rows in tables.items():
         lines += [f"    b{at}:", *(f"      b{to}: [{', '.join(dests)}]" for to, dests in rows.items())]
-    text = written(estate, promise) + "\n".join(lines) + "\n"
-    lost = lost_by_static_tables(estate, hops, promise)
+    text = written(topology, promise) + "\n".join(lines) + "\n"
+    lost = lost_by_static_tables(topology, hops, promise)
     for engine in ("auto", "smt"):
         found = [f for f in check(text, engine, ("MOM502", "MOM9")) if "static" in f.message or f.code != "MOM502"]
         assert [f.affected and f.affected.pairs for f in found] == ([len(lost)] if lost else [])
@@ -503,7 +507,7 @@ def test_unselected_rules_run_no_queries(monkeypatch: pytest.MonkeyPatch) -> Non
         raise AssertionError("asked")
 
     monkeypatch.setattr(GraphEngine, "survey", never)
-    text = written(Estate(3, [L(0, 1), L(1, 2)], [(0, 2)]), (1, 1, 0))
+    text = written(Topology(3, [L(0, 1), L(1, 2)], [(0, 2)]), (1, 1, 0))
     assert check(text, select=("MOM3",)) == []
 
 
@@ -512,7 +516,7 @@ def test_unselected_rules_run_no_queries(monkeypatch: pytest.MonkeyPatch) -> Non
 
 def test_solver_giving_up_is_undecided(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(SmtEngine, "smallest", lambda *_: Undecided("resource limit"))
-    text = written(Estate(4, [L(0, 1), L(1, 2), L(2, 3), L(3, 0)], [(0, 2)]), (2, 0, 0))
+    text = written(Topology(4, [L(0, 1), L(1, 2), L(2, 3), L(3, 0)], [(0, 2)]), (2, 0, 0))
     result = report(text, "smt")
     assert [f.code for f in result.findings] == ["MOM901"]
     assert "resource limit" in result.findings[0].message
@@ -523,7 +527,7 @@ def test_solver_giving_up_is_undecided(monkeypatch: pytest.MonkeyPatch) -> None:
 
 def test_large_search_falls_back_to_smt(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(GraphEngine, "smallest", lambda *_: Undecided("too many"))
-    text = written(Estate(4, [L(0, 1), L(1, 2), L(2, 3), L(3, 0)], [(0, 2)]), (2, 0, 0))
+    text = written(Topology(4, [L(0, 1), L(1, 2), L(2, 3), L(3, 0)], [(0, 2)]), (2, 0, 0))
     assert [f.code for f in check(text, "graph")] == ["MOM901"]
     result = report(text, "auto")
     assert [f.code for f in result.findings] == ["MOM502"]
@@ -531,7 +535,7 @@ def test_large_search_falls_back_to_smt(monkeypatch: pytest.MonkeyPatch) -> None
 
 
 def test_engines_that_differ_are_reported(monkeypatch: pytest.MonkeyPatch) -> None:
-    text = written(Estate(4, [L(0, 1), L(1, 2), L(2, 3), L(3, 0)], [(0, 2)]), (2, 0, 0))
+    text = written(Topology(4, [L(0, 1), L(1, 2), L(2, 3), L(3, 0)], [(0, 2)]), (2, 0, 0))
     monkeypatch.setattr(SmtEngine, "smallest", lambda *_: Smallest((0, 3)))
     assert [f.code for f in check(text, "auto")] == ["MOM902", "MOM502"]
     monkeypatch.setattr(SmtEngine, "survey", lambda *_: (Cut(0, 1, 0, 2),))
@@ -540,13 +544,13 @@ def test_engines_that_differ_are_reported(monkeypatch: pytest.MonkeyPatch) -> No
 
 @pytest.mark.parametrize("topics", [True, False])
 def test_wrong_engine_answer_fails_replay(topics: bool, monkeypatch: pytest.MonkeyPatch) -> None:
-    estate = Estate(4, [L(0, 1), L(1, 2), L(2, 3), L(3, 0)], [(0, 2)])
+    topology = Topology(4, [L(0, 1), L(1, 2), L(2, 3), L(3, 0)], [(0, 2)])
     monkeypatch.setattr(SmtEngine, "survey", lambda *_: (Cut(0, 1, 0, 2),))
-    (finding,) = check(written(estate, topics=topics), "smt", ("MOM501", "MOM9"))
+    (finding,) = check(written(topology, topics=topics), "smt", ("MOM501", "MOM9"))
     assert finding.code == "MOM902"
     monkeypatch.setattr(SmtEngine, "survey", lambda *_: ())
     monkeypatch.setattr(SmtEngine, "smallest", lambda *_: Smallest((0, 1)))
-    (finding,) = check(written(estate, (2, 0, 0)), "smt")
+    (finding,) = check(written(topology, (2, 0, 0)), "smt")
     assert finding.code == "MOM902"
 
 
@@ -558,8 +562,8 @@ def test_wrong_engine_answer_fails_replay(topics: bool, monkeypatch: pytest.Monk
 def test_a_thousand_brokers_are_checked_quickly(shape: str) -> None:
     """1,000 brokers, 3,000 links (or a tree), all pairs; well under a second on a quiet machine."""
     graph = nx.random_regular_graph(6, 1000, seed=3) if shape == "mesh" else nx.random_labeled_tree(1000, seed=3)
-    estate = Estate(1000, [L(a, b) for a, b in graph.edges], [(s, d) for s in range(1000) for d in range(1000)])
-    overlay, elements = estate.overlay, estate.elements
+    topology = Topology(1000, [L(a, b) for a, b in graph.edges], [(s, d) for s in range(1000) for d in range(1000)])
+    overlay, elements = topology.overlay, topology.elements
     started = time.process_time()
     found = GraphEngine().survey(overlay, elements, range(len(elements)))
     assert time.process_time() - started < 5

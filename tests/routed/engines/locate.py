@@ -1,7 +1,7 @@
 """Locates faults by splitting each broken path into hops and checking every hop with an engine.
 
-`momlint.routed.diagnosis.blame` reads the fault from the tables instead. This test-only method finds the same link or
-broker independently.
+`momlint.analysers.routed.diagnosis.blame` reads the fault from the tables instead. This test-only method finds the same
+link or broker independently.
 """
 
 from __future__ import annotations
@@ -12,14 +12,14 @@ from typing import TYPE_CHECKING, Literal
 
 import numpy as np
 
-from momlint.routed.overlay.form import NO_HOP
-from momlint.routed.questions.question import Proved, Question, Refuted, Undecided
+from momlint.analysers.routed.overlay.form import NO_HOP
+from momlint.analysers.routed.questions.question import Proved, Question, Refuted, Undecided
 
 if TYPE_CHECKING:
     from numpy.typing import NDArray
 
-    from momlint.routed.overlay.form import Overlay
-    from momlint.routed.questions.question import Engine
+    from momlint.analysers.routed.overlay.form import Overlay
+    from momlint.analysers.routed.questions.question import Engine
 
 
 @dataclass(frozen=True, slots=True)
@@ -82,8 +82,8 @@ def _link(a: int, b: int) -> tuple[int, int]:
 
 def _hops(overlay: Overlay, failing: NDArray[np.int64]) -> set[tuple[int, int]]:
     """Return the hops on the paths of all failing pairs of one colour."""
-    from momlint.routed.overlay.following import entry
-    from momlint.routed.overlay.paths import shortest_paths
+    from momlint.analysers.routed.overlay.following import entry
+    from momlint.analysers.routed.overlay.paths import shortest_paths
 
     n = overlay.n
     _, shortest = shortest_paths(n, overlay.arc_tail, overlay.arc_head, overlay.arc_cost)

@@ -6,7 +6,7 @@ import os
 
 import pytest
 
-from momlint.errors import UsageError
+from momlint.base.errors import UsageError
 from momlint.solving.nusmv import find_nusmv
 
 

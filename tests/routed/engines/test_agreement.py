@@ -9,10 +9,10 @@ import pytest
 from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
-from momlint.routed.graph import GraphEngine
-from momlint.routed.overlay.form import Overlay
-from momlint.routed.questions.question import Question, Refuted, Verdict
-from momlint.routed.smt import SmtEngine
+from momlint.analysers.routed.graph import GraphEngine
+from momlint.analysers.routed.overlay.form import Overlay
+from momlint.analysers.routed.questions.question import Question, Refuted, Verdict
+from momlint.analysers.routed.smt import SmtEngine
 from tests.oracles import Oracle
 from tests.strategies import any_overlays, question
 

@@ -5,14 +5,14 @@ from __future__ import annotations
 import numpy as np
 import pytest
 
+from momlint.analysers.routed import query_runner as ask_module
+from momlint.analysers.routed.overlay.form import Overlay
+from momlint.analysers.routed.query_runner import QueryRunner
+from momlint.analysers.routed.questions.question import Proved, Question, Refuted, Undecided, Verdict
 from momlint.lint import Options, lint_bytes, merge
-from momlint.routed import query_runner as ask_module
-from momlint.routed.overlay.form import Overlay
-from momlint.routed.query_runner import QueryRunner
-from momlint.routed.questions.question import Proved, Question, Refuted, Undecided, Verdict
 from tests.strategies import L, make_overlay
 
-ESTATE = b"""\
+TOPOLOGY = b"""\
 momlint: 1
 brokers: {1: , 2: , 3: }
 links:
@@ -46,18 +46,18 @@ class Fixed:
 def test_a_solver_that_gives_up_is_a_finding_and_never_a_pass(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(QueryRunner, "_smt", lambda *_: Fixed("smt", Undecided("the solver ran out of time")))
     options = Options(engine="smt", ignore=("MOM5",))
-    report = merge([lint_bytes(ESTATE, "e.yaml", options)], options)
+    report = merge([lint_bytes(TOPOLOGY, "e.yaml", options)], options)
     assert {f.code for f in report.findings} == {"MOM901"}
     assert report.summary.undecided == len(report.findings) > 0
     assert report.summary.errors == 0
     assert "ran out of time" in report.findings[0].message
     deselected = Options(engine="smt", select=("MOM3",))
-    assert merge([lint_bytes(ESTATE, "e.yaml", deselected)], deselected).summary.undecided > 0
+    assert merge([lint_bytes(TOPOLOGY, "e.yaml", deselected)], deselected).summary.undecided > 0
 
 
 def test_auto_keeps_the_verdict_of_the_engine_that_decided(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(QueryRunner, "_smt", lambda *_: Fixed("smt", Undecided("gave up")))
-    report = merge([lint_bytes(ESTATE, "e.yaml", QUIET)], QUIET)
+    report = merge([lint_bytes(TOPOLOGY, "e.yaml", QUIET)], QUIET)
     assert report.findings == []
     assert report.proof.decided_twice == 0
 
@@ -66,7 +66,7 @@ def test_engines_that_disagree_are_reported(monkeypatch: pytest.MonkeyPatch) -> 
     # Pair 1 → 3 (dense 0 → 2) in colour 0: key (0 * 3 + 2) * 3 + 0.
     monkeypatch.setattr(QueryRunner, "_smt", lambda *_: Fixed("smt", Refuted(np.array([6], np.int64))))
     monkeypatch.setattr(QueryRunner, "_graph", lambda self: Fixed("graph", Proved()))
-    report = merge([lint_bytes(ESTATE, "e.yaml", QUIET)], QUIET)
+    report = merge([lint_bytes(TOPOLOGY, "e.yaml", QUIET)], QUIET)
     codes = {f.code for f in report.findings}
     assert codes == {"MOM902"}
     assert "smt alone refutes 1" in report.findings[0].message
@@ -75,7 +75,7 @@ def test_engines_that_disagree_are_reported(monkeypatch: pytest.MonkeyPatch) -> 
 def test_a_refutation_that_does_not_replay_is_not_shown(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(QueryRunner, "_graph", lambda self: Fixed("graph", Refuted(np.array([6], np.int64))))
     report = merge(
-        [lint_bytes(ESTATE, "e.yaml", Options(engine="graph", ignore=("MOM5",)))],
+        [lint_bytes(TOPOLOGY, "e.yaml", Options(engine="graph", ignore=("MOM5",)))],
         Options(engine="graph", ignore=("MOM5",)),
     )
     assert {f.code for f in report.findings} == {"MOM902"}
@@ -90,13 +90,13 @@ def test_delivering_path_is_not_reported_as_broken(monkeypatch: pytest.MonkeyPat
     monkeypatch.setattr(engine, "decide", decide)
     monkeypatch.setattr(QueryRunner, "_graph", lambda self: engine)
     options = Options(engine="graph", ignore=("MOM5",))
-    report = merge([lint_bytes(ESTATE + TABLES, "e.yaml", options)], options)
+    report = merge([lint_bytes(TOPOLOGY + TABLES, "e.yaml", options)], options)
     assert "MOM902" in {f.code for f in report.findings}
     assert not {"MOM301", "MOM302", "MOM303"} & {f.code for f in report.findings}
 
 
 def test_both_engines_decide_a_small_topology() -> None:
-    report = merge([lint_bytes(ESTATE, "e.yaml", QUIET)], QUIET)
+    report = merge([lint_bytes(TOPOLOGY, "e.yaml", QUIET)], QUIET)
     assert report.proof.engines == ("graph", "smt")
     assert report.proof.decided_twice == report.proof.questions > 0
 
@@ -140,7 +140,7 @@ class FalselyRefuting:
 
 def test_beyond_the_threshold_graph_decides_alone(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(ask_module, "BOTH_BELOW_SECONDS", 0.0)
-    report = merge([lint_bytes(ESTATE, "e.yaml", QUIET)], QUIET)
+    report = merge([lint_bytes(TOPOLOGY, "e.yaml", QUIET)], QUIET)
     assert report.proof.engines == ("graph",)
 
 

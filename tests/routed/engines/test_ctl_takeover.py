@@ -11,9 +11,9 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from momlint.routed.smv import OwnSpec, render_takeover, run
-from momlint.routed.specs import Names, SpecFalse, SpecTrue, TopicEnds, decide_spec, takeover_properties
-from momlint.routed.specs.ltl import decide_ltl
+from momlint.analysers.routed.smv import OwnSpec, render_takeover, run
+from momlint.analysers.routed.specs import Names, SpecFalse, SpecTrue, TopicEnds, decide_spec, takeover_properties
+from momlint.analysers.routed.specs.ltl import decide_ltl
 from tests.routed.engines.nusmv import nusmv
 from tests.routed.engines.temporal import CTL_UNARY, LTL_FUTURE, LTL_PAST, Tree, ctl, ltl, random_tree, text
 from tests.strategies import make_overlay

@@ -12,9 +12,9 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from momlint.routed.overlay.form import Overlay
-from momlint.routed.smv import OwnSpec, render_overlay, run
-from momlint.routed.specs import Names, SpecError, SpecFalse, SpecTrue, TopicEnds, decide_spec
+from momlint.analysers.routed.overlay.form import Overlay
+from momlint.analysers.routed.smv import OwnSpec, render_overlay, run
+from momlint.analysers.routed.specs import Names, SpecError, SpecFalse, SpecTrue, TopicEnds, decide_spec
 from tests.budget import examples
 from tests.oracles import Oracle
 from tests.routed.engines.nusmv import nusmv

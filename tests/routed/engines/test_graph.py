@@ -11,10 +11,10 @@ import pytest
 from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
-from momlint.routed.graph import GraphEngine
-from momlint.routed.graph import arrivals as module
-from momlint.routed.overlay import build_overlay, hop_count
-from momlint.routed.questions.question import Proved, Question, Refuted
+from momlint.analysers.routed.graph import GraphEngine
+from momlint.analysers.routed.graph import arrivals as module
+from momlint.analysers.routed.overlay import build_overlay, hop_count
+from momlint.analysers.routed.questions.question import Proved, Question, Refuted
 from tests.budget import examples
 from tests.oracles import Oracle
 from tests.routed.overlay.samples import (
@@ -24,7 +24,7 @@ from tests.routed.overlay.samples import (
     TRIANGLE_COLOURS,
     TRIANGLE_LINKS,
     TRIANGLE_RECOVERY,
-    make_estate,
+    make_topology,
 )
 from tests.strategies import F, L, make_overlay, overlays, question, scrambles
 
@@ -85,7 +85,7 @@ def test_some_pairs_in_some_colours(case, data):
 
 
 def six(rows):
-    return build_overlay(make_estate(6, SIX_LINKS, protocol="tables", tables=rows, topics=SIX_TOPICS))
+    return build_overlay(make_topology(6, SIX_LINKS, protocol="tables", tables=rows, topics=SIX_TOPICS))
 
 
 def test_six_brokers():
@@ -107,7 +107,7 @@ def test_six_brokers_with_5s_traffic_sent_to_6():
 
 
 def triangle(rows):
-    return build_overlay(make_estate(3, TRIANGLE_LINKS, colours=TRIANGLE_COLOURS, recovery=rows))
+    return build_overlay(make_topology(3, TRIANGLE_LINKS, colours=TRIANGLE_COLOURS, recovery=rows))
 
 
 def test_triangle():
@@ -188,7 +188,7 @@ def test_larger_tables_against_networkx():
     rng = random.Random(11)
     n = 120
     links = [(i, rng.randrange(i)) for i in range(1, n)] + [tuple(rng.sample(range(n), 2)) for _ in range(80)]
-    sound = build_overlay(make_estate(n, links))
+    sound = build_overlay(make_topology(n, links))
     base = {(d, u): int(sound.base[d, u]) for d in range(n) for u in range(n)}
     for _ in range(60):
         base[rng.randrange(n), rng.randrange(n)] = rng.randrange(-1, n)
@@ -211,9 +211,9 @@ def test_every_single_link_of_a_larger_overlay():
     n = 60
     links = [L(i, rng.randrange(i), rng.choice((1.0, 2.0))) for i in range(1, n)]
     links += [L(*rng.sample(range(n), 2)) for _ in range(40)]
-    estate_links = [(link.tail, link.head, link.cost) for link in links]
+    topology_links = [(link.tail, link.head, link.cost) for link in links]
     colours = [([], []), *(([e], []) for e in range(len(links))), *(([], [b]) for b in range(n))]
-    healed = build_overlay(make_estate(n, estate_links, colours=colours))
+    healed = build_overlay(make_topology(n, topology_links, colours=colours))
     base = {(d, u): int(healed.base[d, u]) for d in range(n) for u in range(n)}
     deltas = {}
     for key, hop in zip(healed.delta_key.tolist(), healed.delta_next.tolist(), strict=True):

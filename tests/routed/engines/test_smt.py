@@ -20,10 +20,10 @@ from hypothesis import strategies as st
 from pysmt.environment import Environment
 from pysmt.smtlib.parser import SmtLibParser
 
-from momlint.errors import UsageError
-from momlint.routed.overlay.form import NO_HOP, Overlay
-from momlint.routed.questions.question import Proved, Question, Refuted, Undecided, Verdict
-from momlint.routed.smt import SmtEngine, expected_seconds, render
+from momlint.analysers.routed.overlay.form import NO_HOP, Overlay
+from momlint.analysers.routed.questions.question import Proved, Question, Refuted, Undecided, Verdict
+from momlint.analysers.routed.smt import SmtEngine, expected_seconds, render
+from momlint.base.errors import UsageError
 from momlint.solving import with_z3
 from tests.budget import examples
 from tests.oracles import Oracle
@@ -216,7 +216,7 @@ def test_bitwuzla_decides_the_same(asked: tuple[Overlay, Question]) -> None:
 @pytest.mark.parametrize("hops", [1, 12])
 def test_batch_size_does_not_change_the_verdict(hops: int, monkeypatch: pytest.MonkeyPatch) -> None:
     """Small batches force one script for each destination or for a few of them."""
-    from momlint.routed.smt import encode
+    from momlint.analysers.routed.smt import encode
 
     monkeypatch.setattr(encode, "_BATCH", hops)
     monkeypatch.setattr(encode, "_BATCH_OF_ENTRIES", hops)
@@ -231,8 +231,8 @@ def test_batch_size_does_not_change_the_verdict(hops: int, monkeypatch: pytest.M
 
 
 def test_pysmt_dispatches_to_z3_as_well() -> None:
-    from momlint.routed.smt.scripts import bare, sections_of
-    from momlint.routed.smt.solve import failing
+    from momlint.analysers.routed.smt.scripts import bare, sections_of
+    from momlint.analysers.routed.smt.solve import failing
     from momlint.solving.limits import SolverLimits
     from momlint.solving.with_pysmt import PysmtSession
 
@@ -479,7 +479,7 @@ class TestExpectedSeconds:
         assert len(set(seconds)) == len(seconds)
 
     def test_estimate_counts_deltas_and_dead_hops(self) -> None:
-        from momlint.routed.smt import expected as cost
+        from momlint.analysers.routed.smt import expected as cost
 
         overlay = triangle()
         # Three destinations and their columns; six deltas replace six hops over failed links.
@@ -521,7 +521,7 @@ def _in_a_child(overlay: Overlay, asked: Question) -> tuple[list[int], int]:
 
 def test_importing_the_engine_imports_no_solver() -> None:
     code = (
-        "import sys, momlint.routed.smt as smt; smt.SmtEngine(); "
+        "import sys, momlint.analysers.routed.smt as smt; smt.SmtEngine(); "
         "print(sorted({'z3', 'jinja2', 'pysmt', 'cvc5'} & set(sys.modules)))"
     )
     done = subprocess.run([sys.executable, "-c", code], capture_output=True, text=True, check=True)

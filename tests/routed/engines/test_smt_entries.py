@@ -7,11 +7,11 @@ from collections import deque
 
 import pytest
 
-from momlint.routed.graph import GraphEngine
-from momlint.routed.overlay.form import NO_HOP, Overlay
-from momlint.routed.questions.question import Proved, Question, Refuted, Verdict
-from momlint.routed.smt import SmtEngine, encode
-from momlint.routed.smt.scripts import bare, sections_of
+from momlint.analysers.routed.graph import GraphEngine
+from momlint.analysers.routed.overlay.form import NO_HOP, Overlay
+from momlint.analysers.routed.questions.question import Proved, Question, Refuted, Verdict
+from momlint.analysers.routed.smt import SmtEngine, encode
+from momlint.analysers.routed.smt.scripts import bare, sections_of
 from tests.budget import examples
 from tests.oracles import Oracle
 from tests.strategies import F, make_overlay, question

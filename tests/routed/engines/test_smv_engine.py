@@ -6,13 +6,13 @@ import numpy as np
 import pytest
 from hypothesis import given, settings
 
-from momlint.errors import UsageError
-from momlint.routed.graph import GraphEngine
-from momlint.routed.questions.question import Proved, Question, Refuted, Undecided
-from momlint.routed.smt import SmtEngine
-from momlint.routed.smv import SmvEngine
-from momlint.routed.smv.engine import read_walk
-from momlint.routed.specs import Names, SpecFalse, SpecTrue, decide_spec
+from momlint.analysers.routed.graph import GraphEngine
+from momlint.analysers.routed.questions.question import Proved, Question, Refuted, Undecided
+from momlint.analysers.routed.smt import SmtEngine
+from momlint.analysers.routed.smv import SmvEngine
+from momlint.analysers.routed.smv.engine import read_walk
+from momlint.analysers.routed.specs import Names, SpecFalse, SpecTrue, decide_spec
+from momlint.base.errors import UsageError
 from momlint.solving.nusmv import Counterexample
 from tests.oracles import Oracle
 from tests.routed.engines.nusmv import nusmv

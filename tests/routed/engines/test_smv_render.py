@@ -10,11 +10,11 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from momlint.errors import UsageError
-from momlint.routed.overlay.form import Overlay
-from momlint.routed.smv import OwnSpec, render_addresses, render_overlay, render_takeover, run
-from momlint.routed.smv.constants import constants
-from momlint.routed.specs import Names, TopicEnds
+from momlint.analysers.routed.overlay.form import Overlay
+from momlint.analysers.routed.smv import OwnSpec, render_addresses, render_overlay, render_takeover, run
+from momlint.analysers.routed.smv.constants import constants
+from momlint.analysers.routed.specs import Names, TopicEnds
+from momlint.base.errors import UsageError
 from tests.oracles import Oracle
 from tests.routed.engines.nusmv import nusmv
 from tests.strategies import Case, F, make_overlay, overlays

@@ -7,18 +7,26 @@ from pathlib import Path
 import numpy as np
 import pytest
 
-from momlint.estate import Estate, load_source
-from momlint.routed.graph import GraphEngine
-from momlint.routed.overlay import Overlay, build_overlay
-from momlint.routed.overlay.moves import moves
-from momlint.routed.questions.question import Proved, Refuted
-from momlint.routed.smt import SmtEngine
-from momlint.routed.smv import Checked, OwnSpec, SmvEngine, render_addresses, render_overlay, render_takeover, run
-from momlint.routed.specs import Names, SpecFalse, SpecTrue, decide_spec, names_of, takeover_properties
-from momlint.routed.specs.ltl import decide_ltl
-from momlint.routed.specs.parse import parse
-from momlint.routed.specs.resolve import resolve
+from momlint.analysers.routed.graph import GraphEngine
+from momlint.analysers.routed.overlay import Overlay, build_overlay
+from momlint.analysers.routed.overlay.moves import moves
+from momlint.analysers.routed.questions.question import Proved, Refuted
+from momlint.analysers.routed.smt import SmtEngine
+from momlint.analysers.routed.smv import (
+    Checked,
+    OwnSpec,
+    SmvEngine,
+    render_addresses,
+    render_overlay,
+    render_takeover,
+    run,
+)
+from momlint.analysers.routed.specs import Names, SpecFalse, SpecTrue, decide_spec, names_of, takeover_properties
+from momlint.analysers.routed.specs.ltl import decide_ltl
+from momlint.analysers.routed.specs.parse import parse
+from momlint.analysers.routed.specs.resolve import resolve
 from momlint.source import read_source
+from momlint.topology import Topology, load_source
 from tests.routed.engines.locate import Located, locate_faults
 from tests.routed.engines.nusmv import nusmv
 from tests.strategies import question
@@ -32,8 +40,8 @@ def load(example: str, change: tuple[str, str] | None = None) -> tuple[Overlay, 
         assert change[0] in text
         text = text.replace(*change)
     (loaded,) = load_source(read_source(text.encode(), example))
-    assert loaded.estate is not None
-    return build_overlay(loaded.estate), names_of(loaded.estate)
+    assert loaded.topology is not None
+    return build_overlay(loaded.topology), names_of(loaded.topology)
 
 
 def locs(answer: Checked) -> list[str]:
@@ -177,14 +185,14 @@ def test_nusmv_reads_every_example(path: str) -> None:
     """NuSMV's verdicts on each rendered example match the graph engine, the SMT engine and the CTL checker."""
     source = read_source((EXAMPLES / path).read_bytes(), str(EXAMPLES / path))
     for loaded in load_source(source):
-        if loaded.estate is not None and loaded.estate.brokers:
-            check_example(loaded.estate)
+        if loaded.topology is not None and loaded.topology.brokers:
+            check_example(loaded.topology)
 
 
-def check_example(estate: Estate) -> None:
-    overlay, names = build_overlay(estate), names_of(estate)
+def check_example(topology: Topology) -> None:
+    overlay, names = build_overlay(topology), names_of(topology)
     n, steps = overlay.n, moves(overlay)
-    specs = [OwnSpec(spec.name, spec.logic, spec.text) for spec in estate.specs]
+    specs = [OwnSpec(spec.name, spec.logic, spec.text) for spec in topology.specs]
     answers = [a.holds for a in run(nusmv(), render_overlay(overlay, names, all_pairs=True, specs=specs), traces=False)]
     pairs = list(zip(overlay.pair_source.tolist(), overlay.pair_dest.tolist(), strict=True))
 

@@ -10,7 +10,7 @@ from pathlib import Path
 
 import pytest
 
-from momlint.errors import InternalError, UsageError
+from momlint.base.errors import InternalError, UsageError
 from momlint.solving.limits import GaveUp
 from momlint.solving.nusmv import Checked, Counterexample, find_nusmv, parse_answers, run
 from tests.routed.engines.nusmv import nusmv

@@ -10,12 +10,12 @@ from random import Random
 import networkx as nx
 import pytest
 
+from momlint.analysers.routed.flooding.parts import _connected, _small
+from momlint.base.errors import UsageError
 from momlint.cli import main
-from momlint.errors import UsageError
 from momlint.findings import Report
 from momlint.lint import Options, lint_bytes, merge
 from momlint.report.json import render
-from momlint.routed.flooding.parts import _connected, _small
 from tests.budget import one_in
 
 TRIANGLE = """\
@@ -151,7 +151,7 @@ def test_skipped_check_gives_a_reason(text: str, why: str) -> None:
 @pytest.mark.parametrize("engine", ["graph", "smt"])
 def test_timeout_is_undecided(engine: str, monkeypatch: pytest.MonkeyPatch) -> None:
     """The engine runs with a time limit of zero."""
-    monkeypatch.setattr("momlint.routed.flooding.queries.SECONDS", 0.0)
+    monkeypatch.setattr("momlint.analysers.routed.flooding.queries.SECONDS", 0.0)
     report = report_of(SERIAL, engine=engine)
     (finding,) = report.findings
     assert finding.code == "MOM901"

@@ -6,11 +6,10 @@ from random import Random
 
 import pytest
 
-from momlint.errors import ReplayError
-from momlint.routed.flooding.explore import explore
-from momlint.routed.flooding.replay import Run, replay
-from momlint.routed.flooding.smt import decide
-from momlint.routed.flooding.world import (
+from momlint.analysers.routed.flooding.explore import explore
+from momlint.analysers.routed.flooding.replay import Run, replay
+from momlint.analysers.routed.flooding.smt import decide
+from momlint.analysers.routed.flooding.world import (
     FAULTS,
     LARGEST,
     Bound,
@@ -21,6 +20,7 @@ from momlint.routed.flooding.world import (
     Step,
     World,
 )
+from momlint.base.errors import ReplayError
 from momlint.solving.limits import SolverLimits
 from tests.budget import ALL
 from tests.routed.flooding.worlds import COMPLETE, MUTATIONS, PATH, SQUARE, TRIANGLE, random_world, world

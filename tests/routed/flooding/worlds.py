@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from random import Random
 
-from momlint.routed.flooding.world import BOUND, PROTOCOL, Bound, Element, ProtocolOptions, World
+from momlint.analysers.routed.flooding.world import BOUND, PROTOCOL, Bound, Element, ProtocolOptions, World
 
 PATH = ((0, 1), (1, 2))
 TRIANGLE = ((0, 1), (0, 2), (1, 2))

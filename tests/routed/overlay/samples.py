@@ -5,15 +5,15 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import Literal
 
-from momlint.estate.resolved import Broker, Colour, Estate, Link, RecoveryRow, TableRow, Topic
 from momlint.findings import Place
+from momlint.topology.resolved import Broker, Colour, Link, RecoveryRow, TableRow, Topic, Topology
 
 
 def place(*path: str | int) -> Place:
     return Place(0, path)
 
 
-def make_estate(
+def make_topology(
     n: int,
     links: Sequence[tuple[int, int] | tuple[int, int, float] | Link],
     *,
@@ -22,7 +22,7 @@ def make_estate(
     topics: Mapping[str, tuple[Sequence[int], Sequence[int]]] | None = None,
     colours: Sequence[tuple[Sequence[int], Sequence[int]]] | None = None,
     recovery: Sequence[tuple[int, int, int, Sequence[int]]] | None = None,
-) -> Estate:
+) -> Topology:
     """Build a topology from tuples.
 
     `tables` holds (location, via, destinations), `colours` holds (failed links, failed brokers), and `recovery` holds
@@ -40,7 +40,7 @@ def make_estate(
         )
         for index, link in enumerate(links)
     ]
-    return Estate(
+    return Topology(
         name="sample",
         brokers=[Broker(str(index + 1), place("brokers", str(index + 1))) for index in range(n)],
         links=made,

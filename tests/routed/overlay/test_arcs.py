@@ -7,8 +7,17 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from momlint.routed.overlay import Hops, arcs, components, is_two_way, live_arcs, reach, unconnected, usable_hops
-from momlint.routed.overlay.arcs import known_connected, separated
+from momlint.analysers.routed.overlay import (
+    Hops,
+    arcs,
+    components,
+    is_two_way,
+    live_arcs,
+    reach,
+    unconnected,
+    usable_hops,
+)
+from momlint.analysers.routed.overlay.arcs import known_connected, separated
 from tests.budget import examples
 from tests.oracles import Oracle
 from tests.strategies import F, L, any_overlays, make_overlay

@@ -5,8 +5,8 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from momlint.estate.resolved import Link
-from momlint.routed.overlay import NO_HOP, NO_ROW, build_overlay, next_hops
+from momlint.analysers.routed.overlay import NO_HOP, NO_ROW, build_overlay, next_hops
+from momlint.topology.resolved import Link
 from tests.budget import examples
 from tests.oracles import Oracle
 from tests.routed.overlay.samples import (
@@ -16,7 +16,7 @@ from tests.routed.overlay.samples import (
     TRIANGLE_COLOURS,
     TRIANGLE_LINKS,
     TRIANGLE_RECOVERY,
-    make_estate,
+    make_topology,
     place,
 )
 
@@ -30,7 +30,7 @@ def test_arcs_are_sorted_and_two_way_unless_one_way():
         Link("c", place(), 0, 2, one_way=True),
         Link("self", place(), 2, 2),
     ]
-    overlay = build_overlay(make_estate(3, links))
+    overlay = build_overlay(make_topology(3, links))
     fields = (overlay.arc_tail, overlay.arc_head, overlay.arc_cost, overlay.arc_latency, overlay.arc_link)
     assert [tuple(arc) for arc in zip(*fields, strict=True)] == [
         (0, 1, 1.0, 9.0, 1),
@@ -44,8 +44,8 @@ def test_arcs_are_sorted_and_two_way_unless_one_way():
 
 
 def test_six_broker_shortest_paths_match_the_reference_tables():
-    computed = build_overlay(make_estate(6, SIX_LINKS, topics=SIX_TOPICS))
-    given = build_overlay(make_estate(6, SIX_LINKS, topics=SIX_TOPICS, protocol="tables", tables=SIX_TABLES))
+    computed = build_overlay(make_topology(6, SIX_LINKS, topics=SIX_TOPICS))
+    given = build_overlay(make_topology(6, SIX_LINKS, topics=SIX_TOPICS, protocol="tables", tables=SIX_TABLES))
     assert np.array_equal(computed.base, given.base)
     assert (computed.base_row == NO_ROW).all()
     assert given.base_row[4, 3] == 7  # the eighth route: broker 4 sends directly to 5
@@ -55,24 +55,24 @@ def test_six_broker_shortest_paths_match_the_reference_tables():
 
 
 def test_without_topics_all_ordered_pairs_are_needed():
-    overlay = build_overlay(make_estate(3, TRIANGLE_LINKS))
+    overlay = build_overlay(make_topology(3, TRIANGLE_LINKS))
     pairs = list(zip(overlay.pair_source.tolist(), overlay.pair_dest.tolist(), strict=True))
     assert pairs == [(0, 1), (0, 2), (1, 0), (1, 2), (2, 0), (2, 1)]
 
 
 def test_topics_without_remote_subscribers_require_no_pairs():
-    overlay = build_overlay(make_estate(3, TRIANGLE_LINKS, topics={"a": ([1], [1]), "b": ([], [2])}))
+    overlay = build_overlay(make_topology(3, TRIANGLE_LINKS, topics={"a": ([1], [1]), "b": ([], [2])}))
     assert overlay.pair_source.size == overlay.pair_dest.size == 0
 
 
 def test_static_routes_override_computed_hops_and_the_first_wins():
-    overlay = build_overlay(make_estate(3, TRIANGLE_LINKS, tables=[(0, 2, [1]), (0, 1, [1, 2]), (1, 0, [1])]))
+    overlay = build_overlay(make_topology(3, TRIANGLE_LINKS, tables=[(0, 2, [1]), (0, 1, [1, 2]), (1, 0, [1])]))
     assert overlay.base.tolist() == [[X, 0, 0], [2, X, 1], [1, 2, X]]
     assert overlay.base_row.tolist() == [[X, X, X], [0, X, X], [1, X, X]]
 
 
 def test_triangle_recovery_tables_expand_correctly():
-    overlay = build_overlay(make_estate(3, TRIANGLE_LINKS, colours=TRIANGLE_COLOURS, recovery=TRIANGLE_RECOVERY))
+    overlay = build_overlay(make_topology(3, TRIANGLE_LINKS, colours=TRIANGLE_COLOURS, recovery=TRIANGLE_RECOVERY))
     # The reference next hops, by broker, destination and colour.
     look_up = {
         1: {2: [2, 3, 2, 2], 3: [3, 3, 2, 3]},
@@ -90,8 +90,8 @@ def test_triangle_recovery_tables_expand_correctly():
 
 
 def test_recomputed_triangle_matches_the_reference_tables():
-    planned = build_overlay(make_estate(3, TRIANGLE_LINKS, colours=TRIANGLE_COLOURS, recovery=TRIANGLE_RECOVERY))
-    healed = build_overlay(make_estate(3, TRIANGLE_LINKS, colours=TRIANGLE_COLOURS))
+    planned = build_overlay(make_topology(3, TRIANGLE_LINKS, colours=TRIANGLE_COLOURS, recovery=TRIANGLE_RECOVERY))
+    healed = build_overlay(make_topology(3, TRIANGLE_LINKS, colours=TRIANGLE_COLOURS))
     assert np.array_equal(planned.base, healed.base)
     assert np.array_equal(planned.delta_key, healed.delta_key)
     assert np.array_equal(planned.delta_next, healed.delta_next)
@@ -106,7 +106,7 @@ def test_missing_and_duplicate_recovery_routes_keep_their_indices():
         (0, 0, 1, [1]),  # 3: to itself
         (1, 2, 2, [0, 2]),  # 4: not in the base
     ]
-    overlay = build_overlay(make_estate(3, TRIANGLE_LINKS, colours=[([0], []), ([], []), ([2], [])], recovery=rows))
+    overlay = build_overlay(make_topology(3, TRIANGLE_LINKS, colours=[([0], []), ([], []), ([2], [])], recovery=rows))
     assert overlay.base.tolist() == [[X, X, X], [1, X, X], [X, X, X]]
     assert overlay.base_row.tolist() == [[X, X, X], [0, X, X], [X, X, X]]
     deltas = {
@@ -122,30 +122,30 @@ def test_missing_and_duplicate_recovery_routes_keep_their_indices():
 
 
 def test_first_colour_is_the_base_if_all_have_failures():
-    overlay = build_overlay(make_estate(3, TRIANGLE_LINKS, colours=[([0], []), ([1], [])], recovery=[(0, 1, 2, [0])]))
+    overlay = build_overlay(make_topology(3, TRIANGLE_LINKS, colours=[([0], []), ([1], [])], recovery=[(0, 1, 2, [0])]))
     assert overlay.base[1, 0] == 2
     assert overlay.delta_key.tolist() == [(1 * 3 + 1) * 3 + 0]
     assert overlay.delta_next.tolist() == [X]
 
 
 def test_empty_recovery_tables_have_no_next_hops():
-    empty = build_overlay(make_estate(3, TRIANGLE_LINKS, colours=TRIANGLE_COLOURS, recovery=[]))
+    empty = build_overlay(make_topology(3, TRIANGLE_LINKS, colours=TRIANGLE_COLOURS, recovery=[]))
     assert (empty.base == X).all()
     assert empty.delta_key.size == 0
 
 
 @pytest.mark.parametrize("n", [0, 1])
 def test_zero_or_one_broker(n):
-    overlay = build_overlay(make_estate(n, []))
+    overlay = build_overlay(make_topology(n, []))
     assert overlay.base.shape == (n, n)
     assert overlay.colours == 1
     assert overlay.pair_source.size == 0
-    recovered = build_overlay(make_estate(n, [], colours=[([], [])], recovery=[]))
+    recovered = build_overlay(make_topology(n, [], colours=[([], [])], recovery=[]))
     assert recovered.delta_key.size == 0
 
 
 @st.composite
-def estates(draw):
+def topologies(draw):
     n = draw(st.integers(2, 7))
     broker = st.integers(0, n - 1)
     links = draw(
@@ -162,29 +162,29 @@ def estates(draw):
     if draw(st.booleans()):
         used = st.lists(st.integers(0, len(colours) - 1), max_size=3, unique=True)
         recovery = draw(st.lists(st.tuples(broker, broker, broker, used), max_size=30))
-    return make_estate(n, links, protocol=protocol, tables=tables, colours=colours, recovery=recovery)
+    return make_topology(n, links, protocol=protocol, tables=tables, colours=colours, recovery=recovery)
 
 
 @settings(max_examples=examples(400), deadline=None)
-@given(estates())
-def test_next_hops_match_the_topology_in_every_colour(estate):
-    overlay = build_overlay(estate)
+@given(topologies())
+def test_next_hops_match_the_topology_in_every_colour(topology):
+    overlay = build_overlay(topology)
     n = overlay.n
     assert overlay.delta_key.tolist() == sorted(set(overlay.delta_key.tolist()))
-    for c in range(len(estate.colours)):
+    for c in range(len(topology.colours)):
         hop, row = next_hops(overlay, c)
         expected: dict[tuple[int, int], tuple[int, int]] = {}
-        if estate.recovery_rows is not None:
-            for index, declared in enumerate(estate.recovery_rows):
+        if topology.recovery_rows is not None:
+            for index, declared in enumerate(topology.recovery_rows):
                 if c in declared.colours and declared.location != declared.destination:
                     expected.setdefault((declared.destination, declared.location), (declared.via, index))
         else:
             # Configured routes stay active after a failure. Only shortest paths are recomputed.
-            for index, declared in enumerate(estate.table_rows):
+            for index, declared in enumerate(topology.table_rows):
                 for d in declared.destinations:
                     if d != declared.location:
                         expected.setdefault((d, declared.location), (declared.via, index))
-            if estate.protocol == "shortest-path":
+            if topology.protocol == "shortest-path":
                 for at, v in Oracle(overlay).shortest(c)[1].items():
                     expected.setdefault(at, (v, NO_ROW))
         got = {(d, u): (int(hop[d, u]), int(row[d, u])) for d in range(n) for u in range(n) if hop[d, u] != NO_HOP}

@@ -3,7 +3,7 @@ from __future__ import annotations
 import numpy as np
 import pytest
 
-from momlint.routed.overlay.costs import exact_costs
+from momlint.analysers.routed.overlay.costs import exact_costs
 
 
 def test_decimal_costs_are_exact():

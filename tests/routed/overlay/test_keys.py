@@ -10,7 +10,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from momlint.routed.overlay.keys import Keys, Packing
+from momlint.analysers.routed.overlay.keys import Keys, Packing
 
 PACKAGE = Path(__file__).resolve().parents[3] / "momlint"
 
@@ -67,19 +67,19 @@ def test_no_brokers() -> None:
 #: The certificate checker must share no code with the engines. The other modules compute values that are not keys: loop
 #: positions, automaton states, work units and decimals.
 WITH_ARITHMETIC_OF_THEIR_OWN = {
-    "routed/overlay/keys.py",
-    "routed/certificate/form.py",
-    "routed/certificate/given.py",
-    "routed/certificate/verify.py",
-    "routed/specs/ctl.py",
-    "routed/specs/ltl.py",
-    "routed/specs/takeover.py",
-    "routed/checks/report_availability.py",
+    "analysers/routed/overlay/keys.py",
+    "analysers/routed/certificate/form.py",
+    "analysers/routed/certificate/given.py",
+    "analysers/routed/certificate/verify.py",
+    "analysers/routed/specs/ctl.py",
+    "analysers/routed/specs/ltl.py",
+    "analysers/routed/specs/takeover.py",
+    "analysers/routed/checks/report_availability.py",
     # sequence numbers that wrap, and ends of an interface
-    "routed/flooding/explore.py",
-    "routed/flooding/reporting.py",
-    "fleet/parts.py",
-    "fleet/simulations.py",
+    "analysers/routed/flooding/explore.py",
+    "analysers/routed/flooding/reporting.py",
+    "workers/parts.py",
+    "workers/simulations.py",
 }
 
 
@@ -97,7 +97,7 @@ def _packs_or_splits(node: ast.AST) -> bool:
 
 def test_no_other_module_packs_or_splits() -> None:
     found = {}
-    for file in sorted(PACKAGE.glob("routed/**/*.py")) + sorted(PACKAGE.glob("fleet/*.py")):
+    for file in sorted(PACKAGE.glob("analysers/routed/**/*.py")) + sorted(PACKAGE.glob("workers/*.py")):
         name = file.relative_to(PACKAGE).as_posix()
         if name not in WITH_ARITHMETIC_OF_THEIR_OWN:
             tree = ast.parse(file.read_text(encoding="utf-8"))

@@ -10,8 +10,8 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from momlint.routed.overlay.form import Overlay
-from momlint.routed.overlay.latency import Timings, timings
+from momlint.analysers.routed.overlay.form import Overlay
+from momlint.analysers.routed.overlay.latency import Timings, timings
 from tests.oracles import Oracle
 from tests.strategies import F, L, make_overlay, overlays, scrambles
 
@@ -65,7 +65,7 @@ def test_latencies_match_brute_force(block: int, data: st.DataObject) -> None:
     unknown = data.draw(st.sets(st.integers(0, overlay.colours - 1), max_size=1))
     pairs = data.draw(st.lists(st.tuples(broker, broker), max_size=12, unique=True).map(sorted))
     with pytest.MonkeyPatch.context() as patch:
-        patch.setattr("momlint.routed.overlay.latency._BLOCK", block)
+        patch.setattr("momlint.analysers.routed.overlay.latency._BLOCK", block)
         found = timings(
             overlay,
             processing,

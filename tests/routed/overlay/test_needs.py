@@ -9,11 +9,11 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from momlint.estate.resolved import Topic
+from momlint.analysers.routed.diagnosis.topic_names import TopicNames
+from momlint.analysers.routed.overlay.needs import Needs
+from momlint.analysers.routed.overlay.ragged import distinct
 from momlint.findings import Affected, Place
-from momlint.routed.diagnosis.topic_names import TopicNames
-from momlint.routed.overlay.needs import Needs
-from momlint.routed.overlay.ragged import distinct
+from momlint.topology.resolved import Topic
 
 NOWHERE = Place(0, ())
 

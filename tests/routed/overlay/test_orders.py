@@ -7,9 +7,9 @@ from itertools import permutations, product
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from momlint.routed.overlay.form import Overlay
-from momlint.routed.overlay.orders import Order, Precedence, update_order
-from momlint.routed.overlay.transients import Core, Phase, mixed_loops
+from momlint.analysers.routed.overlay.form import Overlay
+from momlint.analysers.routed.overlay.orders import Order, Precedence, update_order
+from momlint.analysers.routed.overlay.transients import Core, Phase, mixed_loops
 from tests.budget import examples
 from tests.routed.overlay.test_transients import Mixes, ring_of, ring_to_zero
 from tests.strategies import overlays, scrambles

@@ -9,8 +9,8 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from momlint.routed.overlay import NO_HOP, paths
-from momlint.routed.overlay.paths import shortest_paths
+from momlint.analysers.routed.overlay import NO_HOP, paths
+from momlint.analysers.routed.overlay.paths import shortest_paths
 from tests.budget import examples
 from tests.oracles import Oracle
 from tests.strategies import L, make_overlay, overlays

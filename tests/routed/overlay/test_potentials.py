@@ -9,10 +9,10 @@ import numpy as np
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from momlint.routed.overlay.columns import Network, blocks
-from momlint.routed.overlay.form import NO_HOP, Overlay
-from momlint.routed.overlay.potentials import Potentials, dead_base_entries
-from momlint.routed.overlay.ragged import Finder
+from momlint.analysers.routed.overlay.columns import Network, blocks
+from momlint.analysers.routed.overlay.form import NO_HOP, Overlay
+from momlint.analysers.routed.overlay.potentials import Potentials, dead_base_entries
+from momlint.analysers.routed.overlay.ragged import Finder
 from tests.budget import examples
 from tests.strategies import overlays, scrambles
 

@@ -8,19 +8,19 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from momlint.routed.overlay import build_overlay, super_paths
-from momlint.routed.overlay import superpaths as module
+from momlint.analysers.routed.overlay import build_overlay, super_paths
+from momlint.analysers.routed.overlay import superpaths as module
 from tests.budget import examples
 from tests.oracles import Oracle
 from tests.oracles import super_paths as expected_super_paths
-from tests.routed.overlay.samples import SIX_LINKS, SIX_TOPICS, make_estate
+from tests.routed.overlay.samples import SIX_LINKS, SIX_TOPICS, make_topology
 from tests.strategies import any_overlays, make_overlay
 
 
 def test_six_brokers_one_path_proves_its_sub_paths():
     # Proving 1 -> 5 also proves 1 -> 2, 1 -> 4, 2 -> 4, 2 -> 5 and 4 -> 5.
     pairs = [(0, 4), (0, 1), (0, 3), (1, 3), (1, 4), (3, 4)]
-    base = build_overlay(make_estate(6, SIX_LINKS)).base
+    base = build_overlay(make_topology(6, SIX_LINKS)).base
     table = {(d, u): int(base[d, u]) for d in range(6) for u in range(6)}
     overlay = make_overlay(6, SIX_LINKS, table, pairs=pairs)
     kept = super_paths(overlay)
@@ -28,7 +28,7 @@ def test_six_brokers_one_path_proves_its_sub_paths():
 
 
 def test_six_brokers_topics():
-    overlay = build_overlay(make_estate(6, SIX_LINKS, topics=SIX_TOPICS))
+    overlay = build_overlay(make_topology(6, SIX_LINKS, topics=SIX_TOPICS))
     # 1 -> 2 lies on 1 -> 5. The path 6 -> 3 passes 4 and 2, but in the opposite direction to 3 -> 4.
     assert super_paths(overlay).tolist() == [False, True, True, True, True, True]
 
@@ -61,8 +61,8 @@ def test_super_paths_match_brute_force(overlay, block):
 def test_more_than_64_brokers(n):
     rng = random.Random(n)
     links = [(i, rng.randrange(i)) for i in range(1, n)] + [tuple(rng.sample(range(n), 2)) for _ in range(n // 2)]
-    estate = make_estate(n, links)
-    overlay = build_overlay(estate)
+    topology = make_topology(n, links)
+    overlay = build_overlay(topology)
     chosen = rng.sample(range(overlay.pair_source.size), 600)
     pairs = [(int(overlay.pair_source[i]), int(overlay.pair_dest[i])) for i in chosen]
     table = {(d, u): int(overlay.base[d, u]) for d in range(n) for u in range(n)}
@@ -83,7 +83,7 @@ def test_pairs_level_off_as_topics_grow():
     counts = []
     for topics in (10, 100, 1000, 10_000):
         wanted = {str(t): ([rng.randrange(n)], rng.sample(range(n), 5)) for t in range(topics)}
-        counts.append(int(super_paths(build_overlay(make_estate(n, links, topics=wanted))).sum()))
+        counts.append(int(super_paths(build_overlay(make_topology(n, links, topics=wanted))).sum()))
     assert counts[0] < counts[1] < counts[2]
     assert counts[3] < n * (n - 1) / 2
     assert np.ptp(counts[2:]) < 0.25 * counts[3]

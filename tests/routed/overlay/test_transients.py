@@ -8,8 +8,8 @@ import numpy as np
 import pytest
 from hypothesis import given, settings
 
-from momlint.routed.overlay.form import Overlay
-from momlint.routed.overlay.transients import Phase, closes, mixed_loops
+from momlint.analysers.routed.overlay.form import Overlay
+from momlint.analysers.routed.overlay.transients import Phase, closes, mixed_loops
 from tests.budget import examples
 from tests.oracles import Oracle
 from tests.strategies import F, L, make_overlay, overlays, scrambles
@@ -183,8 +183,8 @@ def test_blocks_do_not_change_the_answer(monkeypatch: pytest.MonkeyPatch) -> Non
     whole = mixed_loops(overlay)
     assert whole.size > 50
     for block, run in product((1, 100, 1 << 20), (1, 3, 17)):
-        monkeypatch.setattr("momlint.routed.overlay.columns._BLOCK", block)
-        monkeypatch.setattr("momlint.routed.overlay.transients._RUN", run)
+        monkeypatch.setattr("momlint.analysers.routed.overlay.columns._BLOCK", block)
+        monkeypatch.setattr("momlint.analysers.routed.overlay.transients._RUN", run)
         small = mixed_loops(overlay)
         assert small.columns.tolist() == whole.columns.tolist()
         assert [small.cycle(i) for i in range(small.size)] == [whole.cycle(i) for i in range(whole.size)]

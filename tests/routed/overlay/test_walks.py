@@ -6,7 +6,7 @@ import numpy as np
 import pytest
 from hypothesis import given, settings
 
-from momlint.routed.overlay import (
+from momlint.analysers.routed.overlay import (
     NEVER,
     NO_HOP,
     NO_ROW,
@@ -20,12 +20,12 @@ from momlint.routed.overlay import (
 )
 from tests.budget import examples
 from tests.oracles import Oracle
-from tests.routed.overlay.samples import SIX_LINKS, SIX_TABLES, make_estate
+from tests.routed.overlay.samples import SIX_LINKS, SIX_TABLES, make_topology
 from tests.strategies import F, L, any_overlays, make_overlay, overlays
 
 
 def test_six_brokers_path_and_its_routes():
-    overlay = build_overlay(make_estate(6, SIX_LINKS, protocol="tables", tables=SIX_TABLES))
+    overlay = build_overlay(make_topology(6, SIX_LINKS, protocol="tables", tables=SIX_TABLES))
     assert walk(overlay, 0, 0, 4) == Walk((0, 1, 3, 4), (0, 6, 7), "arrived")
     assert walk(overlay, 0, 4, 4) == Walk((4,), (), "arrived")
 
@@ -33,10 +33,10 @@ def test_six_brokers_path_and_its_routes():
 def test_six_brokers_with_5s_traffic_sent_to_6():
     rows = list(SIX_TABLES)
     rows[7] = (3, 5, [4])
-    looped = build_overlay(make_estate(6, SIX_LINKS, protocol="tables", tables=rows))
+    looped = build_overlay(make_topology(6, SIX_LINKS, protocol="tables", tables=rows))
     assert walk(looped, 0, 0, 4) == Walk((0, 1, 3, 5, 3), (0, 6, 7, 3), "looped")
     rows[3] = (5, 3, [0, 1, 2, 3])  # and 6 has no route to 5
-    stopped = build_overlay(make_estate(6, SIX_LINKS, protocol="tables", tables=rows))
+    stopped = build_overlay(make_topology(6, SIX_LINKS, protocol="tables", tables=rows))
     assert walk(stopped, 0, 0, 4) == Walk((0, 1, 3, 5), (0, 6, 7, NO_ROW), "stopped", NO_HOP)
 
 

@@ -8,14 +8,14 @@ import pyarrow as pa
 import pyarrow.parquet as pq
 import pytest
 
-from momlint.config import FORMATS
-from momlint.estate.files import here, is_address, join
+from momlint.analysers.routed.recovery.parquet import Fetched
 from momlint.lint import FileResult, FleetServices, Options, Tables, lint_file, merge
-from momlint.routed.recovery.parquet import Fetched
-from tests.fleet.reports import rendered
+from momlint.run.config import FORMATS
+from momlint.topology.files import here, is_address, join
+from tests.workers.reports import rendered
 
 #: Two brokers with two links between them; colour 1 is without failure, 2 without the first link.
-ESTATE = """\
+TOPOLOGY = """\
 momlint: 1
 brokers: {a: , b: , c: }
 links:
@@ -52,7 +52,7 @@ def stream_of(found: pa.Table) -> bytes:
 
 def lint(folder: Path, file: str, tables: Tables | None = None) -> FileResult:
     path = folder / "a.mom.yaml"
-    path.write_text(ESTATE.replace("FILE", file))
+    path.write_text(TOPOLOGY.replace("FILE", file))
     return lint_file(str(path), Options(), FleetServices(tables=tables))
 
 

@@ -7,14 +7,14 @@ from pathlib import Path
 import numpy as np
 import pytest
 
-from momlint.estate import LoadedEstate, load_source, read_file
+from momlint.analysers.routed.overlay import build_overlay
+from momlint.analysers.routed.overlay.super_tables import FileRows
+from momlint.analysers.routed.recovery.attach import attach_recovery
+from momlint.analysers.routed.recovery.planning import plan
+from momlint.analysers.routed.recovery.write import failures_yaml, write_recovery
 from momlint.findings import Position, Span
-from momlint.routed.overlay import build_overlay
-from momlint.routed.overlay.super_tables import FileRows
-from momlint.routed.recovery.attach import attach_recovery
-from momlint.routed.recovery.planning import plan
-from momlint.routed.recovery.write import failures_yaml, write_recovery
-from tests.routed.recovery.estates import triangle
+from momlint.topology import LoadedTopology, load_source, read_file
+from tests.routed.recovery.topologies import triangle
 
 HEAD = """\
 momlint: 1
@@ -24,7 +24,7 @@ links: [{between: [1, 2]}, {between: [1, 3]}, {between: [2, 3]}]
 COLOURS = "  colours: {1: [], 2: [1--2], 3: [1--3], 4: [2--3]}\n"
 
 
-def load(path: Path) -> LoadedEstate:
+def load(path: Path) -> LoadedTopology:
     (loaded,) = load_source(read_file(str(path)))
     attach_recovery(loaded)
     return loaded
@@ -34,24 +34,24 @@ def load(path: Path) -> LoadedEstate:
 @pytest.mark.parametrize("form", ["listed", "except"])
 # a table file equals inline tables
 def test_a_plan_in_a_file_is_the_plan_in_the_yaml(tmp_path: Path, ending: str, form) -> None:
-    estate = triangle()
-    made = plan(estate)
+    topology = triangle()
+    made = plan(topology)
     table = made.table()
-    (tmp_path / "inline.yaml").write_text(HEAD + "".join(failures_yaml(estate, made, table, form=form)))
-    (tmp_path / "filed.yaml").write_text(HEAD + "".join(failures_yaml(estate, made, None, f"rows.{ending}")))
+    (tmp_path / "inline.yaml").write_text(HEAD + "".join(failures_yaml(topology, made, table, form=form)))
+    (tmp_path / "filed.yaml").write_text(HEAD + "".join(failures_yaml(topology, made, None, f"rows.{ending}")))
     names = [colour.name for colour in made.colours]
     write_recovery(str(tmp_path / f"rows.{ending}"), table, ["1", "2", "3"], names, form)
     inline, filed = load(tmp_path / "inline.yaml"), load(tmp_path / "filed.yaml")
     assert inline.problems == filed.problems == []
-    assert inline.estate is not None
-    assert filed.estate is not None
-    one, other = build_overlay(inline.estate), build_overlay(filed.estate)
+    assert inline.topology is not None
+    assert filed.topology is not None
+    one, other = build_overlay(inline.topology), build_overlay(filed.topology)
     for field in ("base", "base_row", "delta_key", "delta_next", "delta_row", "failed_link"):
         assert np.array_equal(getattr(one, field), getattr(other, field)), field
-    rows = filed.estate.recovery_rows
+    rows = filed.topology.recovery_rows
     assert isinstance(rows, FileRows)
-    assert inline.estate.recovery_rows is not None
-    for row, given in zip(rows, inline.estate.recovery_rows, strict=True):
+    assert inline.topology.recovery_rows is not None
+    for row, given in zip(rows, inline.topology.recovery_rows, strict=True):
         assert (row.location, row.destination, row.via) == (given.location, given.destination, given.via)
         assert set(row.colours) ^ (set(range(4)) if row.inverted else set()) == set(given.colours) ^ (
             set(range(4)) if given.inverted else set()
@@ -75,8 +75,8 @@ def test_problems_have_locations(tmp_path: Path) -> None:
         ("MOM102", "colour `9` is not declared (in 2 lines)", rows, Span(Position(2, 1), Position(2, 10))),
         ("MOM104", "broker `7` is not declared", rows, Span(Position(4, 1), Position(4, 8))),
     ]
-    assert loaded.estate is not None
-    assert "failures.recovery" in loaded.estate.incomplete
+    assert loaded.topology is not None
+    assert "failures.recovery" in loaded.topology.incomplete
 
 
 def test_a_missing_file_is_reported_at_its_reference(tmp_path: Path) -> None:
@@ -86,10 +86,10 @@ def test_a_missing_file_is_reported_at_its_reference(tmp_path: Path) -> None:
     (problem,) = loaded.problems
     assert problem.message == f"`{tmp_path}/rows.parquet` cannot be read: no such file or directory"
     assert (problem.file, problem.span.start) == (str(path), Position(6, 20))
-    assert loaded.estate is not None
-    assert loaded.estate.incomplete >= {"failures.recovery"}
-    assert loaded.estate.recovery_rows is not None
-    assert len(loaded.estate.recovery_rows) == 0
+    assert loaded.topology is not None
+    assert loaded.topology.incomplete >= {"failures.recovery"}
+    assert loaded.topology.recovery_rows is not None
+    assert len(loaded.topology.recovery_rows) == 0
 
 
 def test_a_table_file_needs_declared_colours(tmp_path: Path) -> None:
@@ -109,9 +109,9 @@ def test_rows_with_except_in_the_yaml(tmp_path: Path) -> None:
     assert [(p.message, p.span.start) for p in loaded.problems] == [
         ("colour `x` is not declared", Position(8, 37)),
     ]
-    assert loaded.estate is not None
-    assert loaded.estate.recovery_rows is not None
-    assert [(row.colours, row.inverted) for row in loaded.estate.recovery_rows] == [((1,), True), ((), True)]
+    assert loaded.topology is not None
+    assert loaded.topology.recovery_rows is not None
+    assert [(row.colours, row.inverted) for row in loaded.topology.recovery_rows] == [((1,), True), ((), True)]
 
 
 @pytest.mark.parametrize(

@@ -10,15 +10,15 @@ from pathlib import Path
 
 import numpy as np
 
-from momlint.estate import load_source
-from momlint.routed.overlay.super_tables import RecoveryTable, table_of_rows
-from momlint.routed.overlay.uncondensing import uncondense
-from momlint.routed.recovery.colours import Failure
-from momlint.routed.recovery.lookup import look_up
-from momlint.routed.recovery.planning import plan
-from momlint.routed.recovery.sizes import neighbour_counts, row_bound, sizes
+from momlint.analysers.routed.overlay.super_tables import RecoveryTable, table_of_rows
+from momlint.analysers.routed.overlay.uncondensing import uncondense
+from momlint.analysers.routed.recovery.colours import Failure
+from momlint.analysers.routed.recovery.lookup import look_up
+from momlint.analysers.routed.recovery.planning import plan
+from momlint.analysers.routed.recovery.sizes import neighbour_counts, row_bound, sizes
 from momlint.source import read_source
-from tests.routed.recovery.estates import expand, triangle
+from momlint.topology import load_source
+from tests.routed.recovery.topologies import expand, triangle
 
 #: Colour → the ends of the failed link.
 COLOURS = {"1": (), "2": (1, 2), "3": (1, 3), "4": (2, 3)}
@@ -52,10 +52,10 @@ def rows_of(table: RecoveryTable, broker: int) -> list[tuple[int, int, set[int]]
 
 
 def test_colours_are_numbered_as_published() -> None:
-    estate = triangle()
-    made = {colour.name: colour.failure for colour in plan(estate).colours}
+    topology = triangle()
+    made = {colour.name: colour.failure for colour in plan(topology).colours}
     for name, ends in COLOURS.items():
-        links = tuple(i for i, link in enumerate(estate.links) if ends == (link.tail + 1, link.head + 1))
+        links = tuple(i for i, link in enumerate(topology.links) if ends == (link.tail + 1, link.head + 1))
         assert made[name] == Failure(links)
     assert len(made) == 4
 
@@ -142,9 +142,9 @@ def test_the_example_rows_are_read_back(tmp_path: Path) -> None:
         for to, via, colours in rows:
             text += f"      - {{to: {to}, via: {via}, colours: {sorted(colours)}}}\n"
     (loaded,) = load_source(read_source(text.encode(), "triangle.yaml"))
-    assert loaded.estate is not None
+    assert loaded.topology is not None
     assert not loaded.problems
-    rows_given = loaded.estate.recovery_rows
+    rows_given = loaded.topology.recovery_rows
     assert rows_given is not None
     table = table_of_rows(rows_given, 4)
     entries = uncondense(table, 3, 0)

@@ -12,17 +12,17 @@ import yaml
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from momlint.errors import UsageError
-from momlint.estate import load_source
-from momlint.estate.resolved import Broker, Link, Tolerate
-from momlint.routed.overlay.super_tables import RecoveryTable, table_of_rows
-from momlint.routed.recovery.parts import RecoveryProblem
-from momlint.routed.recovery.planning import Plan, plan
-from momlint.routed.recovery.quoting import cell_name, split_names, yaml_name
-from momlint.routed.recovery.read import Recovery, read_recovery
-from momlint.routed.recovery.write import failures_yaml, uses_except, write_recovery
+from momlint.analysers.routed.overlay.super_tables import RecoveryTable, table_of_rows
+from momlint.analysers.routed.recovery.parts import RecoveryProblem
+from momlint.analysers.routed.recovery.planning import Plan, plan
+from momlint.analysers.routed.recovery.quoting import cell_name, split_names, yaml_name
+from momlint.analysers.routed.recovery.read import Recovery, read_recovery
+from momlint.analysers.routed.recovery.write import failures_yaml, uses_except, write_recovery
+from momlint.base.errors import UsageError
 from momlint.source import read_source
-from tests.routed.recovery.estates import NOWHERE, make_estate, random_estate, triangle
+from momlint.topology import load_source
+from momlint.topology.resolved import Broker, Link, Tolerate
+from tests.routed.recovery.topologies import NOWHERE, make_topology, random_topology, triangle
 
 BROKERS = ["1", "2", "3"]
 COLOURS = ["1", "2", "3", "4"]
@@ -59,11 +59,11 @@ def named(made: Plan) -> list[str]:
 @given(st.integers(0, 2**32), st.sampled_from(["csv", "parquet"]), st.sampled_from(["listed", "except", "auto"]))
 # rows survive a round trip
 def test_rows_come_back_as_they_were(tmp_path_factory, seed: int, ending: str, form) -> None:
-    estate = random_estate(seed, Tolerate(links=1, brokers=1))
-    made = plan(estate)
+    topology = random_topology(seed, Tolerate(links=1, brokers=1))
+    made = plan(topology)
     table = made.table()
     path = str(tmp_path_factory.mktemp("rows") / f"rows.{ending}")
-    brokers = [broker.id for broker in estate.brokers]
+    brokers = [broker.id for broker in topology.brokers]
     write_recovery(path, table, brokers, named(made), form)
     found = read_recovery(path, brokers, named(made))
     assert found.problems == []
@@ -80,12 +80,12 @@ def test_rows_come_back_as_they_were(tmp_path_factory, seed: int, ending: str, f
 
 @pytest.mark.parametrize("form", ["listed", "except"])
 def test_many_row_groups(tmp_path: Path, form, monkeypatch) -> None:  # type: ignore[no-untyped-def]
-    monkeypatch.setattr("momlint.routed.recovery.write._GROUP", 50)
-    estate = random_estate(5, Tolerate(links=1, brokers=1), most=12)
-    made = plan(estate)
+    monkeypatch.setattr("momlint.analysers.routed.recovery.write._GROUP", 50)
+    topology = random_topology(5, Tolerate(links=1, brokers=1), most=12)
+    made = plan(topology)
     table = made.table()
     path = str(tmp_path / "rows.parquet")
-    brokers = [broker.id for broker in estate.brokers]
+    brokers = [broker.id for broker in topology.brokers]
     write_recovery(path, table, brokers, named(made), form)
     assert pq.ParquetFile(path).num_row_groups > 3
     found = read_recovery(path, brokers, named(made))
@@ -123,25 +123,25 @@ def test_csv_lists_colours_with_a_space_between(tmp_path: Path) -> None:
 @given(st.integers(0, 2**32), st.sampled_from(["listed", "except"]), st.sampled_from([0, 1, 2]))
 # the failures section survives a round trip
 def test_the_section_is_read_back_by_the_language(seed: int, form, targets: int) -> None:
-    estate = random_estate(seed, Tolerate(links=1, brokers=1))
-    if 0 < targets < len(estate.brokers):
+    topology = random_topology(seed, Tolerate(links=1, brokers=1))
+    if 0 < targets < len(topology.brokers):
         # Failover targets are in priority order, so they must not be sorted.
-        estate.takeover = {0: tuple(range(targets, 0, -1))}
-    made = plan(estate)
+        topology.takeover = {0: tuple(range(targets, 0, -1))}
+    made = plan(topology)
     table = made.table()
     links = [
         {"id": link.id, **({"from": str(link.tail + 1), "to": str(link.head + 1)} if link.one_way else
          {"between": [str(link.tail + 1), str(link.head + 1)]})}
-        for link in estate.links
+        for link in topology.links
     ]  # fmt: skip
-    head = yaml.safe_dump({"momlint": 1, "brokers": {b.id: None for b in estate.brokers}, "links": links})
-    section = "".join(failures_yaml(estate, made, table, form=form))
+    head = yaml.safe_dump({"momlint": 1, "brokers": {b.id: None for b in topology.brokers}, "links": links})
+    section = "".join(failures_yaml(topology, made, table, form=form))
     (loaded,) = load_source(read_source((head + section).encode(), "a.yaml"))
     assert [p for p in loaded.problems if p.code != "MOM105"] == []
-    back = loaded.estate
+    back = loaded.topology
     assert back is not None
-    assert back.tolerate == estate.tolerate
-    assert back.takeover == estate.takeover
+    assert back.tolerate == topology.tolerate
+    assert back.takeover == topology.takeover
     assert [(c.name, c.failed_links, c.failed_brokers) for c in back.colours] == [
         (c.name, *c.failure) for c in made.colours
     ]
@@ -150,15 +150,15 @@ def test_the_section_is_read_back_by_the_language(seed: int, form, targets: int)
 
 @pytest.mark.parametrize(("targets", "written"), [((1,), "{1: 2}"), ((2, 1), "{1: [3, 2]}")])
 def test_one_or_several_failover_targets(targets: tuple[int, ...], written: str) -> None:
-    estate = triangle()
-    estate.takeover = {0: targets}
-    assert f"  takeover: {written}\n" in "".join(failures_yaml(estate, plan(estate), None))
+    topology = triangle()
+    topology.takeover = {0: targets}
+    assert f"  takeover: {written}\n" in "".join(failures_yaml(topology, plan(topology), None))
 
 
 def test_the_failures_section_of_the_triangle() -> None:
-    estate = triangle()
-    made = plan(estate)
-    section = "".join(failures_yaml(estate, made, made.table(), form="listed"))
+    topology = triangle()
+    made = plan(topology)
+    section = "".join(failures_yaml(topology, made, made.table(), form="listed"))
     assert section.startswith(
         "failures:\n"
         "  tolerate: {links: 1, brokers: 0}\n"
@@ -217,33 +217,33 @@ def test_alternative_cell_formats(cell: str) -> None:
 
 
 def test_unusual_names_survive_a_round_trip(tmp_path: Path) -> None:
-    estate = make_estate(3, [(0, 1), (0, 2), (1, 2)], Tolerate(links=1))
-    estate.brokers = [Broker(name, NOWHERE) for name in ("null", 'a "b", c', "ä\n€")]
-    estate.links = [Link(f"link {index}", NOWHERE, link.tail, link.head) for index, link in enumerate(estate.links)]
-    made = plan(estate)
+    topology = make_topology(3, [(0, 1), (0, 2), (1, 2)], Tolerate(links=1))
+    topology.brokers = [Broker(name, NOWHERE) for name in ("null", 'a "b", c', "ä\n€")]
+    topology.links = [Link(f"link {index}", NOWHERE, link.tail, link.head) for index, link in enumerate(topology.links)]
+    made = plan(topology)
     table = made.table()
     names = ["F(1,2)", "x y", "[z]", "'"]
-    brokers = [broker.id for broker in estate.brokers]
+    brokers = [broker.id for broker in topology.brokers]
     for ending in ("csv", "parquet"):
         path = str(tmp_path / f"a.{ending}")
         write_recovery(path, table, brokers, names)
         found = read_recovery(path, brokers, names)
         assert not found.problems
         assert same(found.table, table)
-    section = "".join(failures_yaml(estate, made, table))
+    section = "".join(failures_yaml(topology, made, table))
     assert list(yaml.safe_load(section)["failures"]["recovery"]) == brokers
 
 
 def test_a_name_that_means_two_links_is_refused() -> None:
-    estate = make_estate(3, [(0, 1), (0, 2), (1, 2)], Tolerate(links=1))
-    estate.links = [*estate.links, Link("spare", NOWHERE, 0, 1)]
-    made = plan(estate)
+    topology = make_topology(3, [(0, 1), (0, 2), (1, 2)], Tolerate(links=1))
+    topology.links = [*topology.links, Link("spare", NOWHERE, 0, 1)]
+    made = plan(topology)
     with pytest.raises(UsageError, match="colour 2 cannot be written: `1--2` means more than one"):
-        list(failures_yaml(estate, made, None))
-    estate.brokers = [Broker("spare", NOWHERE), *estate.brokers[1:]]
-    estate.tolerate = Tolerate(brokers=1)
+        list(failures_yaml(topology, made, None))
+    topology.brokers = [Broker("spare", NOWHERE), *topology.brokers[1:]]
+    topology.tolerate = Tolerate(brokers=1)
     with pytest.raises(UsageError, match="`spare` means more than one link or broker"):
-        list(failures_yaml(estate, plan(estate), None))
+        list(failures_yaml(topology, plan(topology), None))
 
 
 # -- CSV from other tools --
@@ -303,13 +303,13 @@ def test_rows_before_the_mistake_are_kept(tmp_path: Path) -> None:
 
 
 def test_csv_in_many_pieces(tmp_path: Path, monkeypatch) -> None:  # type: ignore[no-untyped-def]
-    made = plan(random_estate(5, Tolerate(links=1, brokers=1), most=12))
+    made = plan(random_topology(5, Tolerate(links=1, brokers=1), most=12))
     brokers = [str(index + 1) for index in range(made.overlay.n)]
     table = made.table()
     write_recovery(str(tmp_path / "a.csv"), table, brokers, named(made))
     for limit in ("_CSV_ROWS", "_CSV_TEXT"):
         with monkeypatch.context() as patch:
-            patch.setattr(f"momlint.routed.recovery.csv_tables.{limit}", 5)
+            patch.setattr(f"momlint.analysers.routed.recovery.csv_tables.{limit}", 5)
             found = read_recovery(str(tmp_path / "a.csv"), brokers, named(made))
         assert same(found.table, table)
         assert found.table.position.tolist() == list(range(2, table.rows + 2))

@@ -12,14 +12,14 @@ from pathlib import Path
 
 import pytest
 
+from momlint.analysers.routed.recovery.footer import NoFooterError, group_sizes
 from momlint.lint import Options, lint_file
-from momlint.routed.recovery.footer import NoFooterError, group_sizes
 
 pa = pytest.importorskip("pyarrow")
 pq = pytest.importorskip("pyarrow.parquet")
 
 HEAD = "momlint: 1\nbrokers: {1: , 2: }\nlinks: [{between: [1, 2]}]\n"
-ESTATE = HEAD + "failures: {colours: {1: [], 2: [1--2]}, recovery: {file: t.parquet}}\n"
+TOPOLOGY = HEAD + "failures: {colours: {1: [], 2: [1--2]}, recovery: {file: t.parquet}}\n"
 
 
 def table(rows: int) -> object:
@@ -78,7 +78,7 @@ def test_no_footer(data: bytes) -> None:
 def test_a_footer_that_crashes_pyarrow(tmp_path: Path) -> None:
     """This footer makes pyarrow 26 call `terminate` when it reads the first column's value count."""
     shutil.copy(Path(__file__).parent / "data" / "ends-pyarrow.parquet", tmp_path / "t.parquet")
-    (tmp_path / "x.mom.yaml").write_text(ESTATE)
+    (tmp_path / "x.mom.yaml").write_text(TOPOLOGY)
     ran = subprocess.run(
         [sys.executable, "-m", "momlint", "check", "x.mom.yaml", "--format", "json"],
         cwd=tmp_path,
@@ -112,7 +112,7 @@ def row_count_messages(tmp_path: Path, declared: int) -> list[str]:
     at = footer.index(b"\x00\x16" + varint(80)) + 1
     footer = footer[: at + 1] + varint(declared) + footer[at + 1 + len(varint(80)) :]
     (tmp_path / "t.parquet").write_bytes(data[: -8 - length] + footer + len(footer).to_bytes(4, "little") + b"PAR1")
-    (tmp_path / "x.mom.yaml").write_text(ESTATE)
+    (tmp_path / "x.mom.yaml").write_text(TOPOLOGY)
     result = lint_file(str(tmp_path / "x.mom.yaml"), Options(engine="graph"))
     assert result.failure is None
     return [finding.message for finding in result.findings if finding.code == "MOM102"]
@@ -158,7 +158,7 @@ def past_its_dictionary(path: Path, column: str, version: str) -> None:
 def test_indices_past_their_dictionary(column: str, version: str, tmp_path: Path) -> None:
     """Expect a finding instead of a crash. The check runs in a subprocess because pyarrow might abort."""
     past_its_dictionary(tmp_path / "t.parquet", column, version)
-    (tmp_path / "x.mom.yaml").write_text(ESTATE)
+    (tmp_path / "x.mom.yaml").write_text(TOPOLOGY)
     ran = subprocess.run(
         [sys.executable, "-m", "momlint", "check", "x.mom.yaml", "--format", "json"],
         cwd=tmp_path,

@@ -11,15 +11,15 @@ import pyarrow as pa
 import pyarrow.parquet as pq
 import pytest
 
-from momlint.fleet import Serial
-from momlint.fleet.columns import batch, rows
-from momlint.fleet.parts import ReadPieces
-from momlint.fleet.spread import Parts
-from momlint.fleet.work import Fault
+from momlint.analysers.routed.overlay.super_tables import RecoveryTable
+from momlint.analysers.routed.recovery.parquet import Piece, PieceRows, lost_piece, pieces_of, read_piece
+from momlint.analysers.routed.recovery.read import Recovery, read_recovery
 from momlint.lint import FleetServices, Options, lint_file, merge
-from momlint.routed.overlay.super_tables import RecoveryTable
-from momlint.routed.recovery.parquet import Piece, PieceRows, lost_piece, pieces_of, read_piece
-from momlint.routed.recovery.read import Recovery, read_recovery
+from momlint.workers import Serial
+from momlint.workers.columns import batch, rows
+from momlint.workers.parts import ReadPieces
+from momlint.workers.spread import Parts
+from momlint.workers.work import Fault
 from tests.budget import examples
 
 BROKERS, COLOURS = ["a", "b", "c", "d"], ["1", "2", "3", "4", "5"]
@@ -154,7 +154,7 @@ def test_a_lost_piece_does_not_affect_the_others(tmp_path: Path) -> None:
     ]
 
 
-ESTATE = """\
+TOPOLOGY = """\
 momlint: 1
 brokers: {a: , b: , c: , d: }
 links: [{between: [a, b]}, {between: [b, c]}, {between: [c, d]}]
@@ -165,7 +165,7 @@ failures: {colours: {"1": []}, recovery: {file: tables.parquet}}
 
 def test_a_large_file_is_read_by_workers(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.chdir(tmp_path)
-    Path("a.mom.yaml").write_text(ESTATE)
+    Path("a.mom.yaml").write_text(TOPOLOGY)
     all_rows = [(at, to) for at in range(4) for to in range(4) if at != to]
     table = pa.table(
         {

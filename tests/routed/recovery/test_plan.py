@@ -8,14 +8,14 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from momlint.errors import UsageError
-from momlint.estate.resolved import Colour, Group, Tolerate
+from momlint.analysers.routed.recovery.colours import Failure, count_tolerated, planned_colours, tolerated
+from momlint.analysers.routed.recovery.planning import plan
+from momlint.analysers.routed.recovery.sizes import neighbour_counts, row_bound
+from momlint.base.errors import UsageError
 from momlint.findings import Place
-from momlint.routed.recovery.colours import Failure, count_tolerated, planned_colours, tolerated
-from momlint.routed.recovery.planning import plan
-from momlint.routed.recovery.sizes import neighbour_counts, row_bound
+from momlint.topology.resolved import Colour, Group, Tolerate
 from tests.budget import examples
-from tests.routed.recovery.estates import NOWHERE, expand, make_estate, oracle_tables, random_estate, triangle
+from tests.routed.recovery.topologies import NOWHERE, expand, make_topology, oracle_tables, random_topology, triangle
 
 PROMISES = [
     Tolerate(),
@@ -64,7 +64,7 @@ def test_every_tolerated_failure_occurs_once(links: int, brokers: int, k: int, b
 
 def test_declared_colours_keep_their_names_and_places() -> None:
     declared = [Colour("calm", NOWHERE), Colour("3", NOWHERE._replace(document=7), (2,)), Colour("x", NOWHERE, (0, 1))]
-    colours = planned_colours(make_estate(3, [(0, 1), (0, 2), (1, 2)], Tolerate(links=1), declared))
+    colours = planned_colours(make_topology(3, [(0, 1), (0, 2), (1, 2)], Tolerate(links=1), declared))
     assert [(c.name, c.failure) for c in colours] == [
         ("calm", Failure()),
         ("3", Failure((2,))),
@@ -78,13 +78,13 @@ def test_declared_colours_keep_their_names_and_places() -> None:
 
 def test_new_colours_skip_names_in_use() -> None:
     declared = [Colour("2", NOWHERE, (1,))]
-    colours = planned_colours(make_estate(3, [(0, 1), (0, 2), (1, 2)], Tolerate(links=1), declared))
+    colours = planned_colours(make_topology(3, [(0, 1), (0, 2), (1, 2)], Tolerate(links=1), declared))
     assert [c.name for c in colours] == ["2", "1", "3", "4"]
     assert [c.failure for c in colours] == [Failure((1,)), Failure(), Failure((0,)), Failure((2,))]
 
 
 def test_declared_colours_alone_are_planned_with_the_one_without_failure() -> None:
-    made = plan(make_estate(3, [(0, 1), (0, 2), (1, 2)], None, [Colour("red", NOWHERE, (0,))]))
+    made = plan(make_topology(3, [(0, 1), (0, 2), (1, 2)], None, [Colour("red", NOWHERE, (0,))]))
     assert [c.name for c in made.colours] == ["red", "1"]
     assert made.home == 1
 
@@ -95,7 +95,7 @@ def test_a_topology_without_failures_to_plan_for_is_refused() -> None:
 
 
 def test_too_many_colours_are_refused_with_the_limit_and_the_count() -> None:
-    ring = make_estate(100, [(i, (i + 1) % 100) for i in range(100)], Tolerate(links=3))
+    ring = make_topology(100, [(i, (i + 1) % 100) for i in range(100)], Tolerate(links=3))
     # 1 + 100 + 4950 + 161700
     with pytest.raises(UsageError, match=r"166,751 colours.*at most 65,536"):
         plan(ring)
@@ -106,13 +106,13 @@ def test_too_many_colours_are_refused_with_the_limit_and_the_count() -> None:
 @settings(max_examples=examples(250), deadline=None)
 @given(st.integers(0, 2**32), st.sampled_from(PROMISES))
 def test_expanded_tables_match_dijkstra_in_every_colour(seed: int, promise: Tolerate) -> None:
-    estate = random_estate(seed, promise)
-    made = plan(estate)
+    topology = random_topology(seed, promise)
+    made = plan(topology)
     table = made.table()
     found = expand(table)
     assert all(len(rows) == 1 for rows in found.values())
     assert {key: hop for key, ((_, hop),) in found.items()} == oracle_tables(
-        estate, [colour.failure for colour in made.colours]
+        topology, [colour.failure for colour in made.colours]
     )
     # Rows of one broker differ in destination or next hop, and are in the order of first use.
     order = [(int(table.broker[r]), int(table.colours_of(r)[0]), int(table.to[r])) for r in range(table.rows)]
@@ -129,11 +129,11 @@ def test_expanded_tables_match_dijkstra_in_every_colour(seed: int, promise: Tole
 @given(st.integers(0, 2**32))
 @pytest.mark.slow
 def test_larger_graphs_too(seed: int) -> None:
-    estate = random_estate(seed, Tolerate(links=1, brokers=1), most=16)
-    made = plan(estate)
+    topology = random_topology(seed, Tolerate(links=1, brokers=1), most=16)
+    made = plan(topology)
     found = expand(made.table())
     assert {key: hop for key, ((_, hop),) in found.items()} == oracle_tables(
-        estate, [colour.failure for colour in made.colours]
+        topology, [colour.failure for colour in made.colours]
     )
 
 
@@ -151,6 +151,6 @@ def test_groups_have_colours_of_their_own() -> None:
     ]
     assert list(tolerated(3, 3, promise, groups)) == [*single, *pairs]
     assert count_tolerated(3, 3, promise, 3) == 16
-    estate = make_estate(3, [(0, 1), (0, 2), (1, 2)], promise)
-    estate.groups = [Group(f"g{i}", Place(0, ("groups", f"g{i}")), *members) for i, members in enumerate(groups)]
-    assert [colour.failure for colour in planned_colours(estate)] == [*single, *pairs]
+    topology = make_topology(3, [(0, 1), (0, 2), (1, 2)], promise)
+    topology.groups = [Group(f"g{i}", Place(0, ("groups", f"g{i}")), *members) for i, members in enumerate(groups)]
+    assert [colour.failure for colour in planned_colours(topology)] == [*single, *pairs]

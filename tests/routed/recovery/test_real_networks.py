@@ -10,11 +10,11 @@ import numpy as np
 import pytest
 import topohub
 
-from momlint.estate.resolved import Estate, Tolerate
-from momlint.routed.overlay import NO_HOP, next_hops
-from momlint.routed.overlay.uncondensing import uncondense
-from momlint.routed.recovery.planning import plan
-from tests.routed.recovery.estates import make_estate, oracle_next_hops
+from momlint.analysers.routed.overlay import NO_HOP, next_hops
+from momlint.analysers.routed.overlay.uncondensing import uncondense
+from momlint.analysers.routed.recovery.planning import plan
+from momlint.topology.resolved import Tolerate, Topology
+from tests.routed.recovery.topologies import make_topology, oracle_next_hops
 
 DATA = Path(topohub.__file__).parent / "data"
 NETWORKS = sorted(
@@ -24,7 +24,7 @@ NETWORKS = sorted(
 SAMPLE = 2
 
 
-def load(key: str, tolerate: Tolerate) -> Estate:
+def load(key: str, tolerate: Tolerate) -> Topology:
     network = json.loads((DATA / f"{key}.json").read_text(encoding="utf-8"))
     dense = {node["id"]: index for index, node in enumerate(network["nodes"])}
     links = [
@@ -32,22 +32,22 @@ def load(key: str, tolerate: Tolerate) -> Estate:
         for edge in network.get("edges", network.get("links"))
         if edge["source"] != edge["target"]
     ]
-    return make_estate(len(dense), links, tolerate)
+    return make_topology(len(dense), links, tolerate)
 
 
 @pytest.mark.parametrize("tolerate", [Tolerate(links=1), Tolerate(brokers=1)], ids=["links", "brokers"])
 @pytest.mark.parametrize("key", NETWORKS)
 @pytest.mark.slow
 def test_the_plan_of_a_real_network(key: str, tolerate: Tolerate) -> None:
-    estate = load(key, tolerate)
-    made = plan(estate)
+    topology = load(key, tolerate)
+    made = plan(topology)
     o = made.overlay
-    assert o.colours == 1 + (len(estate.links) if tolerate.links else len(estate.brokers))
+    assert o.colours == 1 + (len(topology.links) if tolerate.links else len(topology.brokers))
     chance = random.Random(key)
     for colour in sorted({0, *chance.sample(range(o.colours), min(SAMPLE, o.colours))}):
         hop, _ = next_hops(o, colour)
         found = {(int(loc), int(dest)): int(hop[dest, loc]) for dest, loc in np.argwhere(hop != NO_HOP)}
-        assert found == oracle_next_hops(estate, made.colours[colour].failure)
+        assert found == oracle_next_hops(topology, made.colours[colour].failure)
     # The condensed rows must match the overlay.
     table = made.table()
     size = made.sizes(table)

@@ -7,11 +7,11 @@ from pathlib import Path
 
 import pytest
 
-from momlint.errors import UsageError
-from momlint.routed.recovery.planning import plan
-from momlint.routed.recovery.read import read_recovery
-from momlint.routed.recovery.write import write_recovery
-from tests.routed.recovery.estates import expand, triangle
+from momlint.analysers.routed.recovery.planning import plan
+from momlint.analysers.routed.recovery.read import read_recovery
+from momlint.analysers.routed.recovery.write import write_recovery
+from momlint.base.errors import UsageError
+from tests.routed.recovery.topologies import expand, triangle
 
 
 @pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig", "utf-16"])

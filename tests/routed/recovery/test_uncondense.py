@@ -10,14 +10,14 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from momlint.estate.resolved import RecoveryRow, Tolerate
-from momlint.routed.overlay import NO_HOP, NO_ROW
-from momlint.routed.overlay.super_tables import RecoveryTable, table_of_rows
-from momlint.routed.overlay.uncondensing import Entries, uncondense
-from momlint.routed.recovery.lookup import look_up
-from momlint.routed.recovery.planning import plan
+from momlint.analysers.routed.overlay import NO_HOP, NO_ROW
+from momlint.analysers.routed.overlay.super_tables import RecoveryTable, table_of_rows
+from momlint.analysers.routed.overlay.uncondensing import Entries, uncondense
+from momlint.analysers.routed.recovery.lookup import look_up
+from momlint.analysers.routed.recovery.planning import plan
+from momlint.topology.resolved import RecoveryRow, Tolerate
 from tests.budget import examples
-from tests.routed.recovery.estates import NOWHERE, expand, random_estate
+from tests.routed.recovery.topologies import NOWHERE, expand, random_topology
 
 
 def entry(entries: Entries, n: int, colour: int, dest: int, loc: int) -> tuple[int, int]:
@@ -64,10 +64,10 @@ def check(table: RecoveryTable, n: int, home: int) -> Entries:
     # The no-failure colour is the base, so it has no deltas.
     assert not ((entries.delta_key >= home * n * n) & (entries.delta_key < (home + 1) * n * n)).any()
     with pytest.MonkeyPatch.context() as patch:
-        patch.setattr("momlint.routed.overlay.uncondensing.MAX_EXPANDED", 0)
+        patch.setattr("momlint.analysers.routed.overlay.uncondensing.MAX_EXPANDED", 0)
         lean = uncondense(table, n, home)
     with pytest.MonkeyPatch.context() as patch:
-        patch.setattr("momlint.routed.overlay.uncondensing._BLOCK", 1)
+        patch.setattr("momlint.analysers.routed.overlay.uncondensing._BLOCK", 1)
         same(uncondense(table, n, home), entries)
     claimed = {(int(table.broker[r]), int(table.to[r])) for r in range(table.rows) if table.inverted[r]}
     assert (
@@ -116,8 +116,8 @@ def test_any_rows(given_rows: tuple[list[RecoveryRow], int, int], data: st.DataO
 @settings(max_examples=60, deadline=None)
 @given(st.integers(0, 2**32))
 def test_planned_rows_give_back_the_plan(seed: int) -> None:
-    estate = random_estate(seed, Tolerate(links=1, brokers=1), most=6)
-    made = plan(estate)
+    topology = random_topology(seed, Tolerate(links=1, brokers=1), most=6)
+    made = plan(topology)
     table, o = made.table(), made.overlay
     entries = check(table, o.n, made.home)
     assert not entries.clashes.used.size
@@ -141,7 +141,7 @@ def test_rows_that_exclude_the_normal_colour_stay_compact(monkeypatch: pytest.Mo
         for dest in range(n)
         if loc != dest
     ]
-    monkeypatch.setattr("momlint.routed.overlay.uncondensing.MAX_EXPANDED", 1000)
+    monkeypatch.setattr("momlint.analysers.routed.overlay.uncondensing.MAX_EXPANDED", 1000)
     entries = uncondense(table_of_rows(made, colours), n, 0)
     assert entries.delta_key.size == n * (n - 1)
     assert (entries.delta_next == NO_HOP).all()

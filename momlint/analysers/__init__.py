@@ -1,0 +1,1 @@
+"""Contains the analysers, their interface and registry, and the rule catalogue. This module imports nothing."""

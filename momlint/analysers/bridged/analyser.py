@@ -1,0 +1,196 @@
+"""Run the checks for bridged topologies through the `momlint.analysers.interface` interface."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Collection, Iterator
+from typing import TYPE_CHECKING, Literal, TypeVar
+
+from momlint.analysers.interface import Analysis, FleetServices, Outcome, Request
+from momlint.base.clock import limited
+from momlint.base.errors import ReplayError
+from momlint.findings import Draft, Proof, Summary
+
+if TYPE_CHECKING:
+    from momlint.analysers.bridged.outcomes import Outcomes
+    from momlint.analysers.custom_rules.form import Policy
+    from momlint.findings import Place
+    from momlint.topology.load import LoadedTopology
+
+T = TypeVar("T")
+#: The default time limit per query, in seconds.
+SECONDS = 60.0
+
+
+class BridgedAnalyser:
+    """The analyser for bridged topologies. Implements `momlint.analysers.interface.Analyser`."""
+
+    name = "relayed"
+    section = "brokers"
+
+    def claims(self, loaded: LoadedTopology) -> bool:
+        """Return whether the topology has brokers and ``routing: {protocol: relay}``."""
+        topology = loaded.topology
+        return topology is not None and bool(topology.brokers) and topology.protocol == "relay"
+
+    def complete(self, loaded: LoadedTopology, services: FleetServices) -> str | None:
+        """Return None, because a bridged topology has no external tables to load."""
+        del loaded, services
+        return None
+
+    def analyse(self, loaded: LoadedTopology, request: Request) -> Analysis:
+        """Return an analysis of the topology. Its queries run when the findings are requested."""
+        return _BridgedAnalysis(loaded, request)
+
+
+class _BridgedAnalysis:
+    def __init__(self, loaded: LoadedTopology, request: Request) -> None:
+        assert loaded.topology is not None
+        self.loaded = loaded
+        self.topology = loaded.topology
+        self.request = request
+        self.undecided: list[tuple[str, str]] = []
+        self.disagreements: list[tuple[str, str]] = []
+        self.codes: set[str] = set()
+        self.outcomes: Outcomes | None = None
+
+    def drafts(self) -> Iterator[Draft]:
+        """Yield the findings of the selected rules."""
+        from momlint.analysers.bridged import diagnosis, filters, reach, resilience
+        from momlint.analysers.bridged.advice import Adviser
+        from momlint.analysers.bridged.form import relay_of
+        from momlint.analysers.bridged.outcomes import Outcomes
+
+        request = self.request
+        outcomes = Outcomes(relay_of(self.topology), request.engine, request.solver, request.timeout, request.spread)
+        outcomes.queries.undecided = self.undecided
+        agreed = len(self.disagreements)
+        self.ask("message propagation", lambda: self._worked_out(outcomes))
+        if len(self.disagreements) > agreed:
+            return
+        self.outcomes = outcomes
+        adviser = Adviser(self.loaded, outcomes)
+        found, looping = diagnosis.loops(outcomes, adviser)
+        yield from self.selected(found)
+        doubled, several = diagnosis.duplicates(outcomes, adviser, looping)
+        yield from self.selected(doubled)
+
+        def where(place: Place) -> object:
+            return self.loaded.locate(place)[:2]
+
+        parts: list[tuple[str, Callable[[], list[Draft]]]] = [
+            ("the topic rewrite check", lambda: list(filters.misdirected(outcomes, where))),
+            ("the wildcard syntax check", lambda: list(filters.other_syntax(outcomes.relay))),
+        ]
+        if outcomes.whole:
+            parts = [
+                (
+                    "the loop prevention check",
+                    lambda: list(diagnosis.guarded_loops(outcomes, adviser, looping | several)),
+                ),
+                ("the unused filter check", lambda: list(filters.dead_filters(outcomes, where))),
+                *parts,
+                ("the delivery check", lambda: list(reach.out_of_reach(outcomes))),
+            ]
+            if request.selects("MOM501") or self.topology.tolerate is not None:
+                parts.append(("the single failure check", lambda: list(resilience.cuts(outcomes))))
+        for subject, part in parts:
+            yield from self.selected(self.ask(subject, part) or [])
+        for policy in self.request.policies:
+            if self.request.selects(policy.code) and policy.speaks_of(self.topology.topics):
+                yield from self._broken(policy, outcomes)
+
+    def _broken(self, policy: Policy, outcomes: Outcomes) -> list[Draft]:
+        """Return the violations of a custom rule. Record the rule as undecided if it cannot be checked."""
+        from momlint.analysers.bridged import policies
+
+        subject = f"whether {policy.code} ({policy.rule.id}) holds"
+        if policy.check != "stays-within":
+            self.undecided.append((subject, f"momlint checks {policy.check} only in routed topologies"))
+            return []
+        unreduced = self.ask(subject, lambda: outcomes.unreduced)
+        if unreduced is None:
+            return []
+        outcomes = unreduced
+        if not outcomes.whole:
+            self.undecided.append((subject, "some published topics were not analysed"))
+        elif policies.is_unsure(policy, outcomes):
+            self.undecided.append((subject, "a matching topic grows without limit in a loop"))
+        return self.ask(subject, lambda: list(policies.stays_within(policy, outcomes))) or []
+
+    def _worked_out(self, outcomes: Outcomes) -> Literal[True]:
+        outcomes.find_faults()
+        return True
+
+    def selected(self, drafts: list[Draft]) -> Iterator[Draft]:
+        """Yield the findings of selected rules. Record all codes, so that the summary claims no refuted property."""
+        self.codes.update(draft.code for draft in drafts)
+        yield from (draft for draft in drafts if self.request.selects(draft.code))
+
+    def ask(self, subject: str, question: Callable[[], T]) -> T | None:
+        """Run a query and return its result, or None if it exceeds a limit or the engines disagree."""
+        from momlint.analysers.bridged.patterns import TooLarge
+
+        seconds = self.request.timeout or SECONDS
+        try:
+            found = limited(seconds, question)
+        except TooLarge:
+            self.undecided.append((subject, "the search space is too large"))
+            return None
+        except ReplayError as error:
+            self.disagreements.append((subject, str(error)))
+            return None
+        if found is None:
+            self.undecided.append((subject, f"it takes longer than {seconds:g} s"))
+        return found
+
+    def disagreed(self, code: str, error: ReplayError) -> None:
+        """Record an engine disagreement for `outcome` to report."""
+        self.disagreements.append((f"what {code} found", str(error)))
+
+    def outcome(self, found: Collection[str]) -> Outcome:
+        """Return the summary counts, MOM901 for undecided queries and MOM902 for engine disagreements."""
+        del found
+        topology = self.topology
+        classes = self.outcomes.queries.asked if self.outcomes is not None else 0
+        twice = self.outcomes.queries.confirmed if self.outcomes is not None else 0
+        return Outcome(
+            Summary(
+                brokers=len(topology.brokers),
+                links=len(topology.links),
+                topics=len(topology.topics),
+                undecided=len(self.undecided),
+            ),
+            Proof(
+                engines=("graph", "smt") if twice else ("graph",),
+                questions=classes,
+                decided_twice=twice,
+                bridged=int(bool(topology.links)),
+                with_subscriptions=int(bool(topology.links and (topology.subscriptions or topology.topics))),
+                codes=frozenset(self.codes),
+            ),
+            [
+                Draft("MOM901", topology.place, f"undecided: {subject}: {why}", help=_help(why))
+                for subject, why in self.undecided
+            ]
+            + [
+                Draft(
+                    "MOM902",
+                    topology.place,
+                    f"the engines disagree on {subject}: {details}",
+                    help="this is a bug in momlint; please report it with the topology and this message",
+                )
+                for subject, details in self.disagreements
+            ],
+        )
+
+
+def _help(why: str) -> str:
+    """Return the help line for an undecided query."""
+    from momlint.analysers.bridged.shards import TOO_MANY
+
+    if why == TOO_MANY:
+        return "topic rewrites in a cycle create too many topics; narrow the filters of those links"
+    return "raise the time limit with `--timeout`"
+
+
+BRIDGED = BridgedAnalyser()

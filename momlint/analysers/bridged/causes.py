@@ -1,0 +1,55 @@
+"""Finds the loops and duplicates in the message flow of a set of topics, and the connections that cause them."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator
+
+from momlint.analysers.bridged.advice import Paths
+from momlint.analysers.bridged.anchors import Duplicate
+from momlint.analysers.bridged.classes import Passed, Rewritten
+from momlint.analysers.bridged.form import Relay
+from momlint.analysers.bridged.outcomes import AnalysedClass, Outcomes
+
+
+def connections_of(relay: Relay, steps: Iterable[Passed]) -> list[str]:
+    """Return the distinct connections of a path, in order."""
+    return list(dict.fromkeys(relay.arcs[step.arc].connection for step in steps))
+
+
+def with_substitutes(relay: Relay, connections: set[str]) -> set[str]:
+    """Add the parallel connections that take over if a broker uses only its first matching link (`Guarded.once`)."""
+    hops = {(arc.tail, arc.head) for arc in relay.arcs if arc.connection in connections and relay.guards[arc.tail].once}
+    return connections | {arc.connection for arc in relay.arcs if (arc.tail, arc.head) in hops}
+
+
+def loop_or_duplicate(outcomes: Outcomes, connections: set[str], one: AnalysedClass) -> Paths:
+    """Return a message loop over any of these connections, or else the paths of a duplicate that they cause."""
+    for steps in one.class_outcome.cycles:
+        if not connections.isdisjoint(connections_of(outcomes.relay, steps)):
+            return [steps]
+    return duplicate_paths(outcomes, connections, set(), one)
+
+
+def duplicate_paths(outcomes: Outcomes, connections: set[str], looping: set[str], one: AnalysedClass) -> Paths:
+    """Return the two paths of a duplicate delivery that the given connections cause.
+
+    The paths differ in at least one of `connections` and in none of `looping`.
+    """
+    for duplicate, _, parted in duplicates_of(outcomes, one):
+        if not connections.isdisjoint(parted) and looping.isdisjoint(parted):
+            return duplicate.ways
+    return ()
+
+
+def duplicates_of(outcomes: Outcomes, one: AnalysedClass) -> Iterator[tuple[Duplicate, int, list[str]]]:
+    """Yield the duplicate deliveries of a set of topics.
+
+    Each comes with its number of copies and the connections in which its paths differ.
+    """
+    relay, home = outcomes.relay, (one.found.origin, Rewritten())
+    for place, arriving in one.class_outcome.arrivals.items():
+        copies = arriving + (place == home)
+        if copies > 1 and not relay.topology.brokers[place[0]].external and outcomes.is_subscribed(one.found, *place):
+            duplicate = Duplicate(one, place)
+            first, second = (set(connections_of(relay, path)) for path in duplicate.ways)
+            yield duplicate, copies, sorted(first ^ second) or sorted(first)

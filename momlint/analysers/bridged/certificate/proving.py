@@ -1,0 +1,51 @@
+"""Finds ranks that prove loop freedom. The checker does not trust this module."""
+
+from __future__ import annotations
+
+from collections import Counter, defaultdict
+from collections.abc import Sequence
+from typing import Any
+
+from momlint.analysers.bridged.certificate.checking import Unproved
+from momlint.analysers.bridged.certificate.steps import DETAILS, Group, Step, steps_of
+from momlint.analysers.bridged.form import Relay
+from momlint.analysers.bridged.patterns import TooLarge
+
+
+def prove(relay: Relay) -> dict[str, Any]:
+    """Return the least detailed proof that no message loops. Raise `Unproved` if there is none."""
+    for detail in DETAILS:
+        try:
+            ranks = _ranks(steps_of(relay, detail))
+        except TooLarge:
+            reason = "it has too many forwarding steps"
+            continue
+        if ranks is not None:
+            return {"detail": detail, "ranks": ranks}
+        reason = "its filters and loop prevention do not limit the length of a message's path"
+    raise Unproved(reason)
+
+
+def _ranks(steps: Sequence[Step]) -> list[int] | None:
+    """Return the length of the longest path after each step, or None if the steps form a cycle."""
+    unranked: dict[int, Counter[Group]] = defaultdict(Counter)
+    waiting: dict[int, dict[Group, list[int]]] = defaultdict(lambda: defaultdict(list))
+    for number, step in enumerate(steps):
+        unranked[step.source][step.leaves] += 1
+        waiting[step.target][step.enters].append(number)
+
+    def ready(state: int) -> list[int]:
+        """Take the steps into `state` whose successors all have a rank."""
+        groups = unranked[state]
+        if not groups:
+            return [number for numbers in waiting.pop(state, {}).values() for number in numbers]
+        return waiting[state].pop(next(iter(groups)), []) if len(groups) == 1 and None not in groups else []
+
+    ranked = [(number, 0) for state in [*waiting] for number in ready(state)]
+    for number, rank in ranked:
+        state, group = steps[number][:2]
+        unranked[state][group] -= 1
+        if not unranked[state][group]:
+            del unranked[state][group]
+            ranked.extend((earlier, rank + 1) for earlier in ready(state))
+    return [rank for _, rank in sorted(ranked)] if len(ranked) == len(steps) else None

@@ -1,0 +1,102 @@
+"""Ties a proof of loop freedom to the files of a topology or deployment."""
+
+from __future__ import annotations
+
+import json
+import os
+from collections.abc import Iterator, Mapping, Sequence
+from typing import Any
+
+from momlint.analysers.bridged.certificate.checking import Unproved, check_proof
+from momlint.analysers.bridged.certificate.proving import prove
+from momlint.analysers.bridged.form import Relay, relay_of
+from momlint.analysers.digests import digest, seen_from
+from momlint.inputs.discover import discover
+from momlint.inputs.model import Workspace
+from momlint.inputs.opened import Opened
+from momlint.inputs.opening import open_unit
+from momlint.inputs.overview import gaps
+from momlint.inputs.units import files_of, units_of
+from momlint.source.values import join
+from momlint.topology.load import LoadedTopology
+from momlint.topology.resolved import Topology
+
+
+def write_record(opened: Opened, loaded: LoadedTopology, workspace: Workspace, folder: str) -> str:
+    """Return the record of a bridged topology, for a certificate in `folder`. Raise `Unproved` if there is none."""
+    assert loaded.topology is not None
+    if any(gaps(opened, opened.topologies)):
+        raise Unproved("its input is incomplete")
+    if opened.deployment is not None:
+        files = [*opened.deployment.files]
+    else:
+        main = os.path.realpath(opened.source.file)
+        files = [opened.source.file, *sorted(files_of(opened.source.file, workspace) - {main})]
+    root = os.path.commonpath([os.path.abspath(workspace.root_of(file)) for file in files])
+    record: dict[str, Any] = {
+        "discipline": "bridged",
+        "file": seen_from(folder, files[0]),
+        "root": seen_from(folder, root),
+        "deployment": opened.deployment is not None,
+        "sources": [[seen_from(root, file), _digest(file)] for file in files],
+    }
+    checked = _forwarding(relay_of(loaded.topology))
+    # Read the files as `verify` will, without the options of this run.
+    for document, topology in enumerate(_topologies(record, folder)):
+        if topology is not None and (opened.deployment or document == loaded.index):
+            relay = relay_of(topology)
+            if _forwarding(relay) == checked:
+                return json.dumps({**record, "document": document, **prove(relay)}, separators=(",", ":"))
+    raise Unproved("its files alone do not define it; it depends on `--var`, `--render` or other deployments")
+
+
+def check_record(record: Mapping[str, Any], folder: str) -> tuple[str, Topology]:
+    """Check a record of a certificate in `folder`, and return its main file and topology. May raise `Unproved`."""
+    for document, topology in enumerate(_topologies(record, folder)):
+        if document == record.get("document") and topology is not None:
+            check_proof(relay_of(topology), record)
+            return join(join(folder, record["root"]), record["sources"][0][0]), topology
+    raise Unproved("the certified files no longer define the whole topology; a file may have been added")
+
+
+def _topologies(record: Mapping[str, Any], folder: str) -> Iterator[Topology | None]:
+    """Yield the topologies of a record's files. None stands for one that is incomplete or uses other files."""
+    root, sources = record.get("root"), record.get("sources")
+    if not isinstance(root, str) or not isinstance(sources, list) or not sources:
+        raise Unproved("a certificate record does not name its files")
+    root = join(folder, root)
+    files = [_unchanged(root, entry) for entry in sources]
+    workspace = Workspace(root)
+    inputs = discover(files, estates_only=True).files if record.get("deployment") else files[:1]
+    certified = {os.path.realpath(file) for file in files}
+    for unit in units_of(inputs, workspace):
+        opened = open_unit(unit, workspace)
+        is_whole = files_of(unit, workspace) == certified and not any(gaps(opened, opened.topologies))
+        for loaded in opened.topologies:
+            yield loaded.topology if is_whole and loaded.topology and loaded.topology.protocol == "relay" else None
+
+
+def _unchanged(root: str, entry: object) -> str:
+    match entry:
+        case [str(name), str(expected)]:
+            file = join(root, name)
+            if _digest(file) != expected:
+                raise Unproved(f"`{file}` has changed: its SHA-256 is different")
+            return file
+    raise Unproved("a certificate record does not name its files")
+
+
+def _digest(file: str) -> str:
+    try:
+        return digest(file)
+    except (OSError, ValueError) as error:
+        raise Unproved(f"`{file}` is missing or cannot be read") from error
+
+
+def _forwarding(relay: Relay) -> Sequence[object]:
+    """Describe a topology's links and filters without file names and locations."""
+    return [
+        (arc.tail, arc.head, arc.max_hops, arc.echoes, arc.unguarded, one.given and one.given.filter, *one[1:4])
+        for arc in relay.arcs
+        for one in arc.entries
+    ]

@@ -1,0 +1,154 @@
+"""Lists the forwarding steps of a bridged topology.
+
+Every endless message path ends in an endless sequence of these steps. The list may contain steps that never happen,
+because it ignores demand-based forwarding and the ``once`` guard. Its order is part of the certificate format.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Iterator
+from itertools import groupby
+from typing import Literal, NamedTuple, TypeAlias
+
+from momlint.analysers.bridged.certificate.topics import ALL_TOPICS, TopicAlgebra, Topics
+from momlint.analysers.bridged.form import Arc, Relay
+from momlint.analysers.bridged.patterns import Tokens, TooLarge
+
+#: What a state records: the broker, also the topics, or also the hop counts and visited brokers.
+Detail: TypeAlias = Literal["brokers", "topics", "history"]
+DETAILS: tuple[Detail, ...] = ("brokers", "topics", "history")
+#: A split-horizon group at a broker, or None if split horizon does not apply.
+Group: TypeAlias = str | int | None
+
+#: The limit on the number of steps: a fixed part, and a part for each link filter.
+BASE_STEPS, STEPS_PER_FILTER = 20_000, 20
+#: The limit on the tokens in a topic's known prefix.
+MAX_PREFIX = 400
+
+
+class Step(NamedTuple):
+    """Moves a message between two numbered states. It `leaves` and `enters` through these split-horizon groups."""
+
+    source: int
+    leaves: Group
+    target: int
+    enters: Group
+
+
+class _State(NamedTuple):
+    broker: int
+    topics: Topics
+    hops: int = 0
+    visited: frozenset[str] = frozenset()
+
+
+def steps_of(relay: Relay, detail: Detail) -> list[Step]:
+    """Return the steps that messages can take, breadth first. Raise `TooLarge` if there are too many."""
+    network = _Network(relay, detail)
+    limit = BASE_STEPS + STEPS_PER_FILTER * sum(len(arc.entries) for arc in relay.arcs)
+    steps: list[Step] = []
+    numbers: dict[_State, int] = {}
+    #: The sends of each state that split horizon has blocked for every arrival so far.
+    blocked: dict[_State, list[tuple[Arc, _State]]] = {}
+    arrivals: list[tuple[_State, Group]] = [(state, None) for state in network.starts()]
+    for state, entered in arrivals:
+        sends = blocked[state] if state in blocked else network.sends(state)
+        blocked[state] = []
+        for arc, following in sends:
+            leaves = _group(relay, arc.tail, arc.connection, arc.link)
+            if leaves is not None and leaves == entered:
+                blocked[state].append((arc, following))
+                continue
+            enters = _group(relay, arc.head, *arc.came)
+            source, target = (numbers.setdefault(one, len(numbers)) for one in (state, following))
+            steps.append(Step(source, leaves, target, enters))
+            arrivals.append((following, enters))
+        if len(steps) > limit or len(state.topics.prefix) > MAX_PREFIX:
+            raise TooLarge
+    return steps
+
+
+def _group(relay: Relay, broker: int, connection: str, link: int) -> Group:
+    split = relay.guards[broker].split
+    return connection if split == "connection" else link if split == "link" else None
+
+
+class _Network:
+    def __init__(self, relay: Relay, detail: Detail) -> None:
+        self._relay = relay
+        self._detail = detail
+        self._algebra = TopicAlgebra(relay.language)
+        finite = set() if detail == "history" else _crossed_finitely(relay)
+        self._outs = [
+            [number for number in outs if number not in finite and relay.guards[relay.arcs[number].head].passes_on]
+            for outs in relay.outs
+        ]
+        #: The (arc, entry) pairs of a broker whose filter has exactly this literal prefix, or a longer one.
+        self._exact: dict[tuple[int, Tokens], list[tuple[int, int]]] = defaultdict(list)
+        self._longer: dict[tuple[int, Tokens], list[tuple[int, int]]] = defaultdict(list)
+        for outs in self._outs if detail != "brokers" else ():
+            for number in outs:
+                self._index(number, relay.arcs[number])
+
+    def starts(self) -> list[_State]:
+        """Return the initial states. Without history, a path may start anywhere, after its last omitted arc."""
+        if self._detail != "history":
+            return [_State(broker, ALL_TOPICS) for broker in range(len(self._outs))]
+        published = ((one.broker, self._algebra.restrict(ALL_TOPICS, one.pattern)) for one in self._relay.published)
+        return [_State(broker, topics) for broker, topics in published if topics is not None]
+
+    def sends(self, state: _State) -> Iterator[tuple[Arc, _State]]:
+        """Yield each arc that forwards messages in `state`, with their next state. Split horizon is not applied."""
+        relay = self._relay
+        for arc, topics in self._forwarded(state):
+            if self._detail != "history" or arc.forgets:
+                yield arc, _State(arc.head, topics)
+            elif arc.unguarded:
+                yield arc, _State(arc.head, topics, state.hops, state.visited)
+            elif arc.max_hops is None or relay.counted(arc, state.hops) < arc.max_hops:
+                own = relay.identity[arc.tail]
+                visited = state.visited if own is None else state.visited | {own}
+                if relay.identity[arc.head] not in visited:
+                    yield arc, _State(arc.head, topics, relay.raised(arc, state.hops), visited)
+
+    def _index(self, number: int, arc: Arc) -> None:
+        for position, entry in enumerate(arc.entries):
+            prefix = (self._algebra.restrict(ALL_TOPICS, entry.pattern) or ALL_TOPICS).prefix
+            self._exact[arc.tail, prefix].append((number, position))
+            for length in range(len(prefix)):
+                self._longer[arc.tail, prefix[:length]].append((number, position))
+
+    def _forwarded(self, state: _State) -> Iterator[tuple[Arc, Topics]]:
+        if self._detail == "brokers":
+            yield from ((self._relay.arcs[number], ALL_TOPICS) for number in self._outs[state.broker])
+            return
+        prefix = state.topics.prefix
+        candidates = [*self._longer.get((state.broker, prefix), ())]
+        for length in range(len(prefix) + 1):
+            candidates += self._exact.get((state.broker, prefix[:length]), ())
+        for number, pairs in groupby(sorted(candidates), key=lambda pair: pair[0]):
+            arc = self._relay.arcs[number]
+            entries = [arc.entries[position] for _, position in pairs]
+            # The first matching entry applies. That matters only if entries block or rename topics.
+            is_ordered = any(one.deny or one.strip or one.add for one in entries)
+            unmatched: Topics | None = state.topics
+            for entry in entries:
+                if not entry.deny and (matched := self._algebra.restrict(unmatched, entry.pattern)) is not None:
+                    yield from ((arc, topics) for topics in self._algebra.renamed(matched, entry))
+                if is_ordered and entry is not entries[-1]:
+                    unmatched = self._algebra.restrict(unmatched, entry.pattern, matches=False)
+
+
+def _crossed_finitely(relay: Relay) -> set[int]:
+    """Return the arcs that a hop limit or the visited set lets one message cross only a finite number of times."""
+    if any(arc.forgets for arc in relay.arcs):
+        return set()
+    # A message that leaves a broker over an unguarded arc does not record the visit.
+    unrecorded = {arc.tail for arc in relay.arcs if arc.unguarded}
+    return {
+        number
+        for number, arc in enumerate(relay.arcs)
+        if not arc.unguarded
+        and (arc.max_hops is not None or (relay.identity[arc.head] is not None and arc.head not in unrecorded))
+    }

@@ -1,0 +1,116 @@
+"""Sets of topic names, and how a link's filters and rewrites change them."""
+
+from __future__ import annotations
+
+import string
+from collections.abc import Iterator
+from typing import NamedTuple
+
+from momlint.analysers.bridged.form import Entry
+from momlint.analysers.bridged.patterns import Language, Pattern, Tokens, TooLarge, begins, exactly
+
+#: The number of automaton states searched to decide whether one set is empty.
+MAX_STATES = 50_000
+#: Stand for all tokens that no filter names. A leading MQTT wildcard does not match the second one.
+_OTHER_TOKENS = ("\0", "$\0")
+
+
+class _Condition(NamedTuple):
+    """Requires that the rest of a topic `matches`, or does not match, `pattern` from the positions `places`."""
+
+    pattern: Pattern
+    places: frozenset[int]
+    matches: bool
+
+
+class Topics(NamedTuple):
+    """The topics that start with `prefix` and whose remaining tokens meet all `conditions`."""
+
+    prefix: Tokens = ()
+    conditions: frozenset[_Condition] = frozenset()
+
+
+ALL_TOPICS = Topics()
+
+
+class TopicAlgebra:
+    """Operations on sets of topics. None stands for the empty set. Methods may raise `TooLarge`."""
+
+    def __init__(self, language: Language) -> None:
+        self._language = language
+        self._restricted: dict[tuple[Topics, Pattern, bool], Topics | None] = {}
+
+    def restrict(self, topics: Topics | None, pattern: Pattern | None, *, matches: bool = True) -> Topics | None:
+        """Return the topics that match a filter, or those that do not. A `pattern` of None matches every topic."""
+        if topics is None or pattern is None:
+            return topics if matches else None
+        key = topics, pattern, matches
+        if key not in self._restricted:
+            self._restricted[key] = self._restrict(topics, _Condition(pattern, pattern.start(), matches))
+        return self._restricted[key]
+
+    def renamed(self, topics: Topics, entry: Entry) -> Iterator[Topics]:
+        """Yield sets that together hold the names of `topics` after an entry's rewrite."""
+        parts: list[tuple[Topics | None, int]] = [(topics, 0)]
+        if entry.whole:
+            parts = [(self.restrict(ALL_TOPICS, exactly(entry.add)), len(entry.add))]
+        elif strip := entry.strip:
+            bare = exactly(strip if self._language.glued else (*strip, ""))
+            others = self.restrict(topics, bare, matches=False)
+            parts = [
+                # A rewrite never leaves an empty name.
+                (self.restrict(topics, bare), len(strip) if entry.add else 0),
+                (self.restrict(others, begins(strip)), len(strip)),
+                (self.restrict(others, begins(strip), matches=False), 0),
+            ]
+        for part, removed in parts:
+            if part is not None:
+                yield Topics((*entry.add, *part.prefix[removed:]), part.conditions)
+
+    def _restrict(self, topics: Topics, condition: _Condition) -> Topics | None:
+        added: frozenset[_Condition] | None = frozenset({condition})
+        for token in topics.prefix:
+            added = self._after(added, token)
+        prefix, conditions = topics.prefix, None if added is None else topics.conditions | added
+        while conditions is not None and (required := _required_token(conditions)) is not None:
+            prefix, conditions = (*prefix, required), self._after(conditions, required)
+        return Topics(prefix, conditions) if conditions is not None and self._has_topic(conditions) else None
+
+    def _after(self, conditions: frozenset[_Condition] | None, token: str) -> frozenset[_Condition] | None:
+        """Return the conditions on what follows `token`, or None if one of them rejects it."""
+        if conditions is None:
+            return None
+        remaining = []
+        for pattern, places, matches in conditions:
+            if following := pattern.step(places, token, self._language.separator):
+                remaining.append(_Condition(pattern, following, matches))
+            elif matches:
+                return None
+        return frozenset(remaining)
+
+    def _has_topic(self, conditions: frozenset[_Condition]) -> bool:
+        tokens = {*_OTHER_TOKENS, *(item.token for one in conditions for item in one.pattern.items)}
+        if self._language.glued:
+            tokens.update(string.printable)
+        seen, pending = {conditions}, [conditions]
+        for current in pending:
+            if all(one.pattern.accepts(one.places) == one.matches for one in current):
+                return True
+            for token in sorted(tokens):
+                following = self._after(current, token)
+                if following is not None and following not in seen:
+                    seen.add(following)
+                    pending.append(following)
+            if len(seen) > MAX_STATES:
+                raise TooLarge
+        return False
+
+
+def _required_token(conditions: frozenset[_Condition]) -> str | None:
+    """Return a token that one of the conditions requires next."""
+    for pattern, places, matches in conditions:
+        if matches and len(places) == 1 and not pattern.accepts(places):
+            item = pattern.items[min(places)]
+            if item.kind == "is":
+                return item.token
+    return None

@@ -1,0 +1,266 @@
+"""Follows the declared publications of all brokers together, with one state graph per topic class.
+
+A set of brokers is an integer with one bit per broker. Each state holds the set of origins whose messages reach it.
+"""
+
+from __future__ import annotations
+
+from collections import Counter, defaultdict
+from collections.abc import Iterable, Iterator, Sequence
+from functools import cached_property
+from typing import NamedTuple, TypeAlias
+
+from momlint.analysers.bridged.classes import Classes, Rewritten, TopicClass
+from momlint.analysers.bridged.cross_check import CrossCheck
+from momlint.analysers.bridged.cycles import components
+from momlint.analysers.bridged.form import Need, Relay
+from momlint.analysers.bridged.graph import MAX_STATES, Guards, Search
+from momlint.analysers.bridged.patterns import Constrained, Pattern, Tokens, whole
+from momlint.analysers.bridged.ports import may_follow
+from momlint.analysers.bridged.prefixes import PrefixIndex, is_subtree, overlap, prefix_of
+from momlint.analysers.bridged.scope import Scope
+
+#: Maps the index of a subscription to a set of publishing brokers.
+Deliveries: TypeAlias = dict[int, int]
+
+
+def bit_set(members: Iterable[int]) -> int:
+    """Return the integer whose bits are the distinct `members`."""
+    return sum(1 << one for one in members)
+
+
+def members_of(bits: int) -> Iterator[int]:
+    """Yield the members of a bit set in ascending order."""
+    while bits:
+        lowest = bits & -bits
+        yield lowest.bit_length() - 1
+        bits ^= lowest
+
+
+class Gap(NamedTuple):
+    """The origins whose messages of one class miss a subscription. `examples` pairs origins with a topic."""
+
+    origins: int
+    examples: Sequence[tuple[int, Tokens]]
+
+
+class Expectation(NamedTuple):
+    """A class and the brokers that send it. `groups` pairs subscriptions with the origins that must reach them."""
+
+    found: TopicClass
+    senders: Sequence[int]
+    groups: Sequence[tuple[list[int], int]]
+
+
+class _Publication(NamedTuple):
+    """A filter and the brokers with one topic prefix that publish it. `broker` is one of them."""
+
+    pattern: Pattern
+    origins: int
+    broker: int
+
+
+class Coverage:
+    """Where the declared publications arrive. Subscriptions are indices into `Relay.wanted`. Raises `TooLarge`.
+
+    - `expected`: for each subscription, the other brokers that publish matching topics.
+    - `gaps`: the messages of those brokers that do not arrive.
+    - `served`: the subscriptions that receive any message.
+    - `has_aliases`: whether a broker has one message under two topics.
+    - `classes`: the shared classes, with the steps that published topics reach.
+    - `expectations`: the classes that must reach a subscription.
+    """
+
+    def __init__(self, relay: Relay, cross_check: CrossCheck | None = None) -> None:
+        self.expected: dict[int, int] = defaultdict(int)
+        self.gaps: dict[int, list[Gap]] = defaultdict(list)
+        self.served: set[Need] = set()
+        self.classes: list[TopicClass] = []
+        self.expectations: list[Expectation] = []
+        self.has_aliases = False
+        self.scope = Scope(relay)
+        self.scope.skip_dead_ends(range(len(relay.arcs)))
+        self._relay = relay
+        self._cross_check = cross_check
+        self._splitter = Classes(relay, self.scope)
+        self._sets = self._splitter.sets
+        self._filters: dict[Tokens, tuple[list[tuple[Pattern, list[int]]], PrefixIndex]] = {}
+        self._senders = PrefixIndex()
+        self._publications = self._index_publications()
+        self._published = PrefixIndex(prefix_of(one.pattern) for one in self._publications)
+        for found in self._splitter.split(-1, [Constrained((), ())], self._senders.along):
+            self._add(found)
+
+    def delivered(self) -> Deliveries:
+        """Return the other brokers whose matching messages all reach each subscription."""
+        delivered = dict(self.expected)
+        for number, gaps in self.gaps.items():
+            for gap in gaps:
+                delivered[number] &= ~gap.origins
+        return delivered
+
+    def meets(self, found: TopicClass, topic: Rewritten, need: Need) -> bool:
+        """Return whether one of `classes` matches a subscription after remapping."""
+        return self._splitter.meets(found, topic, need)
+
+    def _index_publications(self) -> list[_Publication]:
+        """Group equal publications, and index each broker under the prefixes that it publishes and uses."""
+        relay, scope = self._relay, Scope(self._relay)
+        groups: dict[tuple[Pattern, Tokens], set[int]] = defaultdict(set)
+        for need in relay.published:
+            if need.pattern is None or relay.topology.brokers[need.broker].external:
+                continue
+            groups[need.pattern, relay.prefixes[need.broker]].add(need.broker)
+            prefix = prefix_of(need.pattern)
+            for narrowed in {one for arc in scope.arcs(need.broker, prefix) for one in scope.narrowed(arc, prefix)}:
+                self._senders.add(narrowed, need.broker)
+            for local in self._splitter.subscriptions_along(need.broker, prefix):
+                if overlap(prefix, prefix_of(local.pattern)):
+                    self._senders.add(max(prefix, prefix_of(local.pattern)), need.broker)
+        return [_Publication(pattern, bit_set(own), min(own)) for (pattern, _), own in groups.items()]
+
+    def _add(self, found: TopicClass) -> None:
+        parts = [*self._published_parts(found)]
+        publishing = 0
+        for publication, _ in parts:
+            publishing |= publication.origins
+        senders = [one for one in self._senders.along(found.topics.beginning) if publishing >> one & 1]
+        received = self._receptions(found, senders)
+        self.served.update(received)
+        using = bit_set(one for one in senders if self._is_used_at(found, one))
+        groups = []
+        for numbers, examples in self._expectations(found, parts, using):
+            origins = 0
+            for some, _ in examples:
+                origins |= some
+            groups.append((numbers, origins))
+            for number in numbers:
+                need = self._relay.wanted[number]
+                others = origins & ~(1 << need.broker)
+                self.expected[number] |= others
+                if absent := others & ~received.get(need, 0):
+                    self.gaps[number].append(Gap(absent, examples))
+        self._keep_reachable(found, senders)
+        if groups:
+            self.expectations.append(Expectation(found, senders, groups))
+
+    def _is_used_at(self, found: TopicClass, origin: int) -> bool:
+        """Return whether a broker forwards a class or subscribes to it."""
+        return bool(found.steps[origin, Rewritten()]) or self._splitter.is_subscribed(found, origin, Rewritten())
+
+    def _published_parts(self, found: TopicClass) -> Iterator[tuple[_Publication, Tokens]]:
+        """Yield each publication that overlaps a class, with a topic of both."""
+        for number in self._published.along(found.topics.beginning):
+            one = self._publications[number]
+            if self._sets.matches(whole(one.pattern), found.example):
+                yield one, found.example
+            elif (example := self._sets.example(found.topics.part(whole(one.pattern)))) is not None:
+                yield one, example
+
+    def _arrivals(self, found: TopicClass, senders: Sequence[int]) -> dict[tuple[int, Rewritten], int]:
+        """Return the origins whose messages each broker has, by topic. Its own messages count."""
+        search = Search(self._relay, found, Guards(), MAX_STATES + 4 * len(self._relay.arcs))
+        search.explore(senders)
+        ordered, successors = components(search.graph, range(len(search.copies)))
+        reaching = {state: 1 << origin for state, origin in enumerate(senders)}
+        places: dict[tuple[int, Rewritten], int] = defaultdict(int)
+        for component in reversed(ordered):
+            origins = 0
+            for node in component:
+                origins |= reaching.pop(node, 0)
+            for after in {after for node in component for after in successors[node]}.difference(component):
+                reaching[after] = reaching[after] | origins if after in reaching else origins
+            for node in component:
+                if node >= 0:
+                    places[search.copies[node][:2]] |= origins
+        return places
+
+    def _receptions(self, found: TopicClass, senders: Sequence[int]) -> dict[Need, int]:
+        """Return the origins from which each subscription receives a class."""
+        received: dict[Need, int] = {}
+        claims: dict[int, list[tuple[int, Rewritten]]] = defaultdict(list)
+        present: dict[int, int] = defaultdict(int)
+        for (broker, topic), origins in self._arrivals(found, senders).items():
+            self.has_aliases |= bool(present[broker] & origins)
+            present[broker] |= origins
+            for need in self._splitter.subscriptions(found, broker, topic) if origins != 1 << broker else ():
+                if self._splitter.meets(found, topic, need):
+                    received[need] = received[need] | origins if need in received else origins
+                    claims[origins].append((broker, topic))
+        if claims and self._cross_check is not None:
+            listed = ((self._distinct(found, origins, places), places) for origins, places in claims.items())
+            self._cross_check.deliveries(self._relay, found, senders, listed)
+        return received
+
+    def _distinct(self, found: TopicClass, origins: int, places: Sequence[tuple[int, Rewritten]]) -> Iterator[int]:
+        """Yield the origins of a claim, but only two of the leaves that forward a class in the same way.
+
+        Their messages are in the same state at the hub, except that each cannot return to its own leaf.
+        """
+        seen: Counter[object] = Counter()
+        returning = {broker for broker, topic in places if topic != Rewritten()}
+        for origin in members_of(origins):
+            steps = found.steps[origin, Rewritten()]
+            key: object = origin
+            if steps and origin in self._leaves and origin not in returning:
+                arc = self._relay.arcs[steps[0].arc]
+                key = steps[0].topic, arc.head, arc.counter, arc.unguarded
+            seen[key] += 1
+            if seen[key] <= 2:
+                yield origin
+
+    @cached_property
+    def _leaves(self) -> set[int]:
+        """Return the brokers with one outgoing arc, whose connection is their own and returns no message."""
+        relay = self._relay
+        ends: dict[str, set[int]] = defaultdict(set)
+        for arc in relay.arcs:
+            ends[arc.connection].update((arc.tail, arc.head))
+        single = (relay.arcs[outs[0]] for outs in relay.outs if len(outs) == 1)
+        leaves = {arc.tail for arc in single if len(ends[arc.connection]) == 2 and relay.identity[arc.tail] is None}
+        entering = (arc for arc in relay.arcs if arc.head in leaves)
+        return leaves - {arc.head for arc in entering if may_follow(relay, arc, relay.arcs[relay.outs[arc.head][0]])}
+
+    def _expectations(
+        self, found: TopicClass, parts: Sequence[tuple[_Publication, Tokens]], using: int
+    ) -> Iterable[tuple[list[int], list[tuple[int, Tokens]]]]:
+        """Pair the subscriptions of each filter with the origins that must deliver a class to them.
+
+        An origin must if the filter covers its whole publication, or the part of it that the origin uses.
+        """
+        expected: dict[int, tuple[list[int], list[tuple[int, Tokens]]]] = {}
+        for (published, origins, broker), example in parts:
+            for pattern, numbers in self._subscribed(broker, example):
+                covered = self._covers(pattern, Constrained((whole(published),), ()), prefix_of(published))
+                if covered or self._covers(pattern, found.topics.part(whole(published)), found.topics.beginning):
+                    pair = origins if covered else origins & using, example
+                    expected.setdefault(id(numbers), (numbers, []))[1].append(pair)
+        return expected.values()
+
+    def _covers(self, pattern: Pattern, topics: Constrained, prefix: Tokens) -> bool:
+        """Return whether a filter that matches one of `topics` matches all. They all begin with `prefix`."""
+        if is_subtree(pattern) and len(prefix_of(pattern)) <= len(prefix):
+            return True
+        return self._sets.example(Constrained(topics.inside, (*topics.outside, whole(pattern)))) is None
+
+    def _subscribed(self, origin: int, topic: Tokens) -> Iterator[tuple[Pattern, list[int]]]:
+        """Yield the subscription filters that match a topic as `origin` calls it, each with its subscriptions."""
+        relay, key = self._relay, self._relay.prefixes[origin]
+        if key not in self._filters:
+            groups: dict[Pattern, list[int]] = defaultdict(list)
+            for number, need in enumerate(relay.wanted):
+                if (pattern := relay.as_called(need, origin).pattern) is not None:
+                    groups[pattern].append(number)
+            self._filters[key] = [*groups.items()], PrefixIndex(map(prefix_of, groups))
+        filters, index = self._filters[key]
+        return (filters[one] for one in index.along(topic) if self._sets.matches(whole(filters[one][0]), topic))
+
+    def _keep_reachable(self, found: TopicClass, senders: Sequence[int]) -> None:
+        """Store a class without the steps that only brokers reach which turned out not to publish it."""
+        steps, found.steps = found.steps, {}
+        places = [(one, Rewritten()) for one in senders]
+        for place in places:
+            if place not in found.steps and place in steps:
+                found.steps[place] = steps[place]
+                places += [(self._relay.arcs[step.arc].head, step.topic) for step in steps[place]]
+        self.classes.append(found)

@@ -1,0 +1,146 @@
+"""Confirms each query of the graph engine with a solver, and counts the queries."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Callable, Iterable, Sequence
+from dataclasses import dataclass, field
+from typing import TYPE_CHECKING, NamedTuple
+
+from momlint.analysers.bridged import smt
+from momlint.analysers.bridged.classes import Rewritten, TopicClass
+from momlint.analysers.bridged.form import Relay
+from momlint.analysers.bridged.graph import ClassOutcome
+from momlint.analysers.bridged.ports import Family
+from momlint.analysers.bridged.smt_flow import Claims, Flow, Place, named, trees_script, unroll
+from momlint.base.errors import ReplayError
+from momlint.solving.choose import open_session
+from momlint.solving.limits import GaveUp, SolverLimits
+from momlint.solving.session import Session
+
+if TYPE_CHECKING:
+    from momlint.analysers.interface import EngineChoice
+
+#: With ``--engine smt``, the solver also enumerates the paths of a class that has at most this many copies.
+_MAX_ENUMERATED = 24
+#: z3 resource units per query by default. A query that needs more counts as not confirmed, but stays decided.
+_DEFAULT_RLIMIT = 30_000_000
+_UNCHANGED = Rewritten()
+
+
+class Engines(NamedTuple):
+    """The engine options. `timeout` is in seconds per query."""
+
+    engine: EngineChoice = "graph"
+    solver: str = "z3"
+    timeout: float | None = None
+
+
+@dataclass
+class Queries:
+    """The numbers of queries that were asked and confirmed. `undecided` holds (subject, reason) pairs."""
+
+    asked: int = 0
+    confirmed: int = 0
+    undecided: list[tuple[str, str]] = field(default_factory=list)
+
+    def add(self, other: Queries) -> None:
+        """Add the queries of another part of the analysis."""
+        self.asked += other.asked
+        self.confirmed += other.confirmed
+        self.undecided += other.undecided
+
+
+class CrossCheck:
+    """Repeats queries on a solver. Methods raise `ReplayError` if the engines disagree."""
+
+    def __init__(self, engines: Engines, queries: Queries) -> None:
+        self.queries = queries
+        self._engines = engines
+        self._answers: dict[tuple[Flow, bool], list[int] | None] = {}
+        self._delivering: dict[tuple[Flow, Claims], bool] = {}
+        self._enumerated: set[tuple[Flow, tuple[int, ...]]] = set()
+
+    def trees(self, relay: Relay, families: Sequence[Family]) -> None:
+        """Confirm that no loop or duplicate depends on the pruned trees."""
+        self._ask("over links outside cycles", lambda: self._open(trees_script(relay, families)).find() is None)
+
+    def outcome(self, relay: Relay, found: TopicClass, claim: ClassOutcome, topic: Rewritten = _UNCHANGED) -> None:
+        """Confirm the loops, growth, deliveries and duplicates of a class that its origin calls `topic`."""
+        subject = f"on `{relay.language.text(found.example)}` " * bool(found.example)
+        self._ask(f"{subject}from `{relay.names[found.origin]}`", lambda: self._agrees(relay, found, claim, topic))
+
+    def deliveries(
+        self,
+        relay: Relay,
+        found: TopicClass,
+        origins: Sequence[int],
+        claims: Iterable[tuple[Iterable[int], list[Place]]],
+    ) -> None:
+        """Confirm claims that a class from each of some origins reaches each of some places, or is published there."""
+
+        def agrees() -> bool:
+            starts = {(origin, _UNCHANGED): node for node, origin in enumerate(origins)}
+            flow, places, _ = unroll(relay, found, [*starts])
+            nodes = dict(zip(places, flow.places, strict=True))
+            nodes.update({place: (node, *nodes.get(place, ())) for place, node in starts.items()})
+            numbered = tuple(
+                (tuple(starts[one, _UNCHANGED] for one in brokers), tuple(nodes.get(one, ()) for one in targets))
+                for brokers, targets in claims
+            )
+            if (flow, numbered) not in self._delivering:
+                self._delivering[flow, numbered] = self._open(flow.delivery_script(numbered)).find() is None
+            return self._delivering[flow, numbered]
+
+        self._ask(f"on `{relay.language.text(found.example)}`", agrees)
+
+    def _ask(self, subject: str, agrees: Callable[[], bool]) -> None:
+        self.queries.asked += 1
+        if self._engines.engine not in ("auto", "smt"):
+            return
+        try:
+            if not agrees():
+                raise ReplayError(f"the graph and SMT engines disagree about messages {subject}")
+            self.queries.confirmed += 1
+        except GaveUp as reason:
+            if self._engines.engine == "smt":
+                self.queries.undecided.append((f"where messages {subject} are delivered", str(reason)))
+
+    def _agrees(self, relay: Relay, found: TopicClass, claim: ClassOutcome, topic: Rewritten) -> bool:
+        flow, places, grows = unroll(relay, found, [(found.origin, topic)])
+        if grows != bool(claim.growth) or set(places) != claim.arrivals.keys() | claim.endless:
+            return False
+        if claim.cycles:
+            cycle = {(relay.arcs[step.arc].head, step.topic) for step in claim.cycles[0]}
+            flow = flow.only(number for number, place in enumerate(places) if place in cycle)
+        key = flow, not claim.cycles
+        if key not in self._answers:
+            self._answers[key] = self._solve(*key)
+        if claim.cycles:
+            return self._answers[key] is None
+        copies = tuple(claim.arrivals[place] for place in places)
+        if self._answers[key] != [number for number, count in enumerate(copies) if count > 1]:
+            return False
+        is_small = self._engines.engine == "smt" and topic == _UNCHANGED and sum(copies) <= _MAX_ENUMERATED
+        if is_small and not grows and (flow, copies) not in self._enumerated:
+            if smt.decide(relay, found, self._engines.solver, self._engines.timeout) != (False, claim.arrivals):
+                return False
+            self._enumerated.add((flow, copies))
+        return True
+
+    def _solve(self, flow: Flow, counting: bool) -> list[int] | None:
+        """Return the places that receive two copies, or None if the flow loops."""
+        if not any(flow.sources):
+            return []
+        session = self._open(flow.script(counting=counting), most_true=not counting)
+        if session.find("loops") is not None:
+            return None
+        model = session.find()
+        assert model is not None, "the definitions of a loop-free flow have a model"
+        return model.true(named("t", range(len(flow.places)))) if counting else []
+
+    def _open(self, script: str, *, most_true: bool = False) -> Session:
+        timeout = self._engines.timeout
+        rlimit = smt.RLIMIT if self._engines.engine == "smt" else _DEFAULT_RLIMIT
+        deadline = None if timeout is None else time.monotonic() + timeout
+        return open_session(self._engines.solver, script, SolverLimits(rlimit, deadline, timeout), most_true=most_true)

@@ -1,0 +1,114 @@
+"""Finds the cycles of a graph of message states."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Iterator, Sequence
+
+from momlint.analysers.bridged.classes import Passed
+from momlint.analysers.bridged.states import Group, Junction, Move, Path, StateGraph
+
+#: Once the searches for shortest cycles have visited this many states, each further component gets only one cycle.
+_MAX_VISITS = 100_000
+
+
+def find_cycles(graph: StateGraph, states: Sequence[int]) -> tuple[list[Path], set[int]]:
+    """Return a shortest cycle through each arc that is on a cycle of `states`, and all those arcs."""
+    component = {node: number for number, nodes in enumerate(components(graph, states)[0]) for node in nodes}
+    untaken: dict[int, dict[Junction, list[Move]]] = defaultdict(dict)
+    cycles: list[Path] = []
+    looping: set[int] = set()
+    shown: set[int] = set()
+    visits = 0
+    sizes: dict[int, int] = defaultdict(int)
+    for state in states:
+        sizes[component[state]] += 1
+    for state in states:
+        own = component[state]
+        for move in graph.new_moves(state, untaken[own]) if sizes[own] > 1 else ():
+            if component[move.target] != own or move.passed.arc in looping:
+                continue
+            looping.add(move.passed.arc)
+            if visits < _MAX_VISITS or own not in shown:
+                path, visited = _shortest_path(graph, move.target, state, component)
+                cycles.append((move.passed, *path))
+                looping.update(step.arc for step in path)
+                shown.add(own)
+                visits += visited
+    return cycles, looping
+
+
+def _shortest_path(graph: StateGraph, start: int, goal: int, component: dict[int, int]) -> tuple[Path, int]:
+    """Return a shortest path within a strongly connected component, and the number of states visited."""
+    came: dict[int, tuple[Passed, int] | None] = {start: None}
+    untaken: dict[Junction, list[Move]] = {}
+    waiting = [start]
+    for state in waiting:
+        if goal in came:
+            break
+        for _, passed, target, _ in graph.new_moves(state, untaken):
+            if target not in came and component[target] == component[goal]:
+                came[target] = passed, state
+                waiting.append(target)
+    steps: list[Passed] = []
+    step = came[goal]
+    while step is not None:
+        steps.append(step[0])
+        step = came[step[1]]
+    return tuple(reversed(steps)), len(came)
+
+
+def components(graph: StateGraph, states: Sequence[int]) -> tuple[list[list[int]], dict[int, list[int]]]:
+    """Return the strongly connected components that `states` reach, successors first, and each node's successors.
+
+    `states` must include all their successors. Negative nodes are not states (see `_successors`).
+    """
+    successors = _successors(graph, states)
+    found: list[list[int]] = []
+    # This is Tarjan's algorithm. A node is numbered by its position on the stack.
+    low: dict[int, int] = {}
+    stack: list[int] = []
+    calls: list[tuple[int, Iterator[int]]] = [(-1, iter(states))]
+    while calls:
+        position, pending = calls[-1]
+        node = next((one for one in pending if one not in low), None)
+        if node is not None:
+            low[node] = len(stack)
+            calls.append((len(stack), iter(successors[node])))
+            stack.append(node)
+        elif calls.pop()[0] >= 0:
+            node = stack[position]
+            low[node] = min([position, *map(low.__getitem__, successors[node])])
+            if low[node] == position:
+                found.append(stack[position:])
+                low.update(dict.fromkeys(found[-1], len(successors)))
+                del stack[position:]
+    return found, successors
+
+
+def _successors(graph: StateGraph, states: Sequence[int]) -> dict[int, list[int]]:
+    """Return an ordinary graph of linear size in which the same states reach each other.
+
+    At a large junction, one chain of extra nodes leads to the groups before a state's own, and one to those after it.
+    """
+    members: dict[Junction, list[int]] = defaultdict(list)
+    for state in states:
+        members[graph.junctions[state]].append(state)
+    successors: dict[int, list[int]] = {}
+    for junction, own in members.items():
+        if min(len(own), len(junction.moves)) <= 2:
+            for state in own:
+                successors[state] = [move.target for move in junction.moves if move.group != graph.barred[state]]
+            continue
+        targets: dict[Group, list[int]] = {group: [] for group in junction.sizes}
+        for move in junction.moves:
+            targets.setdefault(move.group, []).append(move.target)
+        others: dict[Group, list[int]] = {group: [] for group in targets}
+        for order in (targets, reversed(targets)):
+            chain: list[int] = []
+            for group in order:
+                others[group] += chain
+                node = -1 - len(successors)
+                successors[node], chain = targets[group] + chain, [node]
+        successors.update((state, others[graph.barred[state]]) for state in own)
+    return successors

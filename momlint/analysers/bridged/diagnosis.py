@@ -1,0 +1,345 @@
+"""Reports loops, duplicates and filter mistakes in a bridged topology, with one finding per root cause."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Sequence
+from functools import partial
+from itertools import pairwise
+from typing import Final
+
+from momlint.analysers.bridged.advice import Adviser, Fault, Paths
+from momlint.analysers.bridged.anchors import Duplicate, Trials, anchor_arc
+from momlint.analysers.bridged.causes import (
+    connections_of,
+    duplicate_paths,
+    duplicates_of,
+    loop_or_duplicate,
+    with_substitutes,
+)
+from momlint.analysers.bridged.classes import Passed
+from momlint.analysers.bridged.form import Relay
+from momlint.analysers.bridged.graph import Guards
+from momlint.analysers.bridged.outcomes import AnalysedClass, Outcomes
+from momlint.base.phrasing import arrow, counted, listed
+from momlint.findings import Draft, Place, RelatedDraft, Witness
+
+#: RabbitMQ's default exchange, which routes directly to queues.
+_DEFAULT_EXCHANGE = "amq.default"
+#: The maximum number of findings of one kind for a topology.
+MOST = 100
+#: The values of `data["guard"]` in MOM802. Baselines depend on them, so they must not change.
+_HOP_LIMIT, _VISITED_SET = "a hop limit", "the memory of where a message has been"
+_GUARD_NAMES: Final = {_HOP_LIMIT: "a hop limit", _VISITED_SET: "loop detection"}
+
+
+class _Groups:
+    """A union-find structure that groups related connections or brokers."""
+
+    def __init__(self) -> None:
+        self._above: dict[str, str] = {}
+
+    def root(self, one: str) -> str:
+        """Return the representative of the group that contains `one`."""
+        while self._above.setdefault(one, one) != one:
+            self._above[one] = self._above[self._above[one]]
+            one = self._above[one]
+        return one
+
+    def join(self, several: Iterable[str]) -> None:
+        """Merge the groups of the given members."""
+        first, *others = [self.root(one) for one in several]
+        for other in others:
+            self._above[other] = first
+
+
+def place_of(relay: Relay, step: Passed) -> Place:
+    """Return the source location of the filter entry that a step uses."""
+    return relay.arcs[step.arc].entries[step.entry].place
+
+
+def _order(relay: Relay, step: Passed) -> tuple[int, int]:
+    """Return a key that sorts steps in declaration order."""
+    return relay.arcs[step.arc].link, step.entry
+
+
+class _Cycle:
+    """A cycle of one topic class. `steps` starts at the broker that is declared first."""
+
+    def __init__(self, outcomes: Outcomes, one: AnalysedClass, steps: Sequence[Passed]) -> None:
+        self.relay = outcomes.relay
+        arcs = self.relay.arcs
+        first = min(range(len(steps)), key=lambda number: arcs[steps[number].arc].tail)
+        self.steps = [*steps[first:], *steps[:first]]
+        self.walk = [arcs[step.arc].tail for step in self.steps]
+        self.walk.append(self.walk[0])
+        self.names = [self.relay.names[broker] for broker in self.walk]
+        self.topic = outcomes.name(one.found, self.steps[-1].topic)
+        self.connections = connections_of(self.relay, self.steps)
+        self.rank = len(self.steps), self.walk, one.found.origin
+        self.one = one
+
+    @property
+    def retraces(self) -> bool:
+        """Return whether every hop of the cycle also occurs in the opposite direction."""
+        hops = set(zip(self.walk, self.walk[1:], strict=False))
+        return all((head, tail) in hops for tail, head in hops)
+
+    @property
+    def between(self) -> str:
+        """Return the brokers of the cycle, formatted for a message."""
+        return listed(list(dict.fromkeys(self.names)), 6)
+
+    def last(self) -> Passed:
+        """Return the step that is declared last, which is reported as closing the cycle."""
+        return max(self.steps, key=lambda step: _order(self.relay, step))
+
+    def trace(self) -> tuple[RelatedDraft, ...]:
+        """Return the location of each hop in order, for SARIF code flows and editors."""
+        return tuple(
+            RelatedDraft(place_of(self.relay, step), f"`{tail}` forwards the message to `{head}`")
+            for step, (tail, head) in zip(self.steps, pairwise(self.names), strict=True)
+        )
+
+    def related(self, last: Passed) -> tuple[RelatedDraft, ...]:
+        """Return related locations for the other steps of the cycle."""
+        seen, found = {place_of(self.relay, last)}, []
+        for step in self.steps:
+            place, arc = place_of(self.relay, step), self.relay.arcs[step.arc]
+            if place not in seen:
+                seen.add(place)
+                text = f"`{self.relay.names[arc.tail]}` forwards them to `{self.relay.names[arc.head]}` here"
+                found.append(RelatedDraft(place, text))
+        return tuple(found)
+
+
+def _grouped(cycles: Sequence[_Cycle]) -> list[list[_Cycle]]:
+    """Group the cycles that share a connection, shortest cycle first."""
+    groups = _Groups()
+    for cycle in cycles:
+        groups.join(cycle.connections)
+    found: dict[str, list[_Cycle]] = {}
+    for cycle in sorted(cycles, key=lambda one: one.rank):
+        found.setdefault(groups.root(cycle.connections[0]), []).append(cycle)
+    return list(found.values())
+
+
+def loops(outcomes: Outcomes, adviser: Adviser) -> tuple[list[Draft], set[str]]:
+    """Return the MOM801 and MOM807 findings, and the connections that are part of a loop."""
+    endless = [_Cycle(outcomes, one, steps) for one in outcomes.analysed for steps in one.class_outcome.cycles]
+    growing = [_Cycle(outcomes, one, one.class_outcome.growth) for one in outcomes.analysed if one.class_outcome.growth]
+    looping = {connection for cycle in (*endless, *growing) for connection in cycle.connections}
+    looping.update(
+        outcomes.relay.arcs[arc].connection for one in outcomes.analysed for arc in one.class_outcome.looping
+    )
+    drafts = [_growth(cycle) for cycle, *_ in _grouped(growing)]
+    longer = {connection for cycle in growing for connection in cycle.connections}
+    apart = [group for group in _grouped(endless) if longer.isdisjoint(group[0].connections)]
+    drafts += [_loop(outcomes, adviser, group) for group in apart[:MOST]]
+    return drafts[:MOST], looping
+
+
+def _loop(outcomes: Outcomes, adviser: Adviser, group: Sequence[_Cycle]) -> Draft:
+    cycle = group[0]
+    last = cycle.last()
+    arc, names = cycle.relay.arcs[last.arc], cycle.relay.names
+    tail, head = names[arc.tail], names[arc.head]
+    draft = Draft(
+        "MOM801",
+        place_of(cycle.relay, last),
+        f"messages on topics such as `{cycle.topic}` loop forever between {cycle.between}",
+        help="remap the topics so that no filter matches them twice",
+        witness=Witness(walk=tuple(cycle.names), topic=cycle.topic),
+        related=cycle.related(last),
+        steps=cycle.trace(),
+        label=f"`{tail}` forwards them to `{head}`",
+        data={"topic": cycle.topic, "broker": tail, "to": head},
+    )
+    connections = with_substitutes(outcomes.relay, {name for other in group for name in other.connections})
+    # The finding also covers the duplicates that these connections cause for other topics.
+    remaining = partial(loop_or_duplicate, outcomes, connections)
+    classes = [one.found for one in outcomes.analysed if remaining(one)]
+    return adviser.advise(draft, Fault([cycle.steps], last, classes, remaining))
+
+
+def _growth(cycle: _Cycle) -> Draft:
+    last = cycle.last()
+    entries = [cycle.relay.arcs[step.arc].entries[step.entry] for step in cycle.steps]
+    added = sum(len(entry.add) for entry in entries)
+    cut = sum(len(entry.strip) for entry in entries)
+    how = "longer" if added >= cut else "shorter"
+    return Draft(
+        "MOM807",
+        place_of(cycle.relay, last),
+        f"messages loop back to `{cycle.names[0]}` with a {how} topic each time",
+        help=_growth_help(cycle),
+        witness=Witness(walk=tuple(cycle.names), topic=cycle.topic if len(cycle.topic) < 80 else None),
+        related=cycle.related(last),
+        steps=cycle.trace(),
+        label="remaps the topic on every pass",
+        data={"broker": cycle.names[0]},
+    )
+
+
+def _growth_help(cycle: _Cycle) -> str:
+    if cycle.relay.language.syntax == "kafka" and cycle.topic.rpartition(".")[2] == "heartbeats":
+        return (
+            "heartbeat topics bypass the topic list; use one alias for each cluster in every file (a new alias renames "
+            "the replicated topics)"
+        )
+    return "narrow the filter so that it does not match topics that were already remapped"
+
+
+def guarded_loops(outcomes: Outcomes, adviser: Adviser, reported: set[str]) -> Iterator[Draft]:
+    """Yield MOM802 for cycles that only a hop limit or loop detection ends. Skip the connections in `reported`.
+
+    Three cases are intentional and are not reported:
+
+    - A visited set stops two brokers from echoing messages to each other.
+    - Both a hop limit and a visited set end the cycle, as in a federation ring.
+    - A limit on a dedicated hop counter ends the cycle, which is that protocol's only loop prevention.
+    """
+    relay = outcomes.relay
+    limited = any(arc.max_hops is not None for arc in relay.arcs)
+    cycles: list[tuple[_Cycle, str]] = []
+    # If the visited set covers every broker, no message returns, regardless of hop limits.
+    if limited and None in relay.identity:
+        for one in outcomes.unguarded(hops=False, visited=True):
+            cycles += [(cycle, _HOP_LIMIT) for cycle in _guarded_cycles(outcomes, _HOP_LIMIT, one)]
+    if relay.remembers and not _is_forest(relay):
+        for one in outcomes.unguarded(hops=True, visited=False):
+            cycles += [(cycle, _VISITED_SET) for cycle in _guarded_cycles(outcomes, _VISITED_SET, one)]
+    why = {id(cycle): guard for cycle, guard in cycles}
+    for group in _grouped([cycle for cycle, _ in cycles])[:MOST]:
+        cycle = group[0]
+        if reported.isdisjoint(cycle.connections):
+            last = cycle.last()
+            draft = Draft(
+                "MOM802",
+                place_of(cycle.relay, last),
+                f"messages on topics such as `{cycle.topic}` would loop between {cycle.between}; only "
+                f"{_GUARD_NAMES[why[id(cycle)]]} stops them",
+                help="keep the cycle and suppress this finding",
+                witness=Witness(walk=tuple(cycle.names), topic=cycle.topic),
+                related=cycle.related(last),
+                label="this closes the cycle",
+                data={"topic": cycle.topic, "guard": why[id(cycle)]},
+            )
+            yield adviser.advise(draft, _guarded_fault(outcomes, why[id(cycle)], group))
+
+
+def _guarded_cycles(outcomes: Outcomes, guard: str, one: AnalysedClass) -> Iterator[_Cycle]:
+    """Yield the unintended loops that would occur without one kind of loop prevention."""
+    for steps in one.class_outcome.cycles:
+        cycle = _Cycle(outcomes, one, steps)
+        if guard == _HOP_LIMIT:
+            is_intentional = any(_has_dedicated_limit(outcomes.relay, step) for step in steps)
+        else:
+            is_intentional = cycle.retraces or _is_queue_federation(cycle)
+        if not is_intentional:
+            yield cycle
+
+
+def _guarded_fault(outcomes: Outcomes, guard: str, group: Sequence[_Cycle]) -> Fault:
+    connections = with_substitutes(outcomes.relay, {name for cycle in group for name in cycle.connections})
+
+    def remaining(one: AnalysedClass) -> Paths:
+        cycles = _guarded_cycles(outcomes, guard, one)
+        return next(([cycle.steps] for cycle in cycles if not connections.isdisjoint(cycle.connections)), ())
+
+    guards = Guards(hops=guard != _HOP_LIMIT, visited=guard != _VISITED_SET)
+    return Fault([group[0].steps], group[0].last(), [cycle.one.found for cycle in group], remaining, guards)
+
+
+def _has_dedicated_limit(relay: Relay, step: Passed) -> bool:
+    """Return whether a link has a hop limit with a dedicated counter, which is meant to stop loops."""
+    arc = relay.arcs[step.arc]
+    return arc.max_hops is not None and relay.topology.links[arc.link].counter is not None
+
+
+def _is_queue_federation(cycle: _Cycle) -> bool:
+    """Return whether the cycle consists of RabbitMQ federated queues, which move messages and do not copy them."""
+    return cycle.relay.language.syntax == "amqp" and cycle.topic.startswith(f"{_DEFAULT_EXCHANGE}.")
+
+
+def duplicates(outcomes: Outcomes, adviser: Adviser, looping: set[str]) -> tuple[list[Draft], set[str]]:
+    """Return the MOM804 findings for duplicate delivery under one topic, and the connections involved.
+
+    Paths that diverge over the same connections share a finding. Duplicates caused by a loop are skipped.
+    """
+    causes: list[tuple[list[str], tuple[object, ...], Duplicate, int]] = []
+    groups = _Groups()
+    for one in outcomes.analysed:
+        for duplicate, copies, parted in duplicates_of(outcomes, one):
+            if not looping.isdisjoint(parted):
+                continue
+            groups.join(parted)
+            rank = sum(map(len, duplicate.ways)), one.found.origin, duplicate.place[0]
+            causes.append((parted, rank, duplicate, copies))
+    found: dict[str, list[tuple[Duplicate, int]]] = {}
+    for parted, _, duplicate, copies in sorted(causes, key=lambda cause: cause[1]):
+        found.setdefault(groups.root(parted[0]), []).append((duplicate, copies))
+    trials = Trials(outcomes)
+    involved = {connection for parted, *_ in causes for connection in parted}
+    drafts = []
+    for root, group in list(found.items())[:MOST]:
+        draft, anchor = _duplicate(outcomes, trials, group)
+        ways = group[0][0].ways
+        connections = with_substitutes(outcomes.relay, {one for one in involved if groups.root(one) == root})
+        remaining = partial(duplicate_paths, outcomes, connections, looping)
+        fault = Fault(ways, anchor, [duplicate.one.found for duplicate, _ in group], remaining)
+        drafts.append(draft if _is_same_path(ways) else adviser.advise(draft, fault))
+    return drafts, involved
+
+
+def _is_forest(relay: Relay) -> bool:
+    """Return whether at most one undirected path joins any two brokers, so that a cycle can only retrace its hops."""
+    groups = _Groups()
+    for tail, head in {(min(arc.tail, arc.head), max(arc.tail, arc.head)) for arc in relay.arcs}:
+        if groups.root(str(tail)) == groups.root(str(head)):
+            return False
+        groups.join((str(tail), str(head)))
+    return True
+
+
+def _duplicate(outcomes: Outcomes, trials: Trials, group: Sequence[tuple[Duplicate, int]]) -> tuple[Draft, Passed]:
+    """Return the finding for a group of duplicates, and the hop that identifies it in baselines."""
+    duplicate, copies = group[0]
+    one, place = duplicate
+    relay, ways = outcomes.relay, duplicate.ways
+    where, source = relay.names[place[0]], relay.names[one.found.origin]
+    topic = outcomes.name(one.found)
+    paths = tuple(arrow([source, *(relay.names[relay.arcs[step.arc].head] for step in path)]) for path in ways)
+    other = set(ways[0]).symmetric_difference(ways[1]) or set(ways[0])
+    anchor = anchor_arc(trials, [duplicate for duplicate, _ in group])
+    last = max(other, key=lambda step: (step.arc == anchor, _order(relay, step)))
+    related = []
+    seen = {place_of(relay, last)}
+    for step in (path[-1] for path in ways if path):
+        if place_of(relay, step) not in seen:
+            seen.add(place_of(relay, step))
+            related.append(RelatedDraft(place_of(relay, step), "another copy arrives over this link"))
+    draft = Draft(
+        "MOM804",
+        place_of(relay, last),
+        f"`{where}` receives {counted(copies, 'copy', 'copies')} of each message on topics such as `{topic}` from "
+        + ("its own publishers" if duplicate.returns_to_origin else f"`{source}`"),
+        help=_CONDUIT_HELP if _is_same_path(ways) else "narrow a filter so that only one path matches",
+        witness=Witness(source=source, destination=where, topic=topic, paths=paths),
+        related=tuple(related),
+        label="one copy crosses this link",
+        data={"topic": topic, "broker": where, "copies": copies},
+    )
+    return draft, last
+
+
+#: The help text for duplicates that all take the same path.
+_CONDUIT_HELP: Final = (
+    "forward one copy for all subscribers: set `conduitSubscriptions` to true in ActiveMQ, or `per_subscription` to "
+    "false in a topology file"
+)
+
+
+def _is_same_path(ways: Sequence[Sequence[Passed]]) -> bool:
+    """Return whether both copies take the same links, which happens when a link sends one copy per subscription."""
+    first, second = ([step.arc for step in path] for path in ways)
+    return first == second

@@ -1,0 +1,244 @@
+"""Reports filters that are unused, use another protocol's syntax, or remap topics wrongly."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator
+from typing import Final
+
+from momlint.analysers.bridged.form import Relay
+from momlint.analysers.bridged.outcomes import Outcomes
+from momlint.analysers.bridged.patterns import SEPARATORS, Constrained, Syntax, begins, exactly, whole
+from momlint.analysers.bridged.usage import Usage
+from momlint.base.phrasing import listed
+from momlint.findings import Draft, Place, RelatedDraft
+
+
+def dead_filters(outcomes: Outcomes, locate: Callable[[Place], object] = lambda place: place) -> Iterator[Draft]:
+    """Yield MOM805 for each filter that an earlier entry shadows or that matches no published topic.
+
+    `locate` maps a place to its source location. A line that expands to several entries of an arc counts as used if any
+    of them is used.
+    """
+    relay, usage = outcomes.relay, Usage(outcomes)
+    standing_by = _standing_by(relay)
+    reported: set[Place] = set()
+    for number, arc in enumerate(relay.arcs):
+        lines: set[object] | None = None
+        unused = {position: arc.entries[position] for position in usage.unused(number)}
+        for position, entry in unused.items():
+            if entry.given is None or entry.deny or entry.place in reported:
+                continue
+            if relay.language.syntax in ("nats", "jms") and entry.given.filter == ">" and not entry.given.strip:
+                continue  # an implicit catch-all filter, which the user did not write
+            if lines is None:
+                lines = {locate(one.place) for n, one in enumerate(arc.entries) if n not in unused and not one.deny}
+                last = arc.entries[-1]
+                if relay.language.syntax == "nats" and last.given and last.given.filter == ">":
+                    lines.add(locate(last.place))  # Permissions and mappings expand to entries at this place.
+            if locate(entry.place) in lines:
+                continue
+            shadow = usage.shadows(number).get(position)
+            if shadow is not None:
+                first = arc.entries[shadow]
+                takes = "everything" if first.given is None else f"`{first.given.filter}`"
+                reported.add(entry.place)
+                is_two_way = locate(entry.place) in map(locate, _used_in_reverse(relay, usage, number))
+                is_harmless = is_two_way and not first.deny and (first.strip, first.add) == (entry.strip, entry.add)
+                remedy = "limit it to the other direction" if is_two_way else "remove it"
+                yield Draft(
+                    "MOM805",
+                    entry.place,
+                    f"filter `{entry.given.filter}` is never used: an earlier entry for {takes} matches first",
+                    help=f"move this filter above the earlier entry, or {remedy}",
+                    related=(RelatedDraft(first.place, "this entry matches first"),),
+                    label="used only in the other direction" if is_two_way else "never used",
+                    noted=is_harmless,
+                    data={"filter": entry.given.filter},
+                )
+            elif arc.tail in standing_by or (relay.language.syntax == "amqp" and not usage.has_messages(arc.tail)):
+                continue  # a standby receives messages after failover; RabbitMQ files have no filters
+            elif arc.max_hops is not None and usage.matches_any(arc.tail, entry.pattern):
+                continue  # the hop limit blocks the messages, not the filter
+            elif relay.declared and not relay.publishes_anything:
+                reported.add(entry.place)
+                tail = relay.names[arc.tail]
+                yield Draft(
+                    "MOM805",
+                    entry.place,
+                    f"filter `{entry.given.filter}` matches no published topic that reaches `{tail}`",
+                    help="correct the filter, or remove it",
+                    label="never used",
+                    data={"filter": entry.given.filter},
+                )
+
+
+def _used_in_reverse(relay: Relay, usage: Usage, number: int) -> Iterator[Place]:
+    """Yield the places of the unshadowed filters in the opposite direction of an arc's connection."""
+    arc = relay.arcs[number]
+    for other in relay.outs[arc.head]:
+        back = relay.arcs[other]
+        if (back.head, back.connection) == (arc.tail, arc.connection):
+            shadowed = usage.shadows(other)
+            yield from (entry.place for position, entry in enumerate(back.entries) if position not in shadowed)
+
+
+def _standing_by(relay: Relay) -> set[int]:
+    """Return the failover targets of links, and all brokers reachable from them."""
+    found: set[int] = set()
+    waiting = [one for link in relay.topology.links for _, several in link.alternatives for one in several]
+    while waiting:
+        broker = waiting.pop()
+        if broker not in found:
+            found.add(broker)
+            waiting += [relay.arcs[number].head for number in relay.outs[broker]]
+    return found
+
+
+_WRONG = {"mqtt": ("*", ">"), "amqp": ("+", ">"), "nats": ("#", "+"), "jms": ("#", "+"), "kafka": ()}
+_SIGNS = frozenset("*>#+")
+_NAMES = {"mqtt": "MQTT", "amqp": "AMQP", "nats": "NATS", "jms": "JMS", "kafka": "Kafka"}
+
+
+def _foreign_signs(text: str, syntax: Syntax) -> list[str]:
+    separator = SEPARATORS[syntax]
+    words = text.split(separator)
+    wrong = [sign for sign in _WRONG[syntax] if sign in words]
+    if syntax not in ("mqtt", "kafka") and "/" in text and separator not in text and len(words) == 1:
+        wrong.append("/")
+    dotted = text.split(".") if syntax == "mqtt" and separator not in text else []
+    if len(dotted) > 1 and not _SIGNS.isdisjoint(dotted):
+        wrong.append(".")
+    return wrong
+
+
+def other_syntax(relay: Relay) -> Iterator[Draft]:
+    """Yield MOM806 for filters that use a wildcard or separator from another protocol."""
+    topology = relay.topology
+    given = ((entry.given, entry.place) for arc in relay.arcs for entry in arc.entries if entry.given)
+    written = [(one.filter, one.syntax or topology.syntax, place) for one, place in given]
+    # The config readers have already checked the subscriptions that come from broker config files.
+    wanted = [one for one in (*(topology.subscriptions or ()), *(topology.publications or ())) if not one.local]
+    written += [(one.filter, one.syntax or topology.syntax, one.place) for one in wanted]
+    foreign = {key: _foreign_signs(*key) for key in {one[:2] for one in written}}
+    for text, syntax, place in dict.fromkeys(one for one in written if foreign[one[:2]]):
+        wrong = foreign[text, syntax]
+        signs = listed(wrong)
+        declared = "routing.syntax" if syntax == topology.syntax else "syntax"
+        yield Draft(
+            "MOM806",
+            place,
+            f"{signs} in `{text}` {'is' if len(wrong) == 1 else 'are'} matched literally in {_NAMES[syntax]}",
+            help=f"rewrite the filter in {_NAMES[syntax]} syntax, or correct `{declared}`",
+            label="uses another protocol's syntax",
+            data={"filter": text},
+        )
+
+
+#: The wildcard in each syntax that matches everything below a prefix, but not the parent topic.
+_NARROWED: Final = {"mqtt": "+/#", "amqp": "*.#", "nats": ">", "jms": "*.>"}
+
+
+def misdirected(outcomes: Outcomes, locate: Callable[[Place], object] = lambda place: place) -> Iterator[Draft]:
+    """Yield MOM812 for a stripped prefix that some matching topics lack, or an added prefix without a separator.
+
+    `locate` maps a place to its source location. A line that expands to several entries gets only one note.
+    """
+    relay, sets = outcomes.relay, outcomes.classes.sets
+    reported: set[Place] = set()
+    noted: set[object] = set()
+    parents = _Parents(outcomes)
+    for number, arc in enumerate(relay.arcs):
+        for position, entry in enumerate(arc.entries):
+            if entry.given is None or entry.pattern is None or entry.deny or entry.place in reported:
+                continue
+            given = entry.given
+            syntax = given.syntax or relay.language.syntax
+            if syntax == "kafka":
+                continue  # Kafka topic names have no levels
+            separator = SEPARATORS[syntax]
+            if given.add and not given.add.endswith(separator):
+                if given.filter.startswith(given.strip + separator):
+                    continue  # The topic supplies the separator.
+                # Replacing the whole topic name needs no separator.
+                one = (whole(exactly(relay.language.tokens(given.strip, given.syntax))),) if given.strip else ()
+                if sets.example(Constrained((whole(entry.pattern),), one)) is not None:
+                    reported.add(entry.place)
+                    yield _missing_separator(entry.place, given.add, separator)
+            elif entry.strip or (entry.whole and given.strip and not given.filter.startswith(given.strip)):
+                # Exclude `old`, which `_Parents` reports for `old/#`, and `old/`, which would become empty.
+                begun = [begins(entry.strip)] if entry.strip else []
+                names = given.strip.rstrip(separator), given.strip
+                bare = [relay.language.tokens(name, given.syntax) for name in names]
+                cut = tuple(whole(one) for one in (*begun, *map(exactly, bare)))
+                example = sets.example(Constrained((whole(entry.pattern),), cut))
+                if example is not None:
+                    reported.add(entry.place)
+                    topic = relay.language.text(example)
+                    yield Draft(
+                        "MOM812",
+                        entry.place,
+                        f"`{topic}` matches the filter but does not start with `{given.strip}`, so the prefix is not "
+                        "removed",
+                        help="narrow the filter to topics that start with the prefix",
+                        label="also matches topics without the prefix",
+                        data={"prefix": given.strip, "topic": topic},
+                    )
+                elif (draft := parents.draft(number, position)) is not None:
+                    reported.add(entry.place)
+                    line = locate(entry.place)
+                    if not draft.noted or line not in noted:
+                        noted.add(line)
+                        yield draft
+
+
+class _Parents:
+    """Reports MOM812 when a filter such as ``old/#`` also matches its parent topic ``old``.
+
+    Broker manuals use such filters, so this is only a note unless the parent topic is declared as published.
+    """
+
+    def __init__(self, outcomes: Outcomes) -> None:
+        self.outcomes = outcomes
+        self.usage = Usage(outcomes)
+
+    def draft(self, number: int, position: int) -> Draft | None:
+        """Return the finding for a link filter, or None if the parent topic never passes through it."""
+        relay, sets = self.outcomes.relay, self.outcomes.classes.sets
+        arc = relay.arcs[number]
+        entry = arc.entries[position]
+        given = entry.given
+        if given is None or entry.pattern is None or not entry.strip:
+            return None
+        syntax = given.syntax or relay.language.syntax
+        parent = relay.language.tokens(given.strip.removesuffix(SEPARATORS[syntax]), given.syntax)
+        if not sets.matches(whole(entry.pattern), parent):
+            return None
+        declared = self.usage.publications(number, position, parent)
+        if declared is None and self.outcomes.whole and not relay.topology.brokers[arc.tail].external:
+            return None  # the parent topic is not published
+        declared = declared or []
+        name, becomes = relay.language.text(parent), relay.language.text((*entry.add, *parent))
+        narrower = given.strip + _NARROWED[syntax]
+        return Draft(
+            "MOM812",
+            entry.place,
+            f"`{given.filter}` also matches the parent topic `{name}`, which keeps its prefix and arrives as "
+            f"`{becomes}`",
+            help=f"narrow the filter to `{narrower}`"
+            + ("" if declared else f", or ignore this note if no client publishes to `{name}`"),
+            related=tuple(RelatedDraft(need.place, "the parent topic is published here") for need in declared[:1]),
+            label="also matches the parent topic",
+            data={"prefix": given.strip, "topic": name},
+            noted=not declared,
+        )
+
+
+def _missing_separator(place: Place, prefix: str, separator: str) -> Draft:
+    return Draft(
+        "MOM812",
+        place,
+        f"prefix `{prefix}` does not end with `{separator}`, so it merges with the first level of the topic",
+        help=f"end the prefix with `{separator}`",
+        label="no separator after the prefix",
+        data={"prefix": prefix},
+    )

@@ -1,0 +1,404 @@
+"""Converts a bridged topology into the links, loop prevention, publications and subscriptions that engines read.
+
+The input is a `Topology` whose ``routing.protocol`` is ``relay``. An arc is one direction of a link. These defaults
+apply:
+
+- A link without `connection` is its own connection.
+- A broker's `guard` overrides the topology's, key by key.
+- A broker that lacks the attribute named by `visited` is identified by its id.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+from dataclasses import dataclass
+from functools import cached_property
+from typing import NamedTuple
+
+from momlint.analysers.bridged.patterns import SEPARATORS, WILDCARDS, Language, Pattern, Syntax, Tokens
+from momlint.findings import Place
+from momlint.topology.resolved import Broker, Guard, Link, Pass, Topology
+
+
+class Entry(NamedTuple):
+    """A link's topic filter: forward topics that match `pattern`, remove the prefix `strip`, and prepend `add`.
+
+    The first matching entry of an arc applies. With `deny`, it blocks the topic. `given` is the entry as written, or
+    None if the arc has no filters. With `whole`, the entry matches one topic and `add` is its complete new name.
+    """
+
+    pattern: Pattern | None
+    strip: Tokens
+    add: Tokens
+    deny: bool
+    place: Place
+    given: Pass | None
+    whole: bool = False
+
+
+class Arc(NamedTuple):
+    """One direction of a link.
+
+    - `connection`: the split-horizon group.
+    - `max_hops`: a message can cross the arc only within its first `max_hops` hops.
+    - `echoes`: the receiving broker may send the message back.
+    - `unguarded`: the arc does not count as a hop, and ignores hop limits and the visited set.
+    - `forgets`: like `unguarded`, and it also resets the hop counts and the visited set.
+    - `demand_hops`: forward only for subscriptions within this many links, including this one; None means always.
+    - `per_subscription`: send one copy per subscription.
+    - `counter`: the hop counter that the arc increments and tests; -1 if that counter has no limit.
+    """
+
+    link: int
+    tail: int
+    head: int
+    entries: tuple[Entry, ...]
+    connection: str
+    max_hops: int | None
+    echoes: bool
+    place: Place
+    unguarded: bool = False
+    forgets: bool = False
+    demand_hops: int | None = None
+    per_subscription: bool = False
+    counter: int = 0
+
+    @property
+    def came(self) -> tuple[str, int]:
+        """Return the connection and link that a message remembers, so that it is not sent back (split horizon)."""
+        unknown = self.echoes or (self.unguarded and not self.forgets)
+        return ("", -2) if unknown else (self.connection, self.link)
+
+
+class Guarded(NamedTuple):
+    """The forwarding restrictions of a broker.
+
+    - `split`: do not send a message back over the ``connection`` or ``link`` on which it arrived.
+    - `passes_on`: whether the broker forwards messages from other brokers.
+    - `once`: if several arcs would forward a message to one broker under one topic, use only the first that is within
+      its hop limit. This also applies to locally published messages.
+    """
+
+    split: str
+    passes_on: bool
+    once: bool = False
+
+
+class Need(NamedTuple):
+    """A publication or subscription at a broker.
+
+    `name` is the filter as written, and a `pattern` of None matches all topics. `elsewhere` gives the pattern for each
+    broker prefix. With `local`, local publishers satisfy the subscription if no publications are declared.
+    """
+
+    broker: int
+    pattern: Pattern | None
+    name: str
+    place: Place
+    elsewhere: tuple[tuple[str, Pattern], ...] = ()
+    local: bool = False
+
+
+@dataclass(frozen=True)
+class Relay:
+    """A bridged topology in the form that the engines read.
+
+    - `outs`: each broker's outgoing arcs in file order, as indices into `arcs`.
+    - `published`, `wanted`: the publications and subscriptions. If neither is declared, `declared` is False and every
+      broker publishes and subscribes to every topic.
+    - `identity`: each broker's name in the visited set of a message, or None if the broker is not recorded.
+    - `most_hops`: the highest hop limit.
+    - `counters`: the number of hop counters. They are packed into one integer (see `counted` and `raised`).
+    """
+
+    topology: Topology
+    language: Language
+    arcs: tuple[Arc, ...]
+    outs: tuple[tuple[int, ...], ...]
+    guards: tuple[Guarded, ...]
+    identity: tuple[str | None, ...]
+    published: tuple[Need, ...]
+    wanted: tuple[Need, ...]
+    declared: bool
+    most_hops: int
+    counters: int = 1
+
+    def counted(self, arc: Arc, hops: int) -> int:
+        """Return the hop count that a link compares with its hop limit, capped at one above the highest limit."""
+        if self.counters == 1:
+            return hops if arc.counter == 0 else 0
+        return 0 if arc.counter < 0 else hops // self._base**arc.counter % self._base
+
+    def raised(self, arc: Arc, hops: int) -> int:
+        """Return a message's hop counters after it crosses a link.
+
+        The counters are packed into one integer. Each stops once it exceeds the highest limit.
+        """
+        if arc.counter < 0 or self.counted(arc, hops) > self.most_hops:
+            return hops
+        return hops + (1 if self.counters == 1 else self._base**arc.counter)
+
+    @property
+    def _base(self) -> int:
+        return self.most_hops + 2
+
+    def hops_apart(self, hops: int) -> tuple[int, ...]:
+        """Unpack `hops` into one count per hop counter."""
+        return tuple(hops // self._base**one % self._base for one in range(self.counters))
+
+    @cached_property
+    def names(self) -> list[str]:
+        """Return the broker ids, in order."""
+        return [broker.id for broker in self.topology.brokers]
+
+    @cached_property
+    def prefixes(self) -> list[Tokens]:
+        """Return the prefix that each broker adds to topics written in the topology's syntax."""
+        return [self.language.prefix(broker.prefix) for broker in self.topology.brokers]
+
+    @cached_property
+    def topic_names(self) -> set[str]:
+        """Return the names of the declared topics."""
+        return {topic.name for topic in self.topology.topics}
+
+    @cached_property
+    def published_at(self) -> dict[int, list[Need]]:
+        """Return the publications of each broker that has any."""
+        return by_broker(self.published)
+
+    @cached_property
+    def wanted_at(self) -> dict[int, list[Need]]:
+        """Return the subscriptions of each broker that has any."""
+        return by_broker(self.wanted)
+
+    @cached_property
+    def publishes_anything(self) -> bool:
+        """Return whether no publications are declared, so that every broker may publish every topic."""
+        return bool(self.published) and all(need.pattern is None for need in self.published)
+
+    def as_called(self, need: Need, broker: int) -> Need:
+        """Return a subscription with its filter adjusted to a broker's topic prefix."""
+        if not need.elsewhere:
+            return need
+        here = self.topology.brokers[broker].prefix
+        pattern = next((one for prefix, one in need.elsewhere if prefix == here), None)
+        return need if pattern is None else need._replace(pattern=pattern)
+
+    def subscriptions_unknown(self, broker: int) -> bool:
+        """Return whether the subscriptions of `broker` are undeclared, so that it may subscribe to anything.
+
+        Subscriptions read from RabbitMQ files (`Need.local`) say nothing about MQTT brokers in the same topology.
+        """
+        if not self._of_files_alone:
+            return not self.wanted
+        return self.topology.syntax != "amqp" and not self.topology.brokers[broker].prefix
+
+    @cached_property
+    def _of_files_alone(self) -> bool:
+        return bool(self.wanted) and all(need.local for need in self.wanted)
+
+    @cached_property
+    def asks(self) -> bool:
+        """Return whether subscriptions are declared and at least one directed link forwards only on demand."""
+        return bool(self.wanted) and any(arc.demand_hops is not None for arc in self.arcs)
+
+    @cached_property
+    def remembers(self) -> bool:
+        """Return whether messages record any broker that they visit, for loop detection."""
+        return any(one is not None for one in self.identity)
+
+
+def by_broker(needs: Sequence[Need]) -> dict[int, list[Need]]:
+    """Group publications or subscriptions by their broker."""
+    found: dict[int, list[Need]] = {}
+    for need in needs:
+        found.setdefault(need.broker, []).append(need)
+    return found
+
+
+def relay_of(topology: Topology, *, glued: bool = False, dollars: bool = False) -> Relay:
+    """Build the `Relay` of a topology. `glued` and `dollars` force the `Language` options of the same names."""
+    language = Language(
+        topology.syntax, glued=glued or _is_glued(topology), dollars=dollars or _has_dollar_topics(topology)
+    )
+    guards = tuple(_guarded(topology, broker) for broker in topology.brokers)
+    arcs: list[Arc] = []
+    counters = _counters(topology)
+    for index, link in enumerate(topology.links):
+        arcs += _arcs(topology, language, index, link, counters.get(link.counter, -1))
+    outs: list[list[int]] = [[] for _ in topology.brokers]
+    for number, arc in enumerate(arcs):
+        outs[arc.tail].append(number)
+    published, wanted = _needs(topology, language)
+    return Relay(
+        topology,
+        language,
+        tuple(arcs),
+        tuple(map(tuple, outs)),
+        guards,
+        tuple(_identity(broker, _visited(topology, broker)) for broker in topology.brokers),
+        published,
+        wanted,
+        topology.publications is not None or topology.subscriptions is not None or bool(topology.topics),
+        max((arc.max_hops for arc in arcs if arc.max_hops is not None), default=0),
+        len(counters),
+    )
+
+
+def _is_glued(topology: Topology) -> bool:
+    """Return whether topics must be split into characters instead of levels.
+
+    This is needed for Kafka topics, and when a prefix ends inside a level and applies to more than one topic.
+    """
+    entries = [one for link in topology.links for one in link.passes or ()]
+    interests = (*(topology.subscriptions or ()), *(topology.publications or ()))
+    if any(broker.prefix and not broker.prefix.endswith(SEPARATORS[topology.syntax]) for broker in topology.brokers):
+        return True
+    if "kafka" in {*(one.syntax for one in entries), *(one.syntax for one in interests)}:
+        return True
+    return any(_ends_within(topology, one) and _new_name(one.syntax or topology.syntax, one) is None for one in entries)
+
+
+def _has_dollar_topics(topology: Topology) -> bool:
+    """Return whether an MQTT topology mentions topics that start with ``$``, which leading wildcards do not match."""
+    if topology.syntax != "mqtt":
+        return False
+    filters = [one.filter for link in topology.links for one in link.passes or ()]
+    filters += [
+        _unshared(one.filter, topology.syntax)
+        for one in (*(topology.subscriptions or ()), *(topology.publications or ()))
+    ]
+    return any(one.startswith("$") for one in (*filters, *(topic.name for topic in topology.topics)))
+
+
+def _ends_within(topology: Topology, one: Pass) -> bool:
+    separator = SEPARATORS[one.syntax or topology.syntax]
+    return any(text and not text.endswith(separator) for text in (one.strip, one.add))
+
+
+def _new_name(syntax: Syntax, one: Pass) -> str | None:
+    """Return the rewritten topic of an entry whose filter has no wildcard, or None if it has one."""
+    words = one.filter if syntax == "kafka" else one.filter.split(SEPARATORS[syntax])
+    if not WILDCARDS[syntax].isdisjoint(words):
+        return None
+    cuts = one.strip and one.filter.startswith(one.strip) and (one.add or one.filter != one.strip)
+    return one.add + (one.filter[len(one.strip) :] if cuts else one.filter)
+
+
+def _arcs(topology: Topology, language: Language, index: int, link: Link, counter: int) -> list[Arc]:
+    if link.tail == link.head:
+        return []
+    entries: tuple[Entry, ...] = (Entry(None, (), (), False, link.place, None),)
+    if link.passes is not None:
+        entries = tuple(_entry(topology, language, one) for one in link.passes)
+    connection = f"connection {link.connection}" if link.connection is not None else f"link {index}"
+    directions = [(link.tail, link.head)] if link.one_way else [(link.tail, link.head), (link.head, link.tail)]
+    return [
+        Arc(
+            index,
+            tail,
+            head,
+            entries,
+            connection,
+            None if link.unguarded else _max_hops(topology, link, tail),
+            link.echo,
+            link.place,
+            link.unguarded,
+            link.forgets,
+            link.demand_hops,
+            link.per_subscription,
+            counter,
+        )
+        for tail, head in directions
+    ]
+
+
+def _entry(topology: Topology, language: Language, one: Pass) -> Entry:
+    pattern = language.filter(one.filter, one.syntax)
+    if not language.glued and _ends_within(topology, one):
+        name = _new_name(one.syntax or topology.syntax, one)
+        assert name is not None  # otherwise `_is_glued` would be true
+        return Entry(pattern, (), language.tokens(name, one.syntax), one.deny, one.place, one, whole=True)
+    strip, add = (language.prefix(text, one.syntax) for text in (one.strip, one.add))
+    return Entry(pattern, strip, add, one.deny, one.place, one)
+
+
+def _counters(topology: Topology) -> dict[str | None, int]:
+    """Assign an index to each named hop counter that has a limit. Other counters need no tracking."""
+    limited = [
+        link.counter
+        for link in topology.links
+        if not link.unguarded and any(_max_hops(topology, link, end) is not None for end in (link.tail, link.head))
+    ]
+    return {name: number for number, name in enumerate(dict.fromkeys(limited or [None]))}
+
+
+def _max_hops(topology: Topology, link: Link, tail: int) -> int | None:
+    if link.max_hops is not None:
+        return link.max_hops
+    if link.counter is not None:
+        return None
+    guards = (topology.brokers[tail].guard, topology.guard)
+    return next((guard.hops for guard in guards if guard is not None and guard.hops is not None), None)
+
+
+def _guarded(topology: Topology, broker: Broker) -> Guarded:
+    found = [guard.split_horizon for guard in _guards(topology, broker) if guard.split_horizon is not None]
+    once = [guard.once for guard in _guards(topology, broker) if guard.once is not None]
+    return Guarded(found[0] if found else "none", broker.transit, bool(once) and once[0])
+
+
+def _guards(topology: Topology, broker: Broker) -> list[Guard]:
+    return [guard for guard in (broker.guard, topology.guard) if guard is not None]
+
+
+def _visited(topology: Topology, broker: Broker) -> str | None:
+    found = [guard.visited for guard in _guards(topology, broker) if guard.visited is not None]
+    return found[0] if found and found[0] != "none" else None
+
+
+def _identity(broker: Broker, attribute: str | None) -> str | None:
+    if attribute is None:
+        return None
+    value = getattr(broker, attribute, None) if attribute in ("address", "site") else None
+    return str(value) if value is not None else broker.id
+
+
+def _needs(topology: Topology, language: Language) -> tuple[tuple[Need, ...], tuple[Need, ...]]:
+    published, wanted = [], []
+    prefixes = list(dict.fromkeys(broker.prefix for broker in topology.brokers))
+
+    def need(broker: int, name: str, place: Place, read: Callable[[str], Pattern]) -> Need:
+        pattern = read(topology.brokers[broker].prefix + name)
+        others = tuple((prefix, read(prefix + name)) for prefix in prefixes) if len(prefixes) > 1 else ()
+        return Need(broker, pattern, name, place, others)
+
+    for topic in topology.topics:
+        published += [need(broker, topic.name, topic.place, language.topic) for broker in topic.publishers]
+        wanted += [need(one, topic.name, topic.subscriber_place(one), language.topic) for one in topic.subscribers]
+    for interests, needs in ((topology.publications, published), (topology.subscriptions, wanted)):
+        for one in interests or ():
+            if one.syntax is None:
+                made = need(one.broker, _unshared(one.filter, topology.syntax), one.place, language.filter)
+                needs.append(made._replace(local=one.local))
+            else:
+                pattern = language.filter(_unshared(one.filter, one.syntax), one.syntax)
+                needs.append(Need(one.broker, pattern, one.filter, one.place, local=one.local))
+    if not published and (wanted or not (topology.topics or topology.publications is not None)):
+        # No publications are declared, so any broker may publish any topic.
+        published = [Need(index, None, "", topology.place) for index, _ in enumerate(topology.brokers)]
+    return tuple(published), tuple(wanted)
+
+
+def texts(relay: Relay, walk: Sequence[int]) -> tuple[str, ...]:
+    """Return the ids of the brokers on a path."""
+    return tuple(relay.topology.brokers[one].id for one in walk)
+
+
+def _unshared(filter_: str, syntax: Syntax) -> str:
+    """Remove the ``$share/group/`` prefix of an MQTT 5 shared subscription, if present."""
+    if syntax == "mqtt" and filter_.startswith("$share/"):
+        group, slash, rest = filter_.removeprefix("$share/").partition("/")
+        if group and slash and rest:
+            return rest
+    return filter_

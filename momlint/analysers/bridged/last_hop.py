@@ -1,0 +1,102 @@
+"""Checks delivery backwards from a subscription, in a topology where any broker may publish any topic."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Iterator
+
+from momlint.analysers.bridged.classes import Passed, Rewritten, Shape, TopicClass
+from momlint.analysers.bridged.cross_check import CrossCheck
+from momlint.analysers.bridged.form import Entry, Need, Relay
+from momlint.analysers.bridged.graph import ClassOutcome
+from momlint.analysers.bridged.patterns import Constrained, Sets, Tokens, begins, whole
+from momlint.analysers.bridged.prefixes import PrefixIndex, prefix_after, prefix_of
+from momlint.analysers.bridged.repairs import renamed_by
+from momlint.analysers.bridged.scope import Scope
+
+#: This many neighbours of a subscriber are tried as publishers that a changed link could connect.
+_MAX_NEIGHBOURS = 8
+
+
+class LastHop:
+    """The filters that lead into each broker, indexed by the topics that they deliver."""
+
+    def __init__(self, relay: Relay, sets: Sets, cross_check: CrossCheck) -> None:
+        self._cross_check = cross_check
+        self._confirmed: set[int] = set()
+        self._relay = relay
+        self._sets = sets
+        self._scope = Scope(relay)
+        self._ins: dict[int, list[int]] = defaultdict(list)
+        self._indexed: dict[int, tuple[list[tuple[int, int]], PrefixIndex]] = {}
+        for outs in relay.outs:
+            for number in outs:
+                self._ins[relay.arcs[number].head].append(number)
+
+    def delivers(self, need: Need) -> bool:
+        """Return True if a concrete topic from a neighbour reaches the subscription. False proves nothing."""
+        relay = self._relay
+        for number, position in self._feeding(need):
+            arc = relay.arcs[number]
+            identity = relay.identity[arc.head]
+            is_blocked = 0 in (arc.max_hops, arc.demand_hops) or (identity and identity == relay.identity[arc.tail])
+            if is_blocked or relay.topology.brokers[arc.tail].external:
+                continue
+            topic = self._candidate(arc.entries[position], need)
+            if topic and self._scope.first_match(number, topic, self._sets) == position:
+                name = renamed_by(arc.entries[position], topic, glued=relay.language.glued)
+                if need.pattern is None or self._sets.matches(whole(need.pattern), name):
+                    self._confirm(number, topic)
+                    return True
+        return False
+
+    def _confirm(self, number: int, topic: Tokens) -> None:
+        """Have the solver confirm that loop prevention lets a new message cross an arc."""
+        if number not in self._confirmed:
+            self._confirmed.add(number)
+            arc, same = self._relay.arcs[number], Rewritten()
+            steps = {(arc.tail, same): (Passed(number, 0, same),), (arc.head, same): ()}
+            found = TopicClass(arc.tail, Shape(()), topic, steps)
+            self._cross_check.outcome(self._relay, found, ClassOutcome({(arc.head, same): 1}))
+
+    def _candidate(self, entry: Entry, need: Need) -> Tokens | None:
+        """Return a topic that matches a link filter and probably matches the subscription after remapping."""
+        inside = [] if entry.pattern is None else [whole(entry.pattern)]
+        if need.pattern is not None and not entry.whole:
+            wanted = whole(need.pattern)._replace(strip=entry.strip)
+            for token in entry.add:
+                wanted = wanted._replace(places=need.pattern.step(wanted.places, token, self._relay.language.separator))
+            inside += [wanted, whole(begins(entry.strip))] if entry.strip else [wanted]
+        return self._sets.example(Constrained(tuple(inside), ()))
+
+    def sources(self, need: Need) -> Iterator[tuple[int, Tokens | None]]:
+        """Yield the brokers that decide whether a subscription is served, each with a prefix of the relevant topics.
+
+        A prefix of None stands for the subscription's own.
+        """
+        arcs, brokers = self._relay.arcs, self._relay.topology.brokers
+        # Messages that pass through these brokers do not count as published there.
+        relaying = [need.broker] if any(brokers[arcs[one].tail].external for one in self._ins[need.broker]) else []
+        for broker in relaying:
+            for tail in (arcs[one].tail for one in self._ins[broker]):
+                if not brokers[tail].external:
+                    yield tail, ()
+                elif tail not in relaying:
+                    relaying.append(tail)
+        for number, position in self._feeding(need):
+            arc, entry = arcs[number], arcs[number].entries[position]
+            if not brokers[arc.tail].external and (entry.strip or entry.whole or self._candidate(entry, need)):
+                yield arc.tail, prefix_of(entry.pattern)
+        near = [arcs[one].tail for one in self._ins[need.broker][:_MAX_NEIGHBOURS]]
+        near += [arcs[one].head for one in self._relay.outs[need.broker][:_MAX_NEIGHBOURS]]
+        yield from ((one, None) for one in near if not brokers[one].external)
+
+    def _feeding(self, need: Need) -> list[tuple[int, int]]:
+        """Return the (arc, filter) pairs whose prefix lets them deliver to a subscription."""
+        arcs = self._relay.arcs
+        if need.broker not in self._indexed:
+            ins = self._ins[need.broker]
+            filters = [(arc, index) for arc in ins for index, entry in enumerate(arcs[arc].entries) if not entry.deny]
+            self._indexed[need.broker] = filters, PrefixIndex(prefix_after(arcs[a].entries[n]) for a, n in filters)
+        filters, trie = self._indexed[need.broker]
+        return [filters[one] for one in trie.along(prefix_of(need.pattern))]

@@ -1,0 +1,187 @@
+"""Computes and stores the outcomes of the topic classes of a topology."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterable, Iterator, Sequence
+from dataclasses import dataclass, field, replace
+from functools import cached_property
+from typing import TYPE_CHECKING
+
+from momlint.analysers.bridged.classes import Classes, Rewritten, TopicClass
+from momlint.analysers.bridged.coverage import Coverage
+from momlint.analysers.bridged.cross_check import CrossCheck, Engines, Queries
+from momlint.analysers.bridged.form import Need, Relay
+from momlint.analysers.bridged.graph import Guards, compute_outcome
+from momlint.analysers.bridged.patterns import TooLarge
+from momlint.analysers.bridged.probing import Probe
+from momlint.analysers.bridged.reduction import Reduction, Region
+from momlint.analysers.bridged.shards import AnalysedClass, Searcher, Shard, ShardResult, Spread
+from momlint.base.phrasing import joined
+
+if TYPE_CHECKING:
+    from momlint.analysers.interface import EngineChoice
+
+__all__ = ["AnalysedClass", "Outcomes"]
+
+#: A topology is reduced before the search if its `Outcomes.size` exceeds this.
+REDUCE_FROM = 10_000
+#: The maximum number of undecided origin brokers named in a message.
+_MAX_NAMED = 5
+
+
+@dataclass
+class Outcomes:
+    """The outcomes of topic classes, in broker order. `timeout` is in seconds per solver query."""
+
+    relay: Relay
+    engine: EngineChoice = "auto"
+    solver: str = "z3"
+    timeout: float | None = None
+    spread: Spread | None = None
+    classes: Classes = field(init=False)
+    analysed: list[AnalysedClass] = field(default_factory=list)
+    queries: Queries = field(default_factory=Queries)
+    #: Whether the search finished. Findings about missing deliveries and unused filters require this.
+    whole: bool = False
+    #: If set, `analysed` holds only classes with a loop or duplicate, without their deliveries far from the fault.
+    reduction: Reduction | None = None
+    #: How often each reduction was applied.
+    applied: Counter[str] = field(default_factory=Counter)
+
+    def __post_init__(self) -> None:
+        self.classes = Classes(self.relay)
+        self._engines = Engines(self.engine, self.solver, self.timeout)
+        self.cross_check = CrossCheck(self._engines, self.queries)
+
+    @cached_property
+    def origins(self) -> list[int]:
+        """Return the brokers whose messages are checked."""
+        return [one for one in self.relay.published_at if not self.relay.topology.brokers[one].external]
+
+    @cached_property
+    def rank(self) -> dict[int, int]:
+        """Return the position of each broker in `origins`."""
+        return {origin: number for number, origin in enumerate(self.origins)}
+
+    @cached_property
+    def size(self) -> int:
+        """Estimate the steps of an unreduced search: the number of brokers times the number of filters."""
+        return len(self.relay.outs) * sum(len(arc.entries) for arc in self.relay.arcs)
+
+    def compute(self) -> None:
+        """Compute the outcome of every topic class of every origin. Raises `ReplayError` if the engines disagree.
+
+        A broker with too many classes is recorded as undecided, and the other brokers are still analysed.
+        """
+        searcher, shards = Searcher(self.relay, self._engines), [*map(Shard, self.origins)]
+        self.classes = searcher.classes
+        self._collect(zip(shards, searcher.run_all(shards, self.spread), strict=True))
+
+    def find_faults(self) -> None:
+        """Like `compute`, but reduce a large topology to the parts that may have a loop or duplicate."""
+        if self.size <= REDUCE_FROM:
+            self.compute()
+            return
+        self.reduction = Reduction(self.relay, self.cross_check, self.applied)
+        self._collect(self._search(self.relay, self._engines, self.reduction.regions()))
+
+    def _search(self, relay: Relay, engines: Engines, regions: Sequence[Region]) -> list[tuple[Shard, ShardResult]]:
+        # Probe loops first, and then broadcasts, which have few origins and show many faulty connections at once.
+        regions = sorted(regions, key=lambda one: (not one.may_loop, len(one.origins)))
+        searcher = Searcher(relay, engines, [one.family for one in regions])
+        probe = Probe(searcher)
+        shards = [shard for number, region in enumerate(regions) for shard in probe.remaining(number, region)]
+        self.applied["skipped origins"] += probe.skipped
+        results = probe.results | dict(zip(shards, searcher.run_all(shards, self.spread), strict=True))
+        return self._in_order(results.items())
+
+    def _in_order(self, results: Iterable[tuple[Shard, ShardResult]]) -> list[tuple[Shard, ShardResult]]:
+        """Sort shards as an unreduced search finds their classes: by origin, and then from its last filter."""
+
+        def key(item: tuple[Shard, ShardResult]) -> tuple[int, int, int]:
+            (origin, _), result = item
+            steps = (step[:2] for one in result.analysed for step in one.found.steps[origin, Rewritten()])
+            arc, entry = min(steps, default=(0, 0))
+            return self.rank[origin], -arc, -entry
+
+        return sorted(results, key=key)
+
+    def _collect(self, results: Iterable[tuple[Shard, ShardResult]]) -> None:
+        unfinished: dict[str, dict[str, None]] = {}
+        for shard, result in results:
+            self.analysed += result.analysed
+            self.queries.add(result.queries)
+            self.applied["widened classes"] += result.widened
+            if result.unfinished is not None:
+                unfinished.setdefault(result.unfinished, {})[f"`{self.relay.names[shard.origin]}`"] = None
+        for reason, names in unfinished.items():
+            more = [f"{len(names) - _MAX_NAMED:,} more"] if len(names) > _MAX_NAMED else []
+            what = f"where messages published at {joined([*names][:_MAX_NAMED] + more)} are delivered"
+            self.queries.undecided.append((what, reason))
+        self.whole = not unfinished
+
+    @property
+    def unreduced(self) -> Outcomes:
+        """Return the outcomes of all classes, which may take quadratic time. Raises `TooLarge`."""
+        return self if self.reduction is None else self._recomputed
+
+    @cached_property
+    def _recomputed(self) -> Outcomes:
+        outcomes = Outcomes(self.relay, self.engine, self.solver, self.timeout, self.spread)
+        outcomes.compute()
+        if not outcomes.whole:
+            raise TooLarge
+        self.queries.add(outcomes.queries)
+        return outcomes
+
+    @cached_property
+    def coverage(self) -> Coverage | None:
+        """Return where the declared publications of a reduced topology arrive, or None if that needs `unreduced`."""
+        if self.reduction is None or self.relay.publishes_anything or self.relay.asks:
+            return None
+        try:
+            coverage = Coverage(self.relay, self.cross_check)
+        except TooLarge:
+            return None  # origins share no states if messages record the brokers that they visit
+        self.applied["shared classes"] += 1
+        self.applied["dead ends"] += len(coverage.scope.shortened)
+        return coverage
+
+    def name(self, found: TopicClass, topic: Rewritten = Rewritten()) -> str:  # noqa: B008 - it is a tuple
+        """Return the example topic of a topic class as text, after the rewrite `topic`."""
+        return self.relay.language.text(found.called(topic))
+
+    def unguarded(self, *, hops: bool, visited: bool) -> Iterator[AnalysedClass]:
+        """Yield at least the classes that loop with only the selected loop prevention. Raises `TooLarge`.
+
+        Topic classes depend only on hop limits, so they are recomputed only if hop limits are disabled.
+        """
+        relay = self.relay
+        if not hops:
+            relay = replace(relay, arcs=tuple(arc._replace(max_hops=None) for arc in relay.arcs), most_hops=0)
+        if self.reduction is not None:
+            # Trees that a visited set protects stay pruned, because their cycles only retrace their hops.
+            reduction = self.reduction if hops else Reduction(relay, CrossCheck(Engines(), Queries()), self.applied)
+            relay = relay if visited else replace(relay, identity=(None,) * len(relay.identity))
+            for _, result in self._search(relay, Engines(timeout=self.timeout), reduction.looping_regions(relay)):
+                if result.unfinished is not None:
+                    raise TooLarge
+                yield from result.analysed
+        elif hops or not self.relay.most_hops:
+            for one in self.analysed:
+                yield AnalysedClass(one.found, compute_outcome(self.relay, one.found, Guards(hops, visited)))
+        else:
+            classes = Classes(relay)
+            for origin in relay.published_at:
+                for found in classes.of(origin):
+                    yield AnalysedClass(found, compute_outcome(relay, found, Guards(hops, visited)))
+
+    def is_subscribed(self, found: TopicClass, broker: int, topic: Rewritten) -> bool:
+        """Return whether `broker` subscribes to the topic. Assume that it does if its subscriptions are undeclared."""
+        return self.classes.is_subscribed(found, broker, topic)
+
+    def arrives(self, one: AnalysedClass, need: Need) -> bool:
+        """Return whether the topic class reaches a subscription under a matching topic. Local delivery counts."""
+        topics = one.class_outcome.topics_at.get(need.broker, []) + [Rewritten()] * (need.broker == one.found.origin)
+        return any(self.classes.meets(one.found, topic, need) for topic in topics)

@@ -1,0 +1,535 @@
+"""Represents topic filters as automata, and decides whether a combination of filters matches any topic.
+
+A topic is a sequence of tokens. Tokens are topic levels, or characters if a prefix ends inside a level. A topic set
+matches some filters and none of some others. A search of the product automaton finds its shortest topic, so topics are
+never enumerated. One extra token represents all tokens that no filter mentions.
+"""
+
+from __future__ import annotations
+
+import itertools
+from collections import deque
+from collections.abc import Iterator
+from dataclasses import dataclass
+from functools import lru_cache
+from typing import Final, Literal, NamedTuple, TypeAlias
+
+from momlint.base.regex import ALPHABET, expression_in
+
+Syntax: TypeAlias = Literal["mqtt", "amqp", "nats", "jms", "kafka"]
+Tokens: TypeAlias = tuple[str, ...]
+
+SEPARATORS: Final[dict[Syntax, str]] = {"mqtt": "/", "amqp": ".", "nats": ".", "jms": ".", "kafka": "."}
+#: The wildcards of each syntax.
+WILDCARDS: Final[dict[Syntax, frozenset[str]]] = {
+    "mqtt": frozenset("+#"),
+    "amqp": frozenset("*#"),
+    "nats": frozenset("*>"),
+    "jms": frozenset("*>"),
+    "kafka": frozenset("*?"),
+}
+#: The maximum number of automaton states searched for one topic set.
+MAX_STATES = 50_000
+
+
+class TooLarge(Exception):
+    """A search exceeded its size limit."""
+
+
+class Item(NamedTuple):
+    """One element of a compiled filter. `kind` says what it matches.
+
+    - ``is``: exactly `token`.
+    - ``any``: any one token.
+    - ``letter``: one character other than the separator.
+    - ``word``: any number of such characters.
+    - ``rest``: any number of tokens.
+    - ``maybe``: nothing, but the next `skip` items become optional.
+    - ``table``: one of the characters in `moves`, which gives the next position for each.
+
+    With `first`, the item rejects a token that starts with ``$``, as a leading MQTT wildcard does.
+    """
+
+    kind: Literal["is", "any", "letter", "word", "rest", "maybe", "table"]
+    token: str = ""
+    first: bool = False
+    skip: int = 0
+    moves: tuple[tuple[str, int], ...] = ()
+
+
+@dataclass(frozen=True, slots=True, eq=False)
+class Pattern:
+    """A filter as an automaton whose states are positions in `items`. `ends` holds the accepting positions.
+
+    Patterns are cached and compared by identity, because they are hashed very often.
+    """
+
+    items: tuple[Item, ...]
+    ends: frozenset[int]
+
+    @property
+    def is_topic(self) -> bool:
+        """Return whether the pattern matches exactly one topic."""
+        return self.ends == {len(self.items)} and all(item.kind == "is" for item in self.items)
+
+    def start(self) -> frozenset[int]:
+        """Return the initial positions of the automaton."""
+        return _start(self)
+
+    def step(self, places: frozenset[int], token: str, separator: str) -> frozenset[int]:
+        """Advance the filter automaton from the positions `places` by one topic token."""
+        found = set()
+        for place in places:
+            if place == len(self.items):
+                continue
+            item = self.items[place]
+            if item.first and token.startswith("$"):
+                continue
+            match item.kind:
+                case "is":
+                    if token == item.token:
+                        found.add(place + 1)
+                case "any":
+                    found.add(place + 1)
+                case "letter":
+                    if token != separator:
+                        found.add(place + 1)
+                case "word":
+                    if token != separator:
+                        found.add(place)
+                case "rest":
+                    found.add(place)
+                case "table":
+                    found.update(target for letters, target in item.moves if token and token in letters)
+        return self._closed(found)
+
+    def _closed(self, places: set[int]) -> frozenset[int]:
+        waiting = list(places)
+        while waiting:
+            place = waiting.pop()
+            if place == len(self.items):
+                continue
+            item = self.items[place]
+            further = {place + 1} if item.kind in ("word", "rest", "maybe") else set()
+            further |= {place + 1 + item.skip} if item.kind == "maybe" else set()
+            waiting += further - places
+            places |= further
+        return frozenset(places)
+
+    def accepts(self, places: frozenset[int]) -> bool:
+        """Return whether the filter matches a topic that ends at one of these automaton positions."""
+        return not places.isdisjoint(self.ends)
+
+
+@lru_cache(maxsize=100_000)
+def _start(pattern: Pattern) -> frozenset[int]:
+    return pattern._closed({0})
+
+
+class Language:
+    """Parses the topics and filters of a topology.
+
+    With `glued`, tokens are characters instead of levels. This is needed for prefixes that end inside a level, and
+    always for Kafka. With `dollars`, topics that start with ``$`` are distinguished from other topics.
+    """
+
+    def __init__(self, syntax: Syntax, *, glued: bool = False, dollars: bool = False) -> None:
+        self.syntax: Syntax = syntax
+        self.dollars = dollars
+        self.separator = SEPARATORS[syntax]
+        self.glued = glued or syntax == "kafka"
+
+    def tokens(self, topic: str, syntax: Syntax | None = None) -> Tokens:
+        """Split a topic or prefix into tokens.
+
+        `syntax` overrides the topology's syntax. The same levels denote the same topic in every syntax.
+        """
+        separator = self.separator if syntax is None else SEPARATORS[syntax]
+        if self.glued:
+            return tuple(topic if syntax == "kafka" else topic.replace(separator, self.separator))
+        return tuple(topic.split(separator))
+
+    def prefix(self, text: str, syntax: Syntax | None = None) -> Tokens:
+        """Split a prefix into tokens. Raises `ValueError` if tokens are levels and the prefix ends inside one."""
+        if not text:
+            return ()
+        separator = self.separator if syntax is None else SEPARATORS[syntax]
+        if self.glued:
+            return self.tokens(text, syntax)
+        if not text.endswith(separator):
+            raise ValueError(f"prefix {text} ends inside a topic level")
+        return tuple(text.split(separator)[:-1])
+
+    def text(self, tokens: Tokens) -> str:
+        """Join tokens into a topic name."""
+        return "".join(tokens) if self.glued else self.separator.join(tokens)
+
+    def filter(self, text: str, syntax: Syntax | None = None) -> Pattern:
+        """Compile a filter into a pattern. `syntax` overrides the topology's syntax."""
+        return _pattern(syntax or self.syntax, self.separator, self.glued, text)
+
+    def topic(self, text: str) -> Pattern:
+        """Return the pattern that matches only the topic `text`."""
+        return exactly(self.tokens(text))
+
+
+@lru_cache(maxsize=100_000)
+def _pattern(syntax: Syntax, separator: str, glued: bool, text: str) -> Pattern:
+    if syntax == "kafka":
+        if (expression := expression_in(text)) is not None:
+            return _regular_expression(expression)
+        signs = {"*": Item("rest"), "?": Item("any")}
+        by_sign = tuple(signs.get(sign) or Item("is", sign) for sign in text)
+        return Pattern(by_sign, frozenset({len(by_sign)}))
+    words = text.split(SEPARATORS[syntax])
+    if syntax == "amqp":
+        # `#.#` is equivalent to `#`.
+        words = [word for number, word in enumerate(words) if word != "#" or words[number - 1 : number] != ["#"]]
+    items: list[Item] = []
+    ends: set[int] = set()
+    for number, word in enumerate(words):
+        last = number == len(words) - 1
+        # A leading MQTT wildcard does not match topics that start with $.
+        first = syntax == "mqtt" and number == 0
+        many = _many(syntax, word, last)
+        # The separator is optional next to a wildcard that can match zero levels.
+        if (
+            glued
+            and number
+            and not (many and syntax in ("mqtt", "amqp"))
+            and not (syntax == "amqp" and words[number - 1] == "#")
+        ):
+            items.append(Item("is", separator))
+        if many:
+            if syntax == "mqtt":
+                # a/# matches a as well
+                if number == 0:
+                    items.append(Item("any", first=first))
+                elif glued:
+                    ends.add(len(items))
+                    items.append(Item("is", separator))
+                items.append(Item("rest"))
+            elif syntax == "amqp" and glued:
+                items += _words_by_characters(separator, first=number == 0, last=last)
+            elif syntax == "amqp":
+                items.append(Item("rest"))
+            elif syntax == "jms" and number:
+                # In ActiveMQ, `a.>` matches `a` and everything below it.
+                ends.add(len(items) - glued)
+                items.append(Item("rest"))
+            else:
+                items += [Item("any"), Item("rest")]
+        elif first and glued and _one(syntax, word):
+            items += [Item("maybe", skip=2), Item("letter", first=True), Item("word")]
+        elif _one(syntax, word):
+            items.append(Item("word") if glued else Item("any", first=first))
+        elif glued:
+            items += [Item("is", letter) for letter in word]
+        else:
+            items.append(Item("is", word))
+    ends.add(len(items))
+    return Pattern(tuple(items), frozenset(ends))
+
+
+def _regular_expression(expression: str) -> Pattern:
+    from momlint.base.regex.automata import automaton_of
+
+    states = automaton_of(expression)
+    items = [Item("table", moves=one.moves) for one in states]
+    for number, state in enumerate(states):
+        match state.moves:
+            case [(letters, target)] if len(letters) == 1 and target == number + 1:
+                items[number] = Item("is", letters)  # The indices look up literal prefixes.
+    return Pattern(tuple(items), frozenset(number for number, one in enumerate(states) if one.accepts))
+
+
+def _words_by_characters(separator: str, *, first: bool, last: bool) -> list[Item]:
+    """Compile AMQP's ``#`` wildcard and its adjacent separators for matching character by character."""
+    if first and last:
+        return [Item("rest")]
+    if last:
+        return [Item("maybe", skip=2), Item("is", separator), Item("rest")]
+    words = [Item("maybe", skip=2), Item("rest"), Item("is", separator)]
+    # `a.#.b` matches `a.b`, `a.x.b`, `a.x.y.b` and so on.
+    return words if first else [Item("is", separator), *words]
+
+
+@lru_cache(maxsize=100_000)
+def exactly(tokens: Tokens) -> Pattern:
+    """Return the pattern that matches only the topic `tokens`."""
+    return Pattern(tuple(Item("is", token) for token in tokens), frozenset({len(tokens)}))
+
+
+@lru_cache(maxsize=100_000)
+def begins(tokens: Tokens) -> Pattern:
+    """Return the pattern for topics that start with `tokens` and have at least one more token."""
+    items = (*(Item("is", token) for token in tokens), Item("any"), Item("rest"))
+    return Pattern(items, frozenset({len(items)}))
+
+
+def _many(syntax: Syntax, word: str, last: bool) -> bool:
+    match syntax:
+        case "mqtt":
+            return word == "#" and last
+        case "amqp":
+            return word == "#"
+    return word == ">" and last
+
+
+def _one(syntax: Syntax, word: str) -> bool:
+    return word == ("+" if syntax == "mqtt" else "*")
+
+
+class Constraint(NamedTuple):
+    """A condition on a topic: it has a given prefix, and the rest matches part of a filter.
+
+    `strip` is the prefix. The rest must match `pattern` from the positions `places`.
+
+    This expresses a filter that follows a rewrite as a condition on the original topic.
+    """
+
+    pattern: Pattern
+    strip: Tokens
+    places: frozenset[int]
+
+
+@lru_cache(maxsize=200_000)
+def beginning(constraint: Constraint) -> Tokens:
+    """Return the prefix shared by all topics that match `constraint`."""
+    place = next(iter(constraint.places)) if len(constraint.places) == 1 else len(constraint.pattern.items)
+    found = list(constraint.strip)
+    for number in range(place, len(constraint.pattern.items)):
+        item = constraint.pattern.items[number]
+        # A topic may end at an accepting position, so later tokens are optional.
+        if item.kind != "is" or number in constraint.pattern.ends:
+            break
+        found.append(item.token)
+    return tuple(found)
+
+
+@lru_cache(maxsize=200_000)
+def subtree(constraint: Constraint) -> Tokens | None:
+    """Return a prefix if the constraint matches exactly the topics that begin with it, as ``a/b/#`` does."""
+    items = constraint.pattern.items
+    if not constraint.places or not items or items[-1] != Item("rest") or constraint.pattern.ends != {len(items)}:
+        return None
+    first = min(constraint.places)
+    if first == len(items) - 1:
+        return constraint.strip
+    is_literal = len(constraint.places) == 1 and first < len(items) and all(one.kind == "is" for one in items[first:-1])
+    return beginning(constraint) if is_literal else None
+
+
+class Constrained(NamedTuple):
+    """The set of topics that match all `inside` constraints and no `outside` constraint."""
+
+    inside: tuple[Constraint, ...]
+    outside: tuple[Constraint, ...]
+
+
+def whole(pattern: Pattern) -> Constraint:
+    """Return the constraint that applies `pattern` to a whole, unmodified topic."""
+    return Constraint(pattern, (), pattern.start())
+
+
+#: The (constraint number, automaton state) pairs of the constraints that can still match.
+_State: TypeAlias = tuple[tuple[int, int], ...]
+
+
+class _Automaton:
+    """A deterministic automaton for a constraint, with numbered states that are built on demand."""
+
+    def __init__(self, constraint: Constraint, separator: str) -> None:
+        self._constraint = constraint
+        self._separator = separator
+        self._places: list[tuple[int, frozenset[int]]] = [(0, constraint.places)]
+        self._numbers = {self._places[0]: 0}
+        #: Per state: the transitions that `step` has computed so far.
+        self.moves: list[dict[str, int]] = [{}]
+        self.accepting = [self._accepts(self._places[0])]
+        #: Per state: whether every continuation matches.
+        self.settled = [self._settles(self._places[0])]
+        #: Per state: the tokens with a transition of their own, apart from those that start with ``$``.
+        self.heeded = [self._heeds(self._places[0])]
+
+    def step(self, state: int, token: str) -> int:
+        """Return the state reached by reading `token`."""
+        if state < 0:
+            return state
+        found = self.moves[state].get(token)
+        if found is None:
+            found = self.moves[state][token] = self._number(self._after(self._places[state], token))
+        return found
+
+    def _after(self, place: tuple[int, frozenset[int]], token: str) -> tuple[int, frozenset[int]]:
+        number, places = place
+        strip = self._constraint.strip
+        if number < len(strip):
+            return (number + 1, places) if strip[number] == token else (number, frozenset())
+        return number, self._constraint.pattern.step(places, token, self._separator)
+
+    def _number(self, place: tuple[int, frozenset[int]]) -> int:
+        if not place[1]:
+            return -1
+        found = self._numbers.get(place)
+        if found is None:
+            found = self._numbers[place] = len(self._places)
+            self._places.append(place)
+            self.moves.append({})
+            self.accepting.append(self._accepts(place))
+            self.settled.append(self._settles(place))
+            self.heeded.append(self._heeds(place))
+        return found
+
+    def _accepts(self, place: tuple[int, frozenset[int]]) -> bool:
+        return place[0] == len(self._constraint.strip) and self._constraint.pattern.accepts(place[1])
+
+    def _settles(self, place: tuple[int, frozenset[int]]) -> bool:
+        """Return whether the state has reached a final wildcard that accepts every continuation."""
+        items = self._constraint.pattern.items
+        last = len(items) - 1
+        return (
+            self._accepts(place)
+            and last in place[1]
+            and items[last].kind == "rest"
+            and not (items[last].first and last == 0)
+            and len(items) in self._constraint.pattern.ends
+        )
+
+    def _heeds(self, place: tuple[int, frozenset[int]]) -> frozenset[str]:
+        number, places = place
+        strip, items = self._constraint.strip, self._constraint.pattern.items
+        if number < len(strip):
+            return frozenset((strip[number],))
+        here = [items[one] for one in places if one < len(items)]
+        named = {item.token for item in here if item.kind == "is"}
+        named.update(ALPHABET if any(item.moves for item in here) else ())
+        return frozenset(named | {self._separator} if any(item.kind in ("letter", "word") for item in here) else named)
+
+
+class Sets:
+    """Answers and caches queries about sets of topics."""
+
+    def __init__(self, language: Language) -> None:
+        self.language = language
+        self._examples: dict[Constrained, Tokens | None] = {}
+        self._automata: dict[Constraint, _Automaton] = {}
+
+    def example(self, topics: Constrained) -> Tokens | None:
+        """Return the first shortest topic in a set, or None if the set is empty. Raises `TooLarge`."""
+        if topics not in self._examples:
+            self._examples[topics] = self._search(topics)
+        return self._examples[topics]
+
+    def matches(self, constraint: Constraint, topic: Tokens) -> bool:
+        """Return whether `topic` matches `constraint`."""
+        prefix = beginning(constraint)
+        if topic[: len(prefix)] != prefix:
+            return False
+        if subtree(constraint) is not None:
+            return True
+        automaton = self._automaton(constraint)
+        state = 0
+        for token in topic:
+            state = automaton.step(state, token)
+        return state >= 0 and automaton.accepting[state]
+
+    def contains(self, topics: Constrained, topic: Tokens) -> bool:
+        """Return whether a set contains `topic`."""
+        return all(self.matches(one, topic) for one in topics.inside) and not any(
+            self.matches(one, topic) for one in topics.outside
+        )
+
+    def apart(self, one: Constraint, other: Constraint) -> bool:
+        """Return whether two constraints have conflicting prefixes, so that no topic matches both."""
+        return any(mine != theirs for mine, theirs in zip(beginning(one), beginning(other), strict=False))
+
+    def _automaton(self, constraint: Constraint) -> _Automaton:
+        found = self._automata.get(constraint)
+        if found is None:
+            found = self._automata[constraint] = _Automaton(constraint, self.language.separator)
+        return found
+
+    def _search(self, topics: Constrained) -> Tokens | None:
+        prefix = max(map(beginning, topics.inside), key=len, default=())
+        if prefix and "" not in prefix and self.contains(topics, prefix):
+            return prefix
+        constraints = (*topics.inside, *topics.outside)
+        automata = [self._automaton(one) for one in constraints]
+        inside = len(topics.inside)
+        alphabet = self._alphabet(constraints)
+        rank = {token: number for number, token in enumerate(alphabet)}
+        # A token without a transition of its own behaves like the fresh token, which is first in the alphabet.
+        always = {alphabet[0], *(token for token in alphabet if token.startswith("$"))}
+        first: _State = tuple((number, 0) for number in range(len(automata)))
+        # Do not mark the initial state as seen: the empty topic is invalid, but a longer one may end there.
+        seen: set[_State] = set()
+        waiting: deque[tuple[_State, Tokens]] = deque([(first, ())])
+        while waiting:
+            state, topic = waiting.popleft()
+            # Most filters survive only the tokens that they name, so thousands of sibling filters cost linear time.
+            wild = [one for one in state if automata[one[0]].step(one[1], alphabet[0]) >= 0]
+            heeding: dict[str, list[tuple[int, int]]] = {token: [] for token in always}
+            for one in state:
+                for token in automata[one[0]].heeded[one[1]]:
+                    heeding.setdefault(token, []).append(one)
+            for token in sorted(heeding.keys() & rank.keys(), key=rank.__getitem__):
+                after = _together(automata, inside, sorted({*wild, *heeding[token]}), token)
+                if after is None or after in seen:
+                    continue
+                if (topic or token) and self._holds(automata, inside, after):
+                    return (*topic, token)
+                seen.add(after)
+                if len(seen) > MAX_STATES:
+                    raise TooLarge
+                waiting.append((after, (*topic, token)))
+        return None
+
+    def _holds(self, automata: list[_Automaton], inside: int, state: _State) -> bool:
+        return all(automata[number].accepting[at] == (number < inside) for number, at in state)
+
+    def _alphabet(self, constraints: tuple[Constraint, ...]) -> list[str]:
+        named: dict[str, None] = {}
+        for one in constraints:
+            named.update(_named(one.pattern))
+            named.update(dict.fromkeys(one.strip))
+        if self.language.syntax in ("nats", "jms"):
+            named.pop("", None)  # NATS and JMS names have no empty levels
+        fresh = self._fresh(named)
+        separator = {self.language.separator: None} if self.language.glued else {}
+        if self.language.dollars:
+            # Add a token for the $ topics, which filters such as # do not match.
+            sign = "$" if self.language.glued else next(one for one in map("$".__add__, _words()) if one not in named)
+            named[sign] = None
+        letters = ALPHABET if self.language.glued else ""  # A regular expression may distinguish any of them.
+        return [*dict.fromkeys((fresh, *sorted(named), *separator, *letters))]
+
+    def _fresh(self, named: dict[str, None]) -> str:
+        candidates = iter(f"xyzuvw{ALPHABET}~\0") if self.language.glued else _words()
+        return next(one for one in candidates if one not in named)
+
+
+def _together(automata: list[_Automaton], inside: int, state: list[tuple[int, int]], token: str) -> _State | None:
+    """Advance several filter automata by one topic token. Return None if no topic can satisfy them any more.
+
+    That happens when one of the first `inside` automata can no longer match, or any other one always matches.
+    """
+    after = []
+    for number, at in state:
+        to = automata[number].step(at, token)
+        if to >= 0:
+            if number >= inside and automata[number].settled[to]:
+                return None
+            after.append((number, to))
+    lost = inside and (len(after) < inside or after[inside - 1][0] >= inside)
+    return None if lost else tuple(after)
+
+
+@lru_cache(maxsize=100_000)
+def _named(pattern: Pattern) -> dict[str, None]:
+    return dict.fromkeys(item.token for item in pattern.items if item.kind == "is")
+
+
+def _words() -> Iterator[str]:
+    yield from "xyz"
+    yield from (f"x{number}" for number in itertools.count())

@@ -1,0 +1,155 @@
+"""Checks custom ``stays-within`` rules on bridged topologies: messages must reach only the allowed brokers."""
+
+from __future__ import annotations
+
+from collections import deque
+from collections.abc import Iterator
+from typing import TYPE_CHECKING, NamedTuple
+
+from momlint.analysers.bridged.classes import Passed, Rewritten
+from momlint.analysers.bridged.form import texts
+from momlint.analysers.bridged.graph import Copy, Guards, sends
+from momlint.base.errors import ReplayError
+from momlint.findings import Affected, Draft, Place, RelatedDraft, Witness
+
+if TYPE_CHECKING:
+    from momlint.analysers.bridged.outcomes import AnalysedClass, Outcomes
+    from momlint.analysers.custom_rules.form import Policy
+    from momlint.topology.resolved import Topic
+
+
+class _Client(NamedTuple):
+    """A publisher or subscriber at a disallowed broker, with its source location."""
+
+    topic: Topic
+    broker: int
+    place: Place
+    does: str
+
+
+class _Copy(NamedTuple):
+    """A message that reaches a disallowed broker. `topic` is None if the topology declares no topics."""
+
+    topic: Topic | None
+    result: AnalysedClass
+    called: Rewritten
+
+
+def stays_within(policy: Policy, outcomes: Outcomes) -> Iterator[Draft]:
+    """Yield one finding for each disallowed broker that messages reach in normal operation, at the first such topic.
+
+    A publisher or subscriber at that broker also violates the rule. It does not matter whether the broker forwards the
+    message or has a subscriber for it.
+    """
+    relay = outcomes.relay
+    brokers = relay.topology.brokers
+    outside = {number for number, one in enumerate(brokers) if not policy.brokers.fits(one.id, one.tags, one.site)}
+    topics = [topic for topic in relay.topology.topics if policy.topics.fits(topic.name, topic.tags)]
+    clients: dict[int, _Client] = {}
+    for topic in topics:
+        ends = [_Client(topic, one, topic.publisher_place(one), "is published") for one in topic.publishers]
+        ends += [_Client(topic, one, topic.subscriber_place(one), "is subscribed to") for one in topic.subscribers]
+        for client in ends:
+            if client.broker in outside:
+                clients.setdefault(client.broker, client)
+    copies: dict[int, list[_Copy]] = {}
+    for of, result in _published(outcomes, topics):
+        if result.found.origin in outside:
+            continue
+        for broker, called in sorted({*result.class_outcome.arrivals, *result.class_outcome.endless}):
+            if broker in outside:
+                copies.setdefault(broker, []).append(_Copy(of, result, called))
+    for broker in sorted({*clients, *copies}):
+        came = copies.get(broker, [])
+        if broker in clients:
+            yield _of_client(policy, outcomes, clients[broker], topics, came)
+        else:
+            yield _of_copies(policy, outcomes, broker, came)
+
+
+def is_unsure(policy: Policy, outcomes: Outcomes) -> bool:
+    """Return whether a topic of the rule grows without limit, so that its destinations are not all known."""
+    topics = [topic for topic in outcomes.relay.topology.topics if policy.topics.fits(topic.name, topic.tags)]
+    return any(result.class_outcome.growth for _, result in _published(outcomes, topics))
+
+
+def _published(outcomes: Outcomes, topics: list[Topic]) -> Iterator[tuple[Topic | None, AnalysedClass]]:
+    """Yield each topic with its classes at its publishers, or all classes if the topology declares no topics."""
+    relay = outcomes.relay
+    if not relay.topology.topics:
+        yield from ((None, result) for result in outcomes.analysed)
+        return
+    for topic in topics:
+        needs = [need for need in relay.published if need.place == topic.place and need.name == topic.name]
+        for result in outcomes.analysed:
+            if any(
+                need.broker == result.found.origin and outcomes.classes.meets(result.found, Rewritten(), need)
+                for need in needs
+            ):
+                yield topic, result
+
+
+def _of_client(policy: Policy, outcomes: Outcomes, client: _Client, topics: list[Topic], came: list[_Copy]) -> Draft:
+    topic, broker = client.topic, client.broker
+    name = outcomes.relay.names[broker]
+    others = {one.topic.name for one in came if one.topic is not None}
+    of = [other.name for other in topics if other.name in others or broker in (*other.publishers, *other.subscribers)]
+    return Draft(
+        policy.code,
+        client.place,
+        f"topic `{topic.name}` {client.does} at `{name}`, outside the {policy.brokers.words('brokers')}",
+        label="outside",
+        help=policy.rule.remedy or "move the client, or allow this broker in the rule",
+        data={"topic": topic.name, "broker": name},
+        affected=Affected(tuple(of), len({one.result.found.origin for one in came})),
+        related=[_declared(policy, outcomes, broker)],
+    )
+
+
+def _of_copies(policy: Policy, outcomes: Outcomes, broker: int, copies: list[_Copy]) -> Draft:
+    relay, first = outcomes.relay, copies[0]
+    name, origin = relay.names[broker], first.result.found.origin
+    arcs = [relay.arcs[passed.arc] for passed in _shortest_path(policy, outcomes, broker, first)]
+    walk = [origin, *(arc.head for arc in arcs)]
+    related = [_declared(policy, outcomes, broker)]
+    tail = relay.names[arcs[-1].tail]
+    related.append(RelatedDraft(arcs[-1].place, f"`{tail}` forwards it to `{name}` here"))
+    topics = dict.fromkeys(one.topic.name for one in copies if one.topic is not None)
+    example = outcomes.name(first.result.found)
+    what = f"topic `{first.topic.name}` reaches" if first.topic is not None else f"messages such as `{example}` reach"
+    return Draft(
+        policy.code,
+        first.topic.place.key if first.topic is not None else relay.topology.place,
+        f"{what} `{name}`, outside the {policy.brokers.words('brokers')}",
+        label="reaches a broker that the rule does not allow",
+        help=policy.rule.remedy or "narrow a filter on the path, or allow this broker in the rule",
+        data={**({"topic": first.topic.name} if first.topic is not None else {}), "broker": name},
+        witness=Witness(source=relay.names[origin], destination=name, walk=texts(relay, walk), topic=example),
+        affected=Affected(tuple(topics), len({one.result.found.origin for one in copies})),
+        related=related,
+    )
+
+
+def _shortest_path(policy: Policy, outcomes: Outcomes, broker: int, copy: _Copy) -> list[Passed]:
+    """Find the shortest path of a message with a separate search. Raises `ReplayError` if there is none."""
+    start = Copy(copy.result.found.origin, Rewritten(), 0, frozenset(), "", -1)
+    came: dict[Copy, tuple[Passed, Copy]] = {}
+    waiting = deque([start])
+    while waiting:
+        state = waiting.popleft()
+        if state != start and (state.broker, state.topic) == (broker, copy.called):
+            path = []
+            while state != start:
+                passed, state = came[state]
+                path.append(passed)
+            return path[::-1]
+        for passed, after in sends(outcomes.relay, copy.result.found, state, Guards()):
+            if after not in came and after != start:
+                came[after] = passed, state
+                waiting.append(after)
+    raise ReplayError(f"{policy.code}: the replayed message does not reach {outcomes.relay.names[broker]}")
+
+
+def _declared(policy: Policy, outcomes: Outcomes, broker: int) -> RelatedDraft:
+    one = outcomes.relay.topology.brokers[broker]
+    return RelatedDraft(one.place.key, policy.declared(one))

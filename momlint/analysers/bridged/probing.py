@@ -1,0 +1,88 @@
+"""Avoids searching one fault again from each of thousands of origins.
+
+Faults that share a connection form one finding. In a large region, a few origins are therefore searched first. Another
+origin is skipped if each of its faults would use a connection that is already part of a finding.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Iterable, Iterator
+
+from momlint.analysers.bridged.classes import Rewritten
+from momlint.analysers.bridged.reduction import Region
+from momlint.analysers.bridged.shards import AnalysedClass, Searcher, Shard, ShardResult
+
+#: A region is probed if its number of origins times its number of channels exceeds this.
+PROBE_FROM = 100_000
+#: Probing ends after this many origins that show no new faulty connection.
+_PATIENCE = 12
+#: A region gets no further findings once its faulty classes of at least `_WIDE` states total `_MAX_STATES`. Otherwise,
+#: one mistake in the config template of all edges would cost a broadcast per edge.
+_WIDE, _MAX_STATES = 200, 40_000
+
+
+class Probe:
+    """Searches the first origins of large regions. `results` holds those shards, and `skipped` counts origins."""
+
+    def __init__(self, searcher: Searcher) -> None:
+        self.results: dict[Shard, ShardResult] = {}
+        self.skipped = 0
+        self._searcher = searcher
+        self._relay = searcher.relay
+        self._looping: set[str] = set()
+        self._faulty: set[str] = set()
+
+    def remaining(self, number: int, region: Region) -> Iterator[Shard]:
+        """Probe a region if it is large, and yield the shards that still need a search."""
+        relay, core = self._relay, region.family.core
+        if not region.may_loop and all(relay.arcs[one.arc].connection in self._looping for one in core):
+            # Duplicates over looping connections are not reported.
+            self.skipped += len(region.origins)
+            return
+        if len(region.origins) * len(region.family.channels if relay.declared else core) <= PROBE_FROM:
+            yield from (Shard(origin, number) for origin in region.origins)
+            return
+        # A duplicate must not hide a loop over the same connections.
+        known = self._looping if region.may_loop else self._faulty
+        own: dict[int, set[str]] = defaultdict(set)
+        for arc in (relay.arcs[one.arc] for one in core):
+            own[arc.tail].add(arc.connection)
+        unexplained = set().union(*own.values())
+        misses = states = 0
+        for position, origin in enumerate(region.origins):
+            is_local = region.is_self_contained and origin in own
+            is_explained = own[origin] <= known if is_local else not _drop_known(unexplained, known)
+            if position and (is_explained or states > _MAX_STATES):
+                self.skipped += 1
+            elif misses < _PATIENCE:
+                before, shard = len(known), Shard(origin, number)
+                self.results[shard] = self._searcher.run(shard)
+                self._record(self.results[shard].analysed)
+                sizes = (one.class_outcome.states for one in self.results[shard].analysed)
+                misses += len(known) == before
+                states += sum(size for size in sizes if size >= _WIDE and len(known) > before)
+            else:
+                yield Shard(origin, number)
+
+    def _record(self, analysed: Iterable[AnalysedClass]) -> None:
+        arcs, brokers = self._relay.arcs, self._relay.topology.brokers
+        for found, outcome in analysed:
+            looping = {arcs[arc].connection for arc in (*outcome.looping, *(step.arc for step in outcome.growth))}
+            self._looping |= looping
+            self._faulty |= looping
+            for place, ways in outcome.ways.items():
+                paths = [(), ways[0]] if place == (found.origin, Rewritten()) else ways
+                if paths[1:] and not brokers[place[0]].external and self._searcher.classes.is_subscribed(found, *place):
+                    first, second = ({arcs[step.arc].connection for step in path} for path in paths)
+                    self._faulty |= first ^ second
+
+
+def _drop_known(connections: set[str], known: set[str]) -> set[str]:
+    """Remove known connections until one is unknown, and return the rest. Each one is removed at most once."""
+    while connections:
+        one = connections.pop()
+        if one not in known:
+            connections.add(one)
+            break
+    return connections

@@ -1,0 +1,201 @@
+"""Reports subscriptions that published messages do not reach (MOM803), with one finding per cause."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass, field
+
+from momlint.analysers.bridged.form import Relay
+from momlint.analysers.bridged.outcomes import Outcomes
+from momlint.analysers.bridged.patterns import Tokens
+from momlint.analysers.bridged.repairs import Change
+from momlint.analysers.bridged.undelivered import Missing, missing
+from momlint.base.phrasing import counted, joined
+from momlint.findings import Affected, Draft, Place, RelatedDraft, Witness
+
+#: Limits on the number of findings, and on the related locations of one finding.
+_MOST, _MAX_RELATED = 100, 5
+
+#: Causes that are reported at the subscription instead of at a link.
+_AT_SUBSCRIPTION = frozenset(("renamed",))
+#: The same for topics without a declared publisher, where the subscription is as likely to be wrong as a link's filter.
+_AT_SUBSCRIPTION_IF_UNDECLARED = frozenset(("renamed", "filter", "denied"))
+
+
+@dataclass
+class _Cause:
+    """A location to change, with the messages that it blocks. Messages that need the fewest changes come first."""
+
+    place: Place
+    missing: list[Missing] = field(default_factory=list)
+
+
+def out_of_reach(outcomes: Outcomes) -> Iterator[Draft]:
+    """Yield MOM803 for subscriptions that miss messages. Raises `ReplayError`.
+
+    A message published on a matching topic must reach the subscription. If no publications are declared, or topics
+    match only after remapping, messages from at least one publisher must arrive.
+    """
+    causes: dict[tuple[str, Place], _Cause] = {}
+    for one in missing(outcomes):
+        kind, place = _cause(one)
+        causes.setdefault((kind, place), _Cause(place)).missing.append(one)
+    for (kind, _), cause in list(causes.items())[:_MOST]:
+        cause.missing.sort(key=lambda one: len(one.changes or ()))
+        yield _draft(outcomes, kind, cause)
+
+
+def _cause(one: Missing) -> tuple[str, Place]:
+    """Return the kind and location of the first change needed. The kind ``nobody`` means that no publisher matches."""
+    if not one.changes:
+        return "no links" if one.is_known else "nobody", one.need.place
+    first = one.changes[0]
+    if first.kind in (_AT_SUBSCRIPTION if one.is_known else _AT_SUBSCRIPTION_IF_UNDECLARED):
+        return first.kind if one.is_known else "nobody", one.need.place
+    return first.kind, first.place
+
+
+def _draft(outcomes: Outcomes, kind: str, cause: _Cause) -> Draft:
+    relay, first = outcomes.relay, cause.missing[0]
+    where, name = relay.names[first.need.broker], relay.language.text(first.topic)
+    changes = _all_changes(cause)
+    related = _related(outcomes, cause, changes)
+    wanted = dict.fromkeys(one.need.name for one in cause.missing)
+    sources: dict[int, int] = {}
+    for one in cause.missing:
+        # Shift the bits by one, because an unknown source is -1.
+        sources[one.need.broker] = sources.get(one.need.broker, 0) | 1 << (one.source + 1) | one.others << 1
+    affected = Affected(
+        tuple(one for one in wanted if one in relay.topic_names), sum(map(int.bit_count, sources.values()))
+    )
+    if kind == "nobody":
+        anything = not first.need.local and all(need.pattern is None for need in relay.published)
+        senders = "any other broker" if anything else "any publisher"
+        return Draft(
+            "MOM803",
+            cause.place,
+            f"subscription `{first.need.name}` at `{where}` receives no messages from {senders}",
+            help="correct the subscription's filter, widen a filter on the path, or add a link",
+            witness=Witness(destination=where),
+            affected=affected,
+            related=related,
+            label="subscribed here",
+            data={"topic": first.need.name, "broker": where},
+        )
+    source = relay.names[first.source]
+    why, help_, label = _describe(relay, kind, cause, changes)
+    return Draft(
+        "MOM803",
+        cause.place,
+        f"`{where}` does not receive `{name}` from `{source}`: {why}",
+        help=help_,
+        witness=Witness(source=source, destination=where, topic=name),
+        affected=affected,
+        related=related,
+        label=label,
+        data={"topic": name, "broker": where, "source": source},
+    )
+
+
+def _all_changes(cause: _Cause) -> tuple[Change, ...]:
+    """Return the configuration changes for a group of undelivered messages, one per location.
+
+    The changes for the first message come first.
+    """
+    first = cause.missing[0].changes or ()
+    found = {one.place: one for one in first}
+    for other in cause.missing[1:]:
+        for one in (other.changes or ())[1:]:
+            if len(found) <= _MAX_RELATED:
+                found.setdefault(one.place, one)
+    return tuple(found.values())
+
+
+def _describe(relay: Relay, kind: str, cause: _Cause, changes: Sequence[Change]) -> tuple[str, str, str]:
+    """Return the reason, help text and label for a cause of missed delivery."""
+    if not changes:
+        return "there is no path between them", "add a link, or remove the subscription", "subscribed here"
+    first = changes[0]
+    tail, head = relay.names[first.tail], relay.names[first.head]
+    topic = relay.language.text(first.topic)
+    also = _further_changes(relay, [one for one in changes[1:] if one.place != cause.place])
+    match kind:
+        case "hops":
+            hop = max(one.changes[0].hop for one in cause.missing if one.changes)
+            limit = counted(first.arc.max_hops or 0, "hop", "hops")
+            why = f"the link from `{tail}` to `{head}` would be hop {first.hop}, but its limit is {limit}"
+            return why, f"raise the hop limit of this link to {hop}{also}", f"at most {limit}"
+        case "demand":
+            near = counted(first.arc.demand_hops or 0, "link", "links")
+            away = max(one.changes[0].away for one in cause.missing if one.changes)
+            why = f"the link from `{tail}` to `{head}` forwards only to subscribers within {near}, and there are none"
+            return (
+                why,
+                (
+                    f"let subscriptions propagate over {away} links (`consumerTTL` in ActiveMQ, `demand_hops` in a "
+                    f"topology file){also}"
+                ),
+                f"sees only subscribers within {near}",
+            )
+        case "filter":
+            why = f"no filter on the link from `{tail}` to `{head}` matches `{topic}`"
+            return why, f"widen the filter, or add one that matches `{topic}`{also}", "does not forward the topic"
+        case "denied":
+            why = f"the link from `{tail}` to `{head}` denies the topic"
+            return why, f"remove or narrow the entry that denies the topic{also}", "denied here"
+        case "renamed":
+            why = f"the topic is remapped and arrives as `{relay.language.text(_as_it_arrives(changes))}`"
+            return why, "subscribe to the remapped topic, or remove the remapping", "subscribed here"
+        case "transit":
+            return (
+                f"`{tail}` does not forward messages from other brokers",
+                f"enable transit on `{tail}`, or add a link that bypasses it{also}",
+                "messages stop here",
+            )
+        case "split":
+            why = f"`{tail}` does not forward messages to `{head}` over the connection on which they arrived"
+            return why, f"add a link to `{head}` that bypasses `{tail}`{also}", "blocked by split horizon"
+        case "visited":
+            why = f"loop detection treats `{head}` as a broker that the message has already visited"
+            return why, f"give `{head}` a unique name for loop detection{also}", "blocked by loop detection"
+    return (
+        f"the link forwards only in the opposite direction, from `{head}` to `{tail}`",
+        f"also forward messages from `{tail}` to `{head}`{also}",
+        "one-way link",
+    )
+
+
+def _as_it_arrives(changes: Sequence[Change]) -> Tokens:
+    return [one.topic for one in changes if one.kind == "renamed"][-1]
+
+
+def _further_changes(relay: Relay, changes: Sequence[Change]) -> str:
+    """Describe the further changes that a message needs, as a suffix for the help text."""
+    if not changes:
+        return ""
+    ends = [f"from `{relay.names[one.tail]}` to `{relay.names[one.head]}`" for one in changes]
+    if all(one.kind == "hops" for one in changes):
+        return ", and " + joined([f"the limit {end} to {one.hop}" for end, one in zip(ends, changes, strict=True)])
+    return f"; also fix forwarding {joined(ends)}"
+
+
+def _related(outcomes: Outcomes, cause: _Cause, changes: Sequence[Change]) -> tuple[RelatedDraft, ...]:
+    relay, seen = outcomes.relay, {cause.place}
+    found: list[RelatedDraft] = []
+
+    def add(place: Place, message: str) -> None:
+        if place not in seen and len(found) < _MAX_RELATED:
+            seen.add(place)
+            found.append(RelatedDraft(place, message))
+
+    for one in changes:
+        tail, head = relay.names[one.tail], relay.names[one.head]
+        what = {
+            "hops": f"the link from `{tail}` to `{head}` would be hop {one.hop}",
+            "renamed": "the topic is remapped here",
+            "backwards": f"this link forwards only from `{head}` to `{tail}`",
+        }
+        add(one.place, what.get(one.kind, f"the topic is also blocked from `{tail}` to `{head}`"))
+    for other in cause.missing:
+        add(other.need.place, f"`{relay.names[other.need.broker]}` subscribes here")
+    return tuple(found)

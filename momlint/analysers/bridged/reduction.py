@@ -1,0 +1,177 @@
+"""Finds the parts of a topology in which a loop or duplicate is possible, without computing any topic class.
+
+Each family loses its trees (see `momlint.analysers.bridged.ports`). Its core is then searched as if every filter
+matched. A port from which that search reaches no port twice is safe for all topics. The other ports are *suspects*.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterator, Sequence
+from dataclasses import replace
+from functools import cached_property
+from typing import NamedTuple
+
+from momlint.analysers.bridged.classes import Passed, Rewritten, Shape, TopicClass
+from momlint.analysers.bridged.cross_check import CrossCheck
+from momlint.analysers.bridged.form import Relay
+from momlint.analysers.bridged.graph import ClassOutcome, Copy, Guards, sends
+from momlint.analysers.bridged.ports import (
+    Channel,
+    Family,
+    broker_channels,
+    families_of,
+    may_loop,
+    renames,
+    topic_channels,
+)
+
+#: This many brokers from a family's trees are searched as well, because a loop's example topic is the first broker's.
+WITNESS_ORIGINS = 8
+#: After this many suspects, the remaining ports of a family count as suspects without a search.
+_MAX_SUSPECTS = 16
+
+
+class Region(NamedTuple):
+    """A family that may have a fault, and the brokers whose messages show all its faults.
+
+    With `is_self_contained`, each fault shows in the messages of the core broker at which its paths diverge.
+    """
+
+    family: Family
+    origins: list[int]
+    is_self_contained: bool
+    may_loop: bool
+
+
+class Reduction:
+    """Reduces a topology to regions. `applied` counts the uses of each reduction."""
+
+    def __init__(self, relay: Relay, cross_check: CrossCheck, applied: Counter[str]) -> None:
+        self._relay = relay
+        self._cross_check = cross_check
+        self._applied = applied
+        self._suspects: dict[tuple[tuple[int, int, int], ...], list[int]] = {}
+
+    @cached_property
+    def _by_broker(self) -> list[Family]:
+        return [*families_of(self._relay, broker_channels(self._relay))]
+
+    @cached_property
+    def families(self) -> list[Family]:
+        """Return all topic families."""
+        return [*families_of(self._relay, topic_channels(self._relay))]
+
+    def regions(self) -> list[Region]:
+        """Return the regions that may have a loop or a duplicate."""
+        if not any(True for family in self._by_broker for _ in self._search(_shape(family.core)[0])):
+            self._confirm_trees(self._by_broker)
+            return []
+        self._confirm_trees(self.families)
+        self._applied["topic families"] += len(self.families) > len(self._by_broker)
+        regions = (self._region(family, self._suspects_of(family)) for family in self.families if family.core)
+        return [one for one in regions if one.origins]
+
+    def looping_regions(self, relay: Relay) -> list[Region]:
+        """Return the regions that may have a loop under the weaker loop prevention of `relay`."""
+        if not any(may_loop(relay, family.core) for family in self._by_broker):
+            return []
+        looping = [family for family in self.families if may_loop(relay, family.core)]
+        return [self._region(family, {one.tail for one in family.core})._replace(may_loop=True) for family in looping]
+
+    def _confirm_trees(self, families: Sequence[Family]) -> None:
+        self._applied["trees"] += any(family.inward or family.outward for family in families)
+        self._cross_check.trees(self._relay, families)
+
+    def _suspects_of(self, family: Family) -> set[int]:
+        shape, ports = _shape(family.core)
+        if shape in self._suspects:
+            self._applied["equal families"] += 1
+        else:
+            self._suspects[shape] = [*self._search(shape)]
+        return {ports[number] for number in self._suspects[shape]}
+
+    @cached_property
+    def _unfiltered(self) -> Relay:
+        """Return the topology without `once`, whose effect depends on the filters."""
+        guards = self._relay.guards
+        return replace(self._relay, guards=tuple(one._replace(once=False) if one.once else one for one in guards))
+
+    def _search(self, shape: Sequence[tuple[int, int, int]]) -> Iterator[int]:
+        """Yield the suspects of a core. The search uses a class in which port n has the topic `Rewritten(n + 1)`."""
+        relay = self._unfiltered
+        steps: dict[tuple[int, Rewritten], list[Passed]] = {}
+        for number, tail, head in shape:
+            arc, there = relay.arcs[number], Rewritten(head + 1)
+            copies = range(2 if relay.asks and arc.per_subscription else 1)
+            steps.setdefault((arc.tail, Rewritten(tail + 1)), []).extend(Passed(number, 0, there, n) for n in copies)
+            steps.setdefault((arc.head, there), [])
+        found = TopicClass(0, Shape(()), (), {place: tuple(several) for place, several in steps.items()})
+        suspects = 0
+        for origin, topic in (place for place, several in steps.items() if several):
+            found.origin = origin
+            outcome = _single_copies(relay, found, topic) if suspects < _MAX_SUSPECTS else None
+            if outcome is None:
+                suspects += 1
+                yield topic.cut - 1
+            else:
+                self._applied["unfiltered search"] += 1
+                self._cross_check.outcome(relay, found, outcome, topic)
+
+    def _region(self, family: Family, suspects: set[int]) -> Region:
+        relay = self._relay
+        roots = {relay.arcs[one.arc].tail for one in family.core if one.tail in suspects}
+        feeding, upstream = set(suspects), set()
+        for one in family.inward:
+            if one.head in feeding:
+                feeding.add(one.tail)
+                upstream.add(relay.arcs[one.arc].tail)
+        others = publishers(relay, upstream - roots)
+        is_self_contained = _core_represents_trees(relay, family, roots)
+        if is_self_contained and len(others) > WITNESS_ORIGINS:
+            self._applied["core origins"] += 1
+            others = others[:WITNESS_ORIGINS]
+        return Region(
+            family, sorted([*publishers(relay, roots), *others]), is_self_contained, may_loop(relay, family.core)
+        )
+
+
+def publishers(relay: Relay, brokers: set[int]) -> list[int]:
+    """Return, in order, those of the brokers whose messages are checked."""
+    return [one for one in sorted(brokers) if one in relay.published_at and not relay.topology.brokers[one].external]
+
+
+def _shape(core: Sequence[Channel]) -> tuple[tuple[tuple[int, int, int], ...], list[int]]:
+    """Return the channels as (arc, tail, head) with the ports renumbered from 0, and the original ports."""
+    ports: dict[int, int] = {}
+    shape = [(one.arc, ports.setdefault(one.tail, len(ports)), ports.setdefault(one.head, len(ports))) for one in core]
+    return tuple(shape), [*ports]
+
+
+def _single_copies(relay: Relay, found: TopicClass, topic: Rewritten) -> ClassOutcome | None:
+    """Return the outcome of a class, or None as soon as a place has the message twice."""
+    outcome, guards, home = ClassOutcome(), Guards(), (found.origin, topic)
+    copies = [Copy(found.origin, topic, 0, frozenset(), "", -1)]
+    for copy in copies:
+        for _, after in sends(relay, found, copy, guards):
+            if after[:2] in outcome.arrivals or after[:2] == home:
+                return None
+            outcome.arrivals[after[:2]] = 1
+            copies.append(after)
+    return outcome
+
+
+def _core_represents_trees(relay: Relay, family: Family, roots: set[int]) -> bool:
+    """Return whether each fault of a message from a tree also affects a message published at the tree's root.
+
+    A new message passes all loop prevention that an older one passes. There are two exceptions. With `once`, it may
+    take another of two parallel links. And a remapped message may regain its topic only on the way back into its tree.
+    """
+    if not relay.publishes_anything or any(relay.topology.brokers[one].external for one in roots):
+        return False
+    limited = [(one.tail, one.head) for one in family.core if relay.guards[relay.arcs[one.arc].tail].once]
+    if relay.most_hops and len(set(limited)) < len(limited):
+        return False
+    trees = {(one.tail, one.head): one for one in (*family.inward, *family.outward)}
+    two_way = [one for one in trees.values() if (one.head, one.tail) in trees]
+    return not (renames(relay, two_way) and renames(relay, family.core))

@@ -1,0 +1,324 @@
+"""Finds the fewest changes to a topology that would deliver a message to a subscription.
+
+The search follows one concrete topic. It may take a forbidden step at the cost of one change, so the cheapest path
+lists the changes needed. It shares only the `Relay` with the engines. If it delivers a message without changes that an
+engine reported as undelivered, one of them has a bug.
+"""
+
+from __future__ import annotations
+
+import heapq
+from collections.abc import Iterator, Sequence
+from typing import Literal, NamedTuple, TypeAlias
+
+from momlint.analysers.bridged.form import Arc, Entry, Need, Relay, by_broker
+from momlint.analysers.bridged.patterns import Constraint, Pattern, Sets, Tokens, whole
+from momlint.findings import Place
+
+#: The search for one message stops after this many states.
+MAX_COPIES = 20_000
+#: In a reduced topology, this many brokers with the same neighbours are tried as detours.
+_MAX_ALIKE = 8
+
+#: The obstacles to delivery, most likely first: a hop limit, a subscription range, a filter, a deny entry, a remapping,
+#: a broker without transit, split horizon, loop detection, and a link in the opposite direction.
+Kind: TypeAlias = Literal["hops", "demand", "filter", "denied", "renamed", "transit", "split", "visited", "backwards"]
+_WEIGHTS: dict[Kind, int] = {
+    "hops": 1,
+    "demand": 1,
+    "filter": 2,
+    "denied": 2,
+    "renamed": 2,
+    "transit": 3,
+    "split": 3,
+    "visited": 3,
+    "backwards": 4,
+}
+
+_NOWHERE: frozenset[str] = frozenset()
+
+
+class Change(NamedTuple):
+    """A setting that stops a message from reaching a subscription.
+
+    It is declared at `place` and blocks hop number `hop`, from `tail` to `head`.
+
+    `topic` is the topic at that point, or the new topic for ``renamed``. For ``demand``, `away` is the distance to the
+    subscription in links, including this one.
+    """
+
+    kind: Kind
+    place: Place
+    tail: int
+    head: int
+    hop: int
+    topic: Tokens
+    arc: Arc
+    away: int = 0
+
+
+class _At(NamedTuple):
+    """The state of a message during the search.
+
+    `hops` is the number of guarded links crossed, and `visited` identifies the brokers left over them. `counted` holds
+    the hop counters.
+    """
+
+    broker: int
+    topic: Tokens
+    hops: int
+    visited: frozenset[str]
+    connection: str
+    link: int
+    counted: tuple[int, ...]
+
+
+class _Step(NamedTuple):
+    after: _At
+    changes: tuple[Change, ...]
+
+
+def repairs(
+    relay: Relay, sets: Sets, origin: int, topic: Tokens, needs: Sequence[Need]
+) -> dict[Need, tuple[Change, ...]]:
+    """Map each subscription to the fewest changes, in path order, that deliver `topic` to it from `origin`.
+
+    A subscription is omitted if no links lead to it in either direction.
+    """
+    return RepairSearch(relay, sets).run(origin, topic, needs)
+
+
+class RepairSearch:
+    """Searches for the changes that deliver messages in one topology.
+
+    With `skips_leaves`, it enters an edge broker only if a requested subscription is there, and
+    stops there. It also leaves each broker at most twice under one topic if there is no hop limit or visited set.
+    """
+
+    def __init__(self, relay: Relay, sets: Sets, *, skips_leaves: bool = False) -> None:
+        self.relay = relay
+        self.sets = sets
+        neighbours: dict[int, set[int]] = {}
+        for arc in relay.arcs if skips_leaves else ():
+            neighbours.setdefault(arc.tail, set()).add(arc.head)
+            neighbours.setdefault(arc.head, set()).add(arc.tail)
+        self.leaves = {broker for broker, others in neighbours.items() if len(others) == 1}
+        self.leaves |= _spokes(neighbours)
+        self.is_memoryless = skips_leaves and not relay.most_hops and not relay.remembers
+        self.ins: list[list[Arc]] = [[] for _ in relay.names]
+        both = {(arc.link, arc.tail) for number in relay.outs for arc in (relay.arcs[one] for one in number)}
+        for several in relay.outs:
+            for arc in (relay.arcs[number] for number in several):
+                if (arc.link, arc.head) not in both:
+                    self.ins[arc.head].append(arc)
+        self.longest = 2 * len(relay.names) + relay.most_hops + 2
+        self.wholes: dict[Pattern, Constraint] = {}
+        self.distances: dict[tuple[int, Tokens], dict[int, int]] = {}
+
+    def run(self, origin: int, topic: Tokens, needs: Sequence[Need]) -> dict[Need, tuple[Change, ...]]:
+        """Return the changes for each subscription, as `repairs` does."""
+        start = _At(origin, topic, 0, frozenset(), "", -1, (0,) * self.relay.counters)
+        found: dict[Need, tuple[Change, ...]] = {}
+        changes: dict[_At, tuple[Change, ...]] = {start: ()}
+        open_needs = by_broker([*dict.fromkeys(needs)])
+        count_needs, skipped = len(set(needs)), self.leaves.difference(open_needs)
+        waiting: list[tuple[tuple[int, int, int], int, _At]] = [((0, 0, 0), 0, start)]
+        best = {start: (0, 0, 0)}
+        done: set[_At] = set()
+        left: dict[tuple[int, Tokens], set[str]] = {}
+        count = 0
+        while waiting and len(found) < count_needs and len(done) < MAX_COPIES + len(self.relay.arcs):
+            cost, _, at = heapq.heappop(waiting)
+            if at in done:
+                continue
+            done.add(at)
+            for need in [one for one in open_needs.get(at.broker, ()) if self._meets(one.pattern, at.topic)]:
+                found[need] = tuple(
+                    one._replace(away=at.hops - one.hop + 1) if one.kind == "demand" else one for one in changes[at]
+                )
+                open_needs[at.broker].remove(need)
+            connections = left.setdefault(at[:2], set())
+            is_repeat = self.is_memoryless and (len(connections) > 1 or at.connection in connections)
+            if at.hops >= self.longest or is_repeat or (at.broker in self.leaves and at is not start):
+                continue
+            connections.add(at.connection)
+            for step in self._steps(at, skipped):
+                weight = sum(_WEIGHTS[one.kind] for one in step.changes)
+                total = cost[0] + len(step.changes), cost[1] + weight, cost[2] + 1
+                if step.after not in done and total < best.get(step.after, (self.longest * 9, 0, 0)):
+                    best[step.after] = total
+                    changes[step.after] = (*changes[at], *step.changes)
+                    count += 1
+                    heapq.heappush(waiting, (total, count, step.after))
+        return found
+
+    def _meets(self, pattern: Pattern | None, topic: Tokens) -> bool:
+        if pattern is None:
+            return True
+        constraint = self.wholes.get(pattern)
+        if constraint is None:
+            constraint = self.wholes[pattern] = whole(pattern)
+        return self.sets.matches(constraint, topic)
+
+    def _steps(self, at: _At, skipped: set[int]) -> Iterator[_Step]:
+        guard = self.relay.guards[at.broker]
+        carried: set[tuple[int, Tokens]] = set()
+        for arc in (self.relay.arcs[number] for number in self.relay.outs[at.broker]):
+            if arc.head in skipped:
+                continue
+            name = self._carried_as(at, arc) if guard.once and not arc.forgets else None
+            if name is not None:
+                # Only the first arc is used, even if loop prevention then blocks it.
+                if (arc.head, name) in carried:
+                    continue
+                carried.add((arc.head, name))
+            changes: list[Change] = []
+            if at.link != -1 and not guard.passes_on:
+                changes.append(self._change("transit", self.relay.topology.brokers[at.broker].place, at, arc))
+            elif at.link != -1 and (
+                (guard.split == "connection" and arc.connection == at.connection)
+                or (guard.split == "link" and arc.link == at.link)
+            ):
+                changes.append(self._change("split", arc.place, at, arc))
+            yield from self._over(at, arc, changes)
+        for arc in self.ins[at.broker]:
+            if arc.tail in skipped or any(self._renames(entry, arc) for entry in arc.entries):
+                continue
+            after = self._advance(at, arc.tail, self._kept(at.topic, arc.head, arc.tail), arc)
+            changes = [Change("backwards", arc.place, at.broker, arc.tail, at.hops + 1, at.topic, arc)]
+            back = self._kept(at.topic, arc.head, arc.tail)
+            if not any(not entry.deny and self._meets(entry.pattern, back) for entry in arc.entries):
+                changes.append(Change("filter", _entry_place(arc), at.broker, arc.tail, at.hops + 1, at.topic, arc))
+            yield _Step(after, tuple(changes))
+
+    def _carried_as(self, at: _At, arc: Arc) -> Tokens | None:
+        """Return a topic's name after it crosses a link, or None if the link blocks it.
+
+        Split horizon and the record of visited brokers are ignored.
+        """
+        if arc.max_hops is not None and at.hops + 1 > arc.max_hops:
+            return None
+        entry = next((one for one in arc.entries if self._meets(one.pattern, at.topic)), None)
+        if entry is None or entry.deny:
+            return None
+        name = renamed_by(entry, at.topic, glued=self.relay.language.glued)
+        asks = arc.demand_hops is not None and self.relay.asks
+        return name if not asks or self._has_demand(arc, name) else None
+
+    def _over(self, at: _At, arc: Arc, changes: list[Change]) -> Iterator[_Step]:
+        """Yield the ways in which a message could cross a link, with the changes that each needs.
+
+        One keeps the link's topic remapping. Another drops it, which counts as a change.
+        """
+        hop = at.counted[arc.counter] + 1
+        if arc.max_hops is not None and hop > arc.max_hops:
+            raised = self._change("hops", arc.place, at, arc)
+            changes.append(raised._replace(hop=hop))
+        if not arc.unguarded and self.relay.identity[arc.head] in self._visited_after(at):
+            changes.append(self._change("visited", arc.place, at, arc))
+        entry = next((one for one in arc.entries if self._meets(one.pattern, at.topic)), None)
+        kept = self._kept(at.topic, arc.tail, arc.head)
+        if entry is None or entry.deny:
+            kind: Kind = "filter" if entry is None else "denied"
+            place = _entry_place(arc) if entry is None else entry.place
+            change = self._change(kind, place, at, arc)
+            yield _Step(self._advance(at, arc.head, kept, arc), (*changes, change))
+            return
+        renamed = renamed_by(entry, at.topic, glued=self.relay.language.glued)
+        if arc.demand_hops is not None and self.relay.asks and not self._has_demand(arc, renamed):
+            changes.append(self._change("demand", arc.place, at, arc))
+        yield _Step(self._advance(at, arc.head, renamed, arc), tuple(changes))
+        if renamed != kept:
+            change = Change("renamed", entry.place, arc.tail, arc.head, at.hops + 1, renamed, arc)
+            yield _Step(self._advance(at, arc.head, kept, arc), (*changes, change))
+
+    def _has_demand(self, arc: Arc, topic: Tokens) -> bool:
+        """Return whether a subscription is near enough for an on-demand link to forward a topic.
+
+        The path to the subscription must avoid the sending broker.
+        """
+        key = arc.tail, topic
+        if key not in self.distances:
+            self.distances[key] = self._subscription_distances(topic, without=arc.tail)
+        away = self.distances[key].get(arc.head)
+        return away is not None and arc.demand_hops is not None and away < arc.demand_hops
+
+    def _subscription_distances(self, topic: Tokens, without: int) -> dict[int, int]:
+        """Map each broker to its distance in links from the nearest known subscription to `topic`."""
+        relay = self.relay
+        carrying: list[Arc] = []
+        found: dict[int, int] = {}
+        for broker in range(len(relay.names)):
+            outs = [
+                arc
+                for arc in (relay.arcs[number] for number in relay.outs[broker])
+                if next((not one.deny for one in arc.entries if self._meets(one.pattern, topic)), False)
+            ]
+            carrying += [arc for arc in outs if arc.demand_hops is not None]
+            if broker != without and (
+                relay.topology.brokers[broker].external
+                or any(arc.demand_hops is None for arc in outs)
+                or any(need.broker == broker and self._meets(need.pattern, topic) for need in relay.wanted)
+            ):
+                found[broker] = 0
+        for away in range(1, len(relay.names)):
+            for arc in carrying:
+                near = found.get(arc.head) == away - 1 and arc.tail not in found and arc.tail != without
+                if near and arc.demand_hops is not None and away <= arc.demand_hops:
+                    found[arc.tail] = away
+        return found
+
+    def _kept(self, topic: Tokens, tail: int, head: int) -> Tokens:
+        """Translate a topic from the prefix of broker `tail` to the prefix of broker `head`."""
+        here, there = self.relay.prefixes[tail], self.relay.prefixes[head]
+        if here == there or topic[: len(here)] != here or len(topic) == len(here):
+            return topic
+        return (*there, *topic[len(here) :])
+
+    def _renames(self, entry: Entry, arc: Arc) -> bool:
+        """Return whether a link filter remaps topics beyond translating between the two brokers' prefixes."""
+        given = entry.strip, entry.add
+        return given not in (((), ()), (self.relay.prefixes[arc.tail], self.relay.prefixes[arc.head]))
+
+    def _change(self, kind: Kind, place: Place, at: _At, arc: Arc) -> Change:
+        return Change(kind, place, arc.tail, arc.head, at.hops + 1, at.topic, arc)
+
+    def _visited_after(self, at: _At) -> frozenset[str]:
+        """Return the brokers that a message has recorded for loop detection as it leaves its current broker."""
+        identity = self.relay.identity[at.broker]
+        return at.visited if identity is None else at.visited | {identity}
+
+    def _advance(self, at: _At, head: int, topic: Tokens, arc: Arc) -> _At:
+        if arc.unguarded:
+            if arc.forgets:
+                return _At(head, topic, 0, _NOWHERE, *arc.came, (0,) * self.relay.counters)
+            return _At(head, topic, at.hops, at.visited, *arc.came, at.counted)
+        counted = tuple(count + (number == arc.counter) for number, count in enumerate(at.counted))
+        return _At(head, topic, at.hops + 1, self._visited_after(at), *arc.came, counted)
+
+
+def _spokes(neighbours: dict[int, set[int]]) -> set[int]:
+    """Return the brokers with the same neighbours as many earlier ones, such as dual-homed edges."""
+    groups: dict[frozenset[int], list[int]] = {}
+    for broker, others in sorted(neighbours.items()):
+        groups.setdefault(frozenset(others), []).append(broker)
+    return {broker for group in groups.values() for broker in group[_MAX_ALIKE:]}
+
+
+def renamed_by(entry: Entry, topic: Tokens, *, glued: bool) -> Tokens:
+    """Apply a link filter's rewrite to a topic. The prefix is not stripped if the result would be empty."""
+    strip = entry.strip
+    if entry.whole:
+        return entry.add
+    if strip and topic[: len(strip)] == strip:
+        rest = topic[len(strip) :]
+        empties = rest == () if glued else rest == ("",)
+        if (empties and entry.add) or (rest and not empties):
+            topic = rest
+    return (*entry.add, *topic)
+
+
+def _entry_place(arc: Arc) -> Place:
+    """Return the location to report for a blocked topic: the directed link's only filter, or otherwise the link."""
+    passing = [entry.place for entry in arc.entries if not entry.deny]
+    return passing[0] if len(passing) == 1 else arc.place

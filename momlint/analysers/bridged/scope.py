@@ -1,0 +1,125 @@
+"""Selects and indexes the link filters that a search follows."""
+
+from __future__ import annotations
+
+from collections.abc import Container, Iterator, Sequence
+from typing import Self
+
+from momlint.analysers.bridged.form import Entry, Relay
+from momlint.analysers.bridged.patterns import Sets, Tokens, whole
+from momlint.analysers.bridged.ports import Channel, may_follow
+from momlint.analysers.bridged.prefixes import PrefixIndex, overlap, prefix_of
+
+#: This many arcs or filters are scanned without an index.
+FEW = 4
+
+
+class Scope:
+    """The arcs and filters of a topology, or of some of its channels.
+
+    `brokers` bounds the length of a path that repeats no port. `blocked` holds the (arc, filter) pairs that lead out of
+    the scope. `shortened` holds the arcs whose dead ends were skipped (see `skip_dead_ends`).
+    """
+
+    def __init__(self, relay: Relay) -> None:
+        self.brokers = len(relay.outs)
+        self.blocked: set[tuple[int, int]] = set()
+        self.shortened: set[int] = set()
+        self._skippable: Container[int] = ()
+        self._relay = relay
+        self._outs: dict[int, list[int]] | None = None
+        self._filters: dict[int, list[int]] = {}
+        self._arc_index: dict[int, PrefixIndex] = {}
+        self._filter_index: dict[int, PrefixIndex] = {}
+
+    @classmethod
+    def of(cls, relay: Relay, channels: Sequence[Channel], longest_path: int) -> Self:
+        """Return the scope of some channels, in which a path has at most `longest_path` distinct ports."""
+        scope = cls(relay)
+        scope.brokers = min(scope.brokers, longest_path)
+        scope._outs = {}
+        by_arc: dict[int, list[Channel]] = {}
+        for one in channels:
+            by_arc.setdefault(one.arc, []).append(one)
+        for arc, own in sorted(by_arc.items()):
+            rivals = {index for one in own for index in one.rivals}
+            scope._outs.setdefault(relay.arcs[arc].tail, []).append(arc)
+            scope._filters[arc] = sorted(rivals)
+            for one in own:
+                rivals.difference_update(one.entries)
+            scope.blocked.update((arc, index) for index in rivals)
+        return scope
+
+    def entries(self) -> Iterator[Entry]:
+        """Yield all filters."""
+        arcs = self._relay.arcs
+        if self._outs is None:
+            return (entry for arc in arcs for entry in arc.entries)
+        return (arcs[arc].entries[index] for arc, filters in self._filters.items() for index in filters)
+
+    def arcs(self, broker: int, prefix: Tokens) -> Sequence[int]:
+        """Return, in order, the outgoing arcs of a broker that may forward a topic with this prefix."""
+        outs = self._outs_of(broker)
+        if len(outs) <= FEW:
+            return outs
+        if broker not in self._arc_index:
+            hubs = [arc for arc in outs if self._leads_to_hub(arc)]
+            self.shortened.update(hubs if len(hubs) > FEW else ())
+            index = PrefixIndex()
+            for arc in outs:
+                for one in self._continued(arc) if arc in self.shortened else self._prefixes(arc):
+                    index.add(one, arc)
+            self._arc_index[broker] = index
+        return self._arc_index[broker].along(prefix)
+
+    def skip_dead_ends(self, arcs: Container[int]) -> None:
+        """Allow the search to omit these arcs for topics that the receiver neither forwards nor subscribes to.
+
+        A command for one edge then visits one hub instead of all hubs.
+        """
+        self._skippable = arcs
+
+    def _leads_to_hub(self, number: int) -> bool:
+        arc = self._relay.arcs[number]
+        if number not in self._skippable or len(self._outs_of(arc.head)) <= FEW:
+            return False
+        return not any(entry.add or entry.strip for entry in arc.entries)
+
+    def _continued(self, number: int) -> set[Tokens]:
+        """Return the prefixes of the topics on an arc that its receiver may forward or subscribe to."""
+        relay, arc = self._relay, self._relay.arcs[number]
+        onward = (one for one in self._outs_of(arc.head) if may_follow(relay, arc, relay.arcs[one]))
+        prefixes = {prefix for one in onward for prefix in self._prefixes(one)}
+        prefixes.update(prefix_of(need.pattern) for need in relay.wanted_at.get(arc.head, ()))
+        return {one for prefix in prefixes for one in self.narrowed(number, prefix)}
+
+    def narrowed(self, arc: int, prefix: Tokens) -> Iterator[Tokens]:
+        """Yield prefixes that cover the topics which begin with `prefix` and match a filter of the arc."""
+        for index in self.filters(arc, prefix):
+            own = prefix_of(self._relay.arcs[arc].entries[index].pattern)
+            if overlap(own, prefix):
+                yield max(own, prefix)
+
+    def first_match(self, arc: int, topic: Tokens, sets: Sets) -> int | None:
+        """Return the filter of an arc that applies to a topic, or None if none matches."""
+        patterns = ((index, self._relay.arcs[arc].entries[index].pattern) for index in self.filters(arc, topic))
+        return next((index for index, one in patterns if one is None or sets.matches(whole(one), topic)), None)
+
+    def filters(self, arc: int, prefix: Tokens) -> Sequence[int]:
+        """Return, in order, the filters of an arc that may match a topic with this prefix."""
+        filters = self._all_filters(arc)
+        if len(filters) <= FEW:
+            return filters
+        if arc not in self._filter_index:
+            self._filter_index[arc] = PrefixIndex(self._prefixes(arc))
+        return [filters[one] for one in self._filter_index[arc].along(prefix)]
+
+    def _outs_of(self, broker: int) -> Sequence[int]:
+        return self._relay.outs[broker] if self._outs is None else self._outs.get(broker, ())
+
+    def _all_filters(self, arc: int) -> Sequence[int]:
+        return self._filters.get(arc) or range(len(self._relay.arcs[arc].entries))
+
+    def _prefixes(self, arc: int) -> list[Tokens]:
+        entries = self._relay.arcs[arc].entries
+        return [prefix_of(entries[index].pattern) for index in self._all_filters(arc)]

@@ -1,0 +1,184 @@
+"""Runs the exact search in independent shards. A shard holds the topic classes of one family at one origin."""
+
+from __future__ import annotations
+
+import time
+from collections import Counter, defaultdict
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass, field
+from functools import cached_property, partial
+from itertools import chain
+from typing import NamedTuple, Protocol
+
+from momlint.analysers.bridged.classes import Classes, Rewritten, TopicClass
+from momlint.analysers.bridged.cross_check import CrossCheck, Engines, Queries
+from momlint.analysers.bridged.form import Relay
+from momlint.analysers.bridged.graph import MAX_STATES, ClassOutcome, Guards, compute_outcome
+from momlint.analysers.bridged.patterns import Sets, TooLarge
+from momlint.analysers.bridged.ports import Family, renames
+from momlint.analysers.bridged.scope import Scope
+from momlint.base.clock import with_timer_paused
+
+#: The reason given when a broker has too many topic classes.
+TOO_MANY = "the filters and prefixes produce too many distinct topic patterns"
+#: The remaining time is estimated again after this many classes.
+_ESTIMATE_EVERY = 16
+
+
+class AnalysedClass(NamedTuple):
+    """A set of topics that all filters treat alike, with its deliveries and loops."""
+
+    found: TopicClass
+    class_outcome: ClassOutcome
+
+
+class Shard(NamedTuple):
+    """The topics that `origin` publishes in one of the searcher's families, or all its topics if `family` is None."""
+
+    origin: int
+    family: int | None = None
+
+
+@dataclass
+class ShardResult:
+    """The classes of a shard. In a family, only the classes with a fault are kept.
+
+    `unfinished` says why classes are missing. `widened` counts the classes that were followed into the trees.
+    """
+
+    analysed: list[AnalysedClass] = field(default_factory=list)
+    queries: Queries = field(default_factory=Queries)
+    unfinished: str | None = None
+    widened: int = 0
+
+
+class Spread(Protocol):
+    """Distributes shards over workers."""
+
+    def search(self, searcher: Searcher, shards: Sequence[Shard], seconds: float) -> Sequence[ShardResult] | None:
+        """Return the results of shards that need about `seconds` in total, or None if they should run locally."""
+        ...
+
+
+class Searcher:
+    """Searches the shards of one topology. A result does not depend on the shards that were searched before."""
+
+    def __init__(self, relay: Relay, engines: Engines, families: Sequence[Family] = ()) -> None:
+        self.relay = relay
+        self.engines = engines
+        self.classes = Classes(relay)
+        self._families = families
+        self._cross_check = CrossCheck(engines, Queries())
+        self._current: dict[int, _FamilySearch] = {}
+
+    def __reduce__(self) -> tuple[type[Searcher], tuple[Relay, Engines, Sequence[Family]]]:
+        return Searcher, (self.relay, self.engines, self._families)
+
+    def run_all(self, shards: Sequence[Shard], spread: Spread | None) -> Iterator[ShardResult]:
+        """Yield the results in order. The search starts here, until its speed shows that workers are worthwhile."""
+        begun, classes = time.process_time(), 0
+        for done, shard in enumerate(shards):
+            result = ShardResult()
+            # Estimate within a shard too, because one shard can be a large part of the work.
+            for _ in chain([None], self._fill(shard, result)):
+                classes += 1
+                if spread is not None and classes % _ESTIMATE_EVERY == 1:
+                    seconds = (time.process_time() - begun) / (done + 1) * (len(shards) - done)
+                    results = with_timer_paused(partial(spread.search, self, shards[done:], seconds))
+                    if results is not None:
+                        yield from results
+                        return
+            yield result
+
+    def run(self, shard: Shard) -> ShardResult:
+        """Search one shard. Raises `ReplayError` if the engines disagree."""
+        return next(self.run_all([shard], None))
+
+    def _fill(self, shard: Shard, result: ShardResult) -> Iterator[None]:
+        """Add the classes of a shard to `result`, and yield after each one."""
+        self._cross_check.queries = result.queries
+        try:
+            if shard.family is None:
+                for found in self.classes.of(shard.origin):
+                    result.analysed.append(self._analyse(found))
+                    yield
+            else:
+                yield from self._find_faults(shard.origin, shard.family, result)
+        except TooLarge:
+            result.unfinished = TOO_MANY
+
+    def _analyse(self, found: TopicClass) -> AnalysedClass:
+        outcome = compute_outcome(self.relay, found, Guards(), MAX_STATES + len(self.relay.arcs))
+        self._cross_check.outcome(self.relay, found, outcome)
+        return AnalysedClass(found, outcome)
+
+    def _find_faults(self, origin: int, family: int, result: ShardResult) -> Iterator[None]:
+        if family not in self._current:
+            self._current = {family: _FamilySearch(self.relay, self._families[family])}
+        search = self._current[family]
+        for found in search.narrow.of(origin):
+            if not found.steps[origin, Rewritten()]:
+                continue
+            several = [self._analyse(found)]
+            if search.may_duplicate_in_trees(several[0]):
+                result.widened += 1
+                several = [*map(self._analyse, search.wide.split(origin, [found.topics.rest()]))]
+            result.analysed += filter(_has_fault, several)
+            yield
+
+
+def _copies(one: AnalysedClass) -> Counter[tuple[int, Rewritten]]:
+    copies = Counter(one.class_outcome.arrivals)
+    copies[one.found.origin, Rewritten()] += 1
+    return copies
+
+
+def _has_fault(one: AnalysedClass) -> bool:
+    return bool(one.class_outcome.cycles or one.class_outcome.growth) or max(_copies(one).values()) > 1
+
+
+class _FamilySearch:
+    """The classes of a family. `narrow` stops where messages leave the core, and `wide` follows them into the trees."""
+
+    def __init__(self, relay: Relay, family: Family) -> None:
+        self._relay = relay
+        self._family = family
+        self._sets = Sets(relay.language)
+        self._exits = {relay.arcs[one.arc].tail for one in family.outward}
+        self._trees_rename = renames(relay, family.outward)
+
+    @cached_property
+    def wide(self) -> Classes:
+        return self._classes(Scope.of(self._relay, self._family.channels, self._family.longest_path))
+
+    @cached_property
+    def narrow(self) -> Classes:
+        family = self._family
+        # Subscriptions in the trees create the demand in the core.
+        if self._relay.asks:
+            return self.wide
+        scope = Scope.of(self._relay, [*family.core, *family.inward], family.longest_path)
+        # A port that only a source of the core feeds receives one copy, so it matters only if it forwards that copy.
+        fed = Counter(one.head for one in family.core)
+        needed = {one.arc for one in family.core if fed[one.tail] or fed[one.head] > 1}
+        scope.skip_dead_ends({one.arc for one in family.core} - needed)
+        return self._classes(scope)
+
+    def _classes(self, scope: Scope) -> Classes:
+        return Classes(self._relay, scope, self._sets)
+
+    def may_duplicate_in_trees(self, one: AnalysedClass) -> bool:
+        """Return whether the trees may have a duplicate that the narrow search does not report.
+
+        That needs two copies at a tree's root, which either has no subscriber or has them under different topics.
+        """
+        if self._relay.asks or not self._exits:
+            return False
+        names: dict[int, int] = defaultdict(int)
+        for (broker, topic), count in _copies(one).items():
+            if broker in self._exits:
+                names[broker] += 1
+                external = self._relay.topology.brokers[broker].external
+                if count > 1 and (external or not self.narrow.is_subscribed(one.found, broker, topic)):
+                    return True
+        return self._trees_rename and any(count > 1 for count in names.values())

@@ -1,0 +1,195 @@
+"""Encodes the message flow of a topic class for a solver, in a formula of near-linear size.
+
+This module unrolls hop counters and visited sets with its own rules, and shares no code with the graph engine. The
+solver then decides whether the hops contain a cycle and which places receive two copies.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Iterable, Iterator, Sequence
+from typing import NamedTuple, TypeAlias
+
+from momlint.analysers.bridged.classes import Rewritten, TopicClass
+from momlint.analysers.bridged.form import Arc, Relay
+from momlint.analysers.bridged.ports import Family
+from momlint.base.rendering import template
+
+Place: TypeAlias = tuple[int, Rewritten]
+Nodes: TypeAlias = tuple[int, ...]
+#: Pairs of origins and of places that each of those origins reaches.
+Claims: TypeAlias = tuple[tuple[Nodes, tuple[Nodes, ...]], ...]
+
+
+class _Memory(NamedTuple):
+    """What a message records for loop prevention."""
+
+    counters: tuple[int, ...]
+    visited: frozenset[str]
+
+
+class Flow(NamedTuple):
+    """A graph whose paths are the copies of a message. Classes that flow in the same way have equal values.
+
+    `sources` holds the predecessors of each node: first the origins, then the hops, then nodes that bundle hops.
+    `places` holds the hops that arrive at each place.
+    """
+
+    sources: tuple[Nodes, ...]
+    places: tuple[Nodes, ...]
+
+    def only(self, places: Iterable[int]) -> Flow:
+        """Return the subgraph of the hops to some places. A cycle in it is a cycle of the whole flow."""
+        last_hop = max(map(max, self.places), default=0)
+        nodes = [hop for place in places for hop in self.places[place]]
+        numbers = {node: number for number, node in enumerate(nodes)}
+        for node in nodes:
+            for one in self.sources[node]:
+                if one > last_hop and one not in numbers:
+                    numbers[one] = len(nodes)
+                    nodes.append(one)
+        return Flow(tuple(tuple(numbers[one] for one in self.sources[node] if one in numbers) for node in nodes), ())
+
+    def script(self, *, counting: bool) -> str:
+        """Return the SMT-LIB script for loops and, with `counting`, duplicates."""
+        return template("relay_flow.smt2.j2").render(**self._asdict(), counting=counting)
+
+    def delivery_script(self, claims: Claims) -> str:
+        """Return a script that has a model if a claim is false."""
+        return template("relay_delivery.smt2.j2").render(sources=self.sources, claims=claims)
+
+
+def named(letter: str, numbers: Iterable[int]) -> list[str]:
+    """Return the names of numbered Booleans."""
+    return [f"{letter}{number}" for number in numbers]
+
+
+def unroll(relay: Relay, found: TopicClass, starts: Sequence[Place]) -> tuple[Flow, list[Place], bool]:
+    """Return the flow of a class from `starts`, the places that it reaches, and whether its topic keeps growing."""
+    numbers: dict[tuple[Place, _Memory], int] = {}
+    untaken = [[*_hops(relay, found, start, _empty(relay))] for start in starts]
+    arriving: dict[int, dict[object, list[int]]] = defaultdict(dict)
+    places: dict[Place, list[int]] = defaultdict(list)
+    taken: list[tuple[int, object]] = []
+    waiting: list[tuple[int, object]] = [(node, None) for node in range(len(starts))]
+    grows = False
+    for node, barred in waiting:
+        hops, untaken[node] = untaken[node], [hop for hop in untaken[node] if hop[0] == barred]
+        for group, arc, place, memory in hops:
+            if group == barred or place in found.deep:
+                grows = grows or group != barred
+                continue
+            target = numbers.setdefault((place, memory), len(untaken))
+            if target == len(untaken):
+                untaken.append([*_hops(relay, found, place, memory)] if relay.guards[arc.head].passes_on else [])
+            came = _barred_after(relay, arc)
+            arriving[target].setdefault(came, []).append(len(starts) + len(taken))
+            places[place].append(len(starts) + len(taken))
+            taken.append((node, group))
+            waiting.append((target, came))
+    return Flow(_sources(len(starts), taken, arriving), tuple(map(tuple, places.values()))), [*places], grows
+
+
+def _sources(
+    starts: int, taken: Sequence[tuple[int, object]], arriving: dict[int, dict[object, list[int]]]
+) -> tuple[Nodes, ...]:
+    """Return the predecessors of each node. A hop follows the hops that arrive in other split-horizon groups."""
+    sources: list[Nodes] = [()] * (starts + len(taken))
+
+    def bundle(nodes: Nodes) -> Nodes:
+        if len(nodes) > 2:
+            sources.append(nodes)
+            return (len(sources) - 1,)
+        return nodes
+
+    def complements(groups: Sequence[Nodes]) -> tuple[Nodes, list[Nodes]]:
+        """Return nodes that stand for all the groups, and for each group nodes that stand for the others."""
+        if len(groups) == 1:
+            return groups[0], [()]
+        pairs = [groups[first : first + 2] for first in range(0, len(groups), 2)]
+        every, outside = complements([bundle(sum(pair, ())) for pair in pairs])
+        others: list[Nodes] = []
+        for pair, rest in zip(pairs, map(bundle, outside), strict=True):
+            others += [rest + pair[1], rest + pair[0]] if pair[1:] else [rest]
+        return every, others
+
+    preceding: dict[int, tuple[Nodes, dict[object, Nodes]]] = {node: ((node,), {}) for node in range(starts)}
+    for hop, (node, group) in enumerate(taken, starts):
+        if node not in preceding:
+            every, rests = complements([bundle(tuple(hops)) for hops in arriving[node].values()])
+            preceding[node] = every, dict(zip(arriving[node], rests, strict=True))
+        every, others = preceding[node]
+        sources[hop] = others.get(group, every)
+    return tuple(sources)
+
+
+def _empty(relay: Relay) -> _Memory:
+    return _Memory((0,) * relay.counters, frozenset())
+
+
+def _hops(
+    relay: Relay, found: TopicClass, place: Place, memory: _Memory
+) -> Iterator[tuple[object, Arc, Place, _Memory]]:
+    """Yield the hops from a place that only split horizon could block, each with its group."""
+    once = relay.guards[place[0]].once
+    first: dict[Place, int] = {}
+    for step in found.steps[place]:
+        arc = relay.arcs[step.arc]
+        there = arc.head, step.topic
+        if _is_spent(arc, memory) or (once and not arc.forgets and first.setdefault(there, step.arc) != step.arc):
+            continue
+        if (after := _cross(relay, arc, memory)) is not None:
+            yield _group(relay, arc), arc, there, after
+
+
+def _is_spent(arc: Arc, memory: _Memory) -> bool:
+    return arc.max_hops is not None and memory.counters[arc.counter] >= arc.max_hops
+
+
+def _cross(relay: Relay, arc: Arc, memory: _Memory) -> _Memory | None:
+    """Return a message's memory after it crosses an arc, or None if loop detection blocks it."""
+    if arc.unguarded or not (relay.most_hops or relay.remembers):
+        return _empty(relay) if arc.unguarded and arc.forgets else memory
+    identity = relay.identity[arc.tail]
+    visited = memory.visited if identity is None else memory.visited | {identity}
+    counters = (min(count + (number == arc.counter), relay.most_hops) for number, count in enumerate(memory.counters))
+    return None if relay.identity[arc.head] in visited else _Memory(tuple(counters), visited)
+
+
+def _group(relay: Relay, arc: Arc) -> object:
+    return arc.link if relay.guards[arc.tail].split == "link" else arc.connection
+
+
+def _barred_after(relay: Relay, arc: Arc) -> object:
+    connection, link = arc.came
+    split = relay.guards[arc.head].split
+    return connection if split == "connection" else link if split == "link" else None
+
+
+def trees_script(relay: Relay, families: Sequence[Family]) -> str:
+    """Return a script that has a model if a pruned channel can take part in a loop or create a duplicate."""
+    core = {port for family in families for one in family.core for port in (one.tail, one.head)}
+    edges: dict[frozenset[int], list[Arc]] = defaultdict(list)
+    for family in families:
+        for one in (*family.inward, *family.outward):
+            edges[frozenset((one.tail, one.head))].append(relay.arcs[one.arc])
+    names = named("e", range(len(edges)))
+    ports: dict[int, list[str]] = defaultdict(list)
+    for name, (ends, arcs) in zip(names, edges.items(), strict=True):
+        # An edge that returns or multiplies messages counts twice, which makes it a cycle.
+        for port in ends - core:
+            ports[port] += [name] * (1 + _is_cycle(relay, arcs))
+    return template("relay_trees.smt2.j2").render(edges=names, ports=ports.values())
+
+
+def _is_cycle(relay: Relay, arcs: Sequence[Arc]) -> bool:
+    if len({arc.tail for arc in arcs}) < len(arcs) or (relay.asks and any(arc.per_subscription for arc in arcs)):
+        return True
+    return len(arcs) == 2 and (_returns(relay, arcs[0], arcs[1]) or _returns(relay, arcs[1], arcs[0]))
+
+
+def _returns(relay: Relay, there: Arc, back: Arc) -> bool:
+    if _barred_after(relay, there) == _group(relay, back) or not relay.guards[there.head].passes_on:
+        return False
+    memory = _cross(relay, there, _empty(relay))
+    return memory is not None and not _is_spent(back, memory) and _cross(relay, back, memory) is not None

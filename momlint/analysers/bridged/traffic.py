@@ -1,0 +1,141 @@
+"""Lists the topic classes whose deliveries a repair must preserve."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from dataclasses import replace
+from functools import cached_property
+from typing import NamedTuple
+
+from momlint.analysers.bridged.classes import Classes, TopicClass
+from momlint.analysers.bridged.form import Relay
+from momlint.analysers.bridged.outcomes import Outcomes
+from momlint.analysers.bridged.patterns import Constrained
+from momlint.analysers.bridged.ports import Channel, Family
+from momlint.analysers.bridged.reduction import publishers
+from momlint.analysers.bridged.scope import Scope
+
+#: In a family with more channels than this, an edit is checked only where it applies, if that is sufficient.
+LOCAL_FROM = 60
+
+
+class Traffic(NamedTuple):
+    """A set of topics whose deliveries a repair must preserve.
+
+    `assumed` traffic is not declared, and all of its deliveries count.
+    """
+
+    found: TopicClass
+    assumed: bool = False
+
+
+class TrafficIndex:
+    """Finds the traffic on links. `spend` is told the steps of each new class, and may raise `TooLarge`.
+
+    External brokers are assumed to publish every topic. With `everywhere`, all brokers are.
+    """
+
+    def __init__(self, outcomes: Outcomes, spend: Callable[[int], None], *, everywhere: bool) -> None:
+        self._outcomes = outcomes
+        self._relay = outcomes.relay
+        self._unsubscribed = replace(outcomes.relay, wanted=())
+        self._spend = spend
+        self._everywhere = everywhere
+        self._traffic: list[Traffic] = []
+        self._users: dict[int, list[int]] = defaultdict(list)
+        self._loaded: set[object] = set()
+        self._is_local: dict[int, bool] = {}
+
+    def on(self, arcs: Iterable[int]) -> list[Traffic]:
+        """Return the topic sets that can cross any of these directed links."""
+        chosen = sorted(arcs)
+        if self._outcomes.reduction is None:
+            self._load(None, self._all())
+        else:
+            for arc in chosen:
+                for family, channel in self._channels[arc]:
+                    self._load_family(family, channel)
+        return [self._traffic[one] for one in sorted({one for arc in chosen for one in self._users[arc]})]
+
+    def _load(self, key: object, traffic: Iterator[Traffic]) -> None:
+        if key not in self._loaded:
+            # Finish the search first, so that a spent budget leaves no partial list.
+            for one in [*traffic]:
+                for arc in {step.arc for steps in one.found.steps.values() for step in steps}:
+                    self._users[arc].append(len(self._traffic))
+                self._traffic.append(one)
+            self._loaded.add(key)
+
+    def _all(self) -> Iterator[Traffic]:
+        yield from (Traffic(one.found) for one in self._outcomes.analysed)
+        yield from self._assumed(Scope(self._relay), self._undeclared(range(len(self._relay.outs))))
+
+    def _undeclared(self, brokers: Iterable[int]) -> list[int]:
+        return [one for one in brokers if self._everywhere or self._relay.topology.brokers[one].external]
+
+    def _assumed(self, scope: Scope, origins: Iterable[int]) -> Iterator[Traffic]:
+        classes = Classes(self._unsubscribed, scope, self._outcomes.classes.sets)
+        for origin in sorted(origins):
+            for found in classes.split(origin, [Constrained((), ())]):
+                self._charge(found)
+                yield Traffic(found, assumed=True)
+
+    def _charge(self, found: TopicClass) -> None:
+        # In a large topology, the steps of hubs dominate the cost of a class.
+        steps = 0 if self._outcomes.reduction is None else sum(map(len, found.steps.values()))
+        self._spend(len(found.steps) + steps)
+
+    @cached_property
+    def _channels(self) -> dict[int, list[tuple[Family, Channel | None]]]:
+        """Return the families of each arc, each with the arc's channel if that is outside the core."""
+        assert self._outcomes.reduction is not None
+        channels: dict[int, list[tuple[Family, Channel | None]]] = defaultdict(list)
+        for family in self._outcomes.reduction.families:
+            for position, one in enumerate(family.channels):
+                channels[one.arc].append((family, None if position < len(family.core) else one))
+        return channels
+
+    def _load_family(self, family: Family, channel: Channel | None) -> None:
+        key = id(family)
+        if key not in self._is_local:
+            self._is_local[key] = len(family.channels) > LOCAL_FROM and _is_memoryless(self._relay, family)
+        if not self._is_local[key]:
+            self._load(key, self._whole_family(family))
+        elif channel is None:
+            self._load(key, self._local(family, family.core))
+        else:
+            self._load(channel[:3], self._local(family, [channel]))
+
+    def _local(self, family: Family, channels: Sequence[Channel]) -> Iterator[Traffic]:
+        scope = Scope.of(self._relay, channels, family.longest_path)
+        yield from self._assumed(scope, {self._relay.arcs[one.arc].tail for one in channels})
+
+    def _whole_family(self, family: Family) -> Iterator[Traffic]:
+        relay = self._relay
+        scope = Scope.of(relay, family.channels, family.longest_path)
+        classes = Classes(relay, scope, self._outcomes.classes.sets)
+        tails = {relay.arcs[one.arc].tail for one in family.channels}
+        for origin in publishers(relay, tails):
+            for found in classes.of(origin):
+                self._charge(found)
+                yield Traffic(found)
+        yield from self._assumed(scope, self._undeclared(tails))
+
+
+def _is_memoryless(relay: Relay, family: Family) -> bool:
+    """Return whether a message's path through the core is independent of its path through the trees.
+
+    An edit then preserves all deliveries if it preserves those within the core, and those over each tree channel.
+    """
+    arcs = [(one, relay.arcs[one.arc]) for one in family.channels]
+    if relay.asks or any(arc.max_hops is not None for _, arc in arcs):
+        return False
+    brokers = {one.tail: arc.tail for one, arc in arcs} | {one.head: arc.head for one, arc in arcs}
+    identities = [relay.identity[one] for one in brokers.values() if relay.identity[one] is not None]
+    core, trees = arcs[: len(family.core)], arcs[len(family.core) :]
+    arriving = {(one.head, arc.connection) for one, arc in core}
+    leaving = {(one.tail, arc.connection) for one, arc in core}
+    return len(set(identities)) == len(identities) and not any(
+        (one.tail, arc.connection) in arriving or (one.head, arc.connection) in leaving for one, arc in trees
+    )

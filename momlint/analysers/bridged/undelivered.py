@@ -1,0 +1,173 @@
+"""Finds the messages that do not reach a subscription, and the changes that would deliver them."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass
+from itertools import islice
+
+from momlint.analysers.bridged.classes import Classes, Rewritten
+from momlint.analysers.bridged.coverage import Coverage, members_of
+from momlint.analysers.bridged.form import Need, Relay
+from momlint.analysers.bridged.graph import compute_outcome
+from momlint.analysers.bridged.last_hop import LastHop
+from momlint.analysers.bridged.outcomes import AnalysedClass, Outcomes
+from momlint.analysers.bridged.patterns import Constrained, Tokens, whole
+from momlint.analysers.bridged.prefixes import PrefixIndex, prefix_of
+from momlint.analysers.bridged.repairs import Change, RepairSearch
+from momlint.analysers.bridged.scope import Scope
+from momlint.base.errors import ReplayError
+
+#: The cause is searched for this many messages. The rest are reported at the subscription.
+MAX_CLASSES = 200
+#: In a reduced topology, the cause is searched for about this many pairs of a message and a subscription.
+_MAX_PAIRS = 20_000
+#: Up to this `Outcomes.size`, the unreduced search explains a missing delivery, because it compares all publishers.
+UNREDUCED_UP_TO = 150_000
+
+
+@dataclass
+class Missing:
+    """An undelivered message. `changes` would deliver it, and is None if no path was found.
+
+    `others` is the bit set of further sources that miss the subscription, whose cause was not searched.
+    """
+
+    source: int
+    topic: Tokens
+    need: Need
+    changes: tuple[Change, ...] | None
+    is_known: bool = True
+    others: int = 0
+
+
+def missing(outcomes: Outcomes) -> Iterator[Missing]:
+    """Yield the undelivered messages, ordered by subscription and then by publication. Raises `ReplayError`."""
+    relay = outcomes.relay
+    if not relay.wanted or not outcomes.origins:
+        return
+    if outcomes.coverage is not None:
+        lacking = [*_from_coverage(outcomes, outcomes.coverage)]
+        order = [(one.source, one.topic) for several in lacking for one in several]
+    else:
+        needs, analysed = _unproved(outcomes)
+        lacking = [several for need in needs if (several := _from_classes(outcomes, need, analysed))]
+        order = [(one.found.origin, one.found.example) for one in analysed]
+    if lacking and outcomes.reduction is not None and outcomes.size <= UNREDUCED_UP_TO:
+        yield from missing(outcomes.unreduced)
+        return
+    _add_changes(outcomes, lacking, order)
+    for several in lacking:
+        if several[0].is_known:
+            yield from several
+        else:
+            # Of the possible publishers, report the one that needs the fewest changes.
+            yield min(several, key=lambda one: 99 if one.changes is None else len(one.changes))
+
+
+def _add_changes(outcomes: Outcomes, lacking: Sequence[list[Missing]], order: Sequence[tuple[int, Tokens]]) -> None:
+    relay = outcomes.relay
+    by_message: dict[tuple[int, Tokens], list[Missing]] = defaultdict(list)
+    for one in (one for several in lacking for one in several if one.source >= 0):
+        by_message[one.source, one.topic].append(one)
+    if not by_message:
+        return
+    search = RepairSearch(relay, outcomes.classes.sets, skips_leaves=outcomes.reduction is not None)
+    for source, topic in [one for one in dict.fromkeys(order) if one in by_message][:MAX_CLASSES]:
+        changes = search.run(source, topic, [one.need for one in by_message[source, topic]])
+        for one in by_message[source, topic]:
+            one.changes = changes.get(one.need)
+            if one.changes == ():
+                what, where = f"`{relay.language.text(topic)}` from `{relay.names[source]}`", one.need.broker
+                raise ReplayError(f"{what} was reported as undelivered, but reaches `{relay.names[where]}` on replay")
+
+
+def _accepts_local(outcomes: Outcomes, need: Need) -> bool:
+    """Return whether publishers at the subscription's own broker satisfy it.
+
+    If any broker may publish any topic, they satisfy a queue binding, but not a declared subscription.
+    """
+    return need.local or len(outcomes.origins) == 1 or not outcomes.relay.publishes_anything
+
+
+def _is_published_locally(outcomes: Outcomes, need: Need) -> bool:
+    relay = outcomes.relay
+    if relay.topology.brokers[need.broker].external or not _accepts_local(outcomes, need):
+        return False
+    pairs = ((need.pattern, one.pattern) for one in relay.published_at.get(need.broker, ()))
+    both = (Constrained(tuple(whole(one) for one in pair if one is not None), ()) for pair in pairs)
+    return any(outcomes.classes.sets.example(topics) is not None for topics in both)
+
+
+def _unproved(outcomes: Outcomes) -> tuple[Sequence[Need], Sequence[AnalysedClass]]:
+    """Return the subscriptions that may miss messages, and the classes that decide whether they do."""
+    relay = outcomes.relay
+    if not relay.publishes_anything:
+        return relay.wanted, outcomes.unreduced.analysed
+    needs = [need for need in relay.wanted if not _is_published_locally(outcomes, need)]
+    if outcomes.reduction is None or not needs:
+        return needs, outcomes.analysed
+    last_hop = LastHop(relay, outcomes.classes.sets, outcomes.cross_check)
+    unproved = [need for need in needs if not last_hop.delivers(need)]
+    outcomes.applied["last hop"] += len(needs) - len(unproved)
+    return unproved, [*_nearby_classes(outcomes, unproved, last_hop)] if unproved else []
+
+
+def _nearby_classes(outcomes: Outcomes, needs: Sequence[Need], last_hop: LastHop) -> Iterator[AnalysedClass]:
+    """Yield the classes of the subscribers' neighbours, and of the first origin, that could serve the subscriptions.
+
+    If a message arrives from any broker, it also arrives from the last broker on its path that is not external.
+    """
+    relay = outcomes.relay
+    wanted: dict[int, PrefixIndex] = defaultdict(PrefixIndex)
+    for need in needs:
+        for origin, prefix in [*last_hop.sources(need), (outcomes.origins[0], None)]:
+            wanted[origin].add(prefix_of(relay.as_called(need, origin).pattern) if prefix is None else prefix, origin)
+    classes = Classes(relay, _scope(relay), outcomes.classes.sets)
+    for origin, index in sorted(wanted.items()):
+        for found in classes.split(origin, [Constrained((), ())], index.along):
+            if found.steps:
+                outcome = compute_outcome(relay, found)
+                outcomes.cross_check.outcome(relay, found, outcome)
+                yield AnalysedClass(found, outcome)
+
+
+def _scope(relay: Relay) -> Scope:
+    scope = Scope(relay)
+    scope.skip_dead_ends(() if relay.asks else range(len(relay.arcs)))
+    return scope
+
+
+def _from_classes(outcomes: Outcomes, need: Need, analysed: Sequence[AnalysedClass]) -> list[Missing]:
+    relay, is_known = outcomes.relay, not outcomes.relay.publishes_anything
+    served = _is_published_locally(outcomes, need)
+    absent = []
+    for one in analysed:
+        origin = one.found.origin
+        if origin == need.broker:
+            continue
+        if outcomes.arrives(one, need):
+            if not is_known:
+                return []
+            served = True
+        elif outcomes.classes.meets(one.found, Rewritten(), relay.as_called(need, origin)):
+            absent.append(Missing(origin, one.found.example, need, None, is_known))
+    return absent if absent or served else [Missing(-1, (), need, None, is_known=False)]
+
+
+def _from_coverage(outcomes: Outcomes, coverage: Coverage) -> Iterator[list[Missing]]:
+    gaps = [gap for several in coverage.gaps.values() for gap in several]
+    kinds = len({(gap.origins, id(gap.examples)) for gap in gaps})
+    listed = max(1, min(_MAX_PAIRS // max(1, len(gaps)), MAX_CLASSES // max(1, kinds)))
+    for number, need in enumerate(outcomes.relay.wanted):
+        absent: list[Missing] = []
+        for origins, examples in coverage.gaps.get(number, ()):
+            for source in islice(members_of(origins), listed):
+                topic = next(topic for some, topic in examples if some >> source & 1)
+                absent.append(Missing(source, topic, need, None))
+            absent[-1].others = origins & (-2 << absent[-1].source)
+        if absent:
+            yield sorted(absent, key=lambda one: outcomes.rank[one.source])
+        elif need not in coverage.served and not _is_published_locally(outcomes, need):
+            yield [Missing(-1, (), need, None, is_known=False)]

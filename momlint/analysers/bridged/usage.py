@@ -1,0 +1,130 @@
+"""Records which link filters the published topics use."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from functools import cached_property
+
+from momlint.analysers.bridged.classes import Rewritten, TopicClass
+from momlint.analysers.bridged.form import Need
+from momlint.analysers.bridged.outcomes import Outcomes
+from momlint.analysers.bridged.patterns import Constrained, Constraint, Pattern, Tokens, whole
+from momlint.analysers.bridged.prefixes import PrefixIndex, overlap, prefix_of
+
+
+class Usage:
+    """Answers questions about the use of filters. A filter is an arc and a position in its entries."""
+
+    def __init__(self, outcomes: Outcomes) -> None:
+        self._outcomes = outcomes
+        self._relay = outcomes.relay
+        self._sets = outcomes.classes.sets
+        #: Whether every filter that is not shadowed is used, so that no class is needed.
+        self._is_open = outcomes.reduction is not None and (outcomes.relay.publishes_anything or not outcomes.whole)
+        self._shadows: dict[tuple[Pattern | None, ...], dict[int, int]] = {}
+
+    @cached_property
+    def _classes(self) -> list[TopicClass]:
+        if self._is_open:
+            return []
+        coverage = self._outcomes.coverage
+        return [one.found for one in self._outcomes.unreduced.analysed] if coverage is None else coverage.classes
+
+    @cached_property
+    def _arrivals(self) -> dict[int, list[tuple[TopicClass, Rewritten]]]:
+        arrivals = defaultdict(list)
+        for found in self._classes:
+            for broker, topic in found.steps:
+                arrivals[broker].append((found, topic))
+        return arrivals
+
+    @cached_property
+    def _used(self) -> set[tuple[int, int]]:
+        steps = (several for found in self._classes for several in (*found.steps.values(), *found.unasked.values()))
+        return {step[:2] for several in steps for step in several}
+
+    def unused(self, arc: int) -> list[int]:
+        """Return the filters of an arc that forward nothing. Deny entries may be among them."""
+        if self._is_open:
+            return [*self.shadows(arc)]
+        unused = [one for one in range(len(self._relay.arcs[arc].entries)) if (arc, one) not in self._used]
+        coverage = self._outcomes.coverage
+        if unused and coverage is not None and arc in coverage.scope.shortened:
+            # The search did not follow the topics that end at the receiver.
+            tail, entries = self._relay.arcs[arc].tail, self._relay.arcs[arc].entries
+            return [
+                one for one in unused if one in self.shadows(arc) or not self.matches_any(tail, entries[one].pattern)
+            ]
+        return unused
+
+    def has_messages(self, broker: int) -> bool:
+        """Return whether any message is published at a broker or reaches it."""
+        publishes = broker in self._relay.published_at and not self._relay.topology.brokers[broker].external
+        return publishes or bool(self._arrivals[broker])
+
+    def matches_any(self, broker: int, pattern: Pattern | None) -> bool:
+        """Return whether a filter matches the example of any class at a broker, or may match a shared class."""
+        if self._outcomes.coverage is not None:
+            return any(overlap(prefix_of(pattern), found.prefix(topic)) for found, topic in self._arrivals[broker])
+        topics = (found.called(topic) for found, topic in self._arrivals[broker])
+        return pattern is None or any(self._sets.matches(whole(pattern), topic) for topic in topics)
+
+    def shadows(self, arc: int) -> dict[int, int]:
+        """Map each filter that earlier ones cover completely to the first of them."""
+        patterns = tuple(entry.pattern for entry in self._relay.arcs[arc].entries)
+        if patterns not in self._shadows:
+            self._shadows[patterns] = self._find_shadows([one for one in patterns if one is not None])
+        return self._shadows[patterns]
+
+    def _find_shadows(self, patterns: list[Pattern]) -> dict[int, int]:
+        shadows = {}
+        index = PrefixIndex()
+        for position, pattern in enumerate(patterns):
+            earlier = {one: whole(patterns[one]) for one in index.along(prefix_of(pattern))}
+            index.add(prefix_of(pattern), position)
+            if earlier and self._is_covered(whole(pattern), tuple(earlier.values())):
+                for one, other in earlier.items():
+                    if self._sets.example(Constrained((whole(pattern), other), ())) is not None:
+                        shadows[position] = one
+                        break
+        return shadows
+
+    def _is_covered(self, own: Constraint, others: tuple[Constraint, ...]) -> bool:
+        # One topic usually shows that a filter is not covered, and costs less than the exact search.
+        topic = tuple(item.token or "x" for item in own.pattern.items)
+        if topic and self._sets.contains(Constrained((own,), others), topic):
+            return False
+        return self._sets.example(Constrained((own,), others)) is None
+
+    @cached_property
+    def _stripped(self) -> dict[tuple[int, int, Tokens], list[TopicClass]]:
+        """Map each filter that strips a prefix, with an incoming example topic, to the classes that pass it."""
+        passing = defaultdict(list)
+        for found in self._classes:
+            for (_, topic), several in found.steps.items():
+                for step in several:
+                    if self._relay.arcs[step.arc].entries[step.entry].strip:
+                        passing[step.arc, step.entry, found.called(topic)].append(found)
+        return passing
+
+    def publications(self, arc: int, position: int, topic: Tokens) -> list[Need] | None:
+        """Return the declared topics that pass a prefix-stripping filter as `topic`, or None if nothing does."""
+        if self._is_open:
+            return [] if self._outcomes.classes.scope.first_match(arc, topic, self._sets) == position else None
+        passing = self._stripped.get((arc, position, topic))
+        if passing is None:
+            return None
+        needs = ((found, need) for found in passing for need in self._declared.get(found.example, ()))
+        return [
+            need
+            for found, need in needs
+            if need.broker == found.origin or (found.origin < 0 and found.steps.get((need.broker, Rewritten())))
+        ]
+
+    @cached_property
+    def _declared(self) -> dict[Tokens, list[Need]]:
+        topics = defaultdict(list)
+        for need in self._relay.published:
+            if need.pattern is not None and need.pattern.is_topic:
+                topics[prefix_of(need.pattern)].append(need)
+        return topics

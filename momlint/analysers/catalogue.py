@@ -1,0 +1,162 @@
+"""Loads the rule definitions in ``rules/`` and finds the check that implements each rule.
+
+Each rule is a file ``rules/<family>/<CODE>-<id>.yaml``. The path gives its code, id and category, so ``--select`` only
+needs to list directories. The content is read on demand.
+"""
+
+from __future__ import annotations
+
+import importlib
+from collections.abc import Callable, Iterator, Mapping
+from functools import cache, lru_cache
+from typing import TYPE_CHECKING, Any
+
+from momlint.base import resources
+from momlint.base.errors import InternalError
+from momlint.base.records import dataclass
+from momlint.findings import Severity
+
+if TYPE_CHECKING:
+    from momlint.findings import Draft
+
+#: Rule categories that are loaded only if the topology has one of these sections. `recovery` includes
+#: ``routing.tables``, because conflicting routes (MOM404) can also occur there.
+SECTIONS_OF_FAMILY = {"recovery": ("failures", "routing.tables"), "spec": ("specs",)}
+
+#: The base URL of the rule pages, without a trailing slash. If it is empty, findings have no ``url`` and refer to
+#: ``momlint explain``.
+DOCUMENTATION = ""
+
+#: The prefix of a rule's `mend` text if ``momlint fix`` has no automatic fix for it.
+NO_FIX_PREFIX = "No automatic fix: "
+
+#: A check takes its analyser's context and yields draft findings.
+Check = Callable[[Any], "Iterator[Draft]"]
+
+
+@dataclass(frozen=True, slots=True)
+class RuleName:
+    """The code, id and category of a rule, taken from its file path."""
+
+    code: str
+    id: str
+    family: str
+
+    @property
+    def url(self) -> str:
+        """Return the URL of the rule's page, or an empty string if there is no documentation URL."""
+        return f"{DOCUMENTATION}/{self.code}/" if DOCUMENTATION else ""
+
+    def load(self) -> Rule:
+        """Load the full rule definition. Raises `InternalError` if the file is invalid."""
+        return _load(self)
+
+    def check(self, checks: str) -> Check:
+        """Import and return the rule's ``find`` function from the package `checks`."""
+        return _check(checks, self.id)
+
+
+@dataclass(frozen=True, slots=True)
+class Rule:
+    """A full rule definition.
+
+    `bad` and `good` are example inputs, or empty, and `file` is their file name. `yields_to` maps the codes of
+    superseding rules to the kinds of subject (`momlint.findings.Subject`) for which they supersede this one. `mend`
+    describes what ``momlint fix`` does, or why it does nothing. It is empty for custom rules.
+    """
+
+    code: str
+    id: str
+    family: str
+    title: str
+    severity: Severity
+    since: str
+    why: str
+    remedy: str
+    bad: str
+    good: str
+    url: str
+    yields_to: Mapping[str, frozenset[str]]
+    file: str = "estate.yaml"
+    mend: str = ""
+
+    @property
+    def is_fixable(self) -> bool:
+        """Return whether ``momlint fix`` can fix at least some findings of this rule."""
+        return bool(self.mend) and not self.mend.startswith(NO_FIX_PREFIX)
+
+
+@cache
+def _check(checks: str, identifier: str) -> Check:
+    check: Check = importlib.import_module(f"{checks}.find_{identifier.replace('-', '_')}").find
+    return check
+
+
+@cache
+def rule_names() -> tuple[RuleName, ...]:
+    """Return the names of all built-in rules, sorted by code."""
+    found = []
+    for path in resources.names("rules", ".yaml"):
+        family, _, name = path.removesuffix(".yaml").rpartition("/")
+        code, _, identifier = name.partition("-")
+        found.append(RuleName(code, identifier, family))
+    return tuple(sorted(found, key=lambda rule: rule.code))
+
+
+@cache
+def rule_name(code: str) -> RuleName:
+    """Return the name of the rule with this code. Raises `InternalError` if there is none."""
+    for name in rule_names():
+        if name.code == code:
+            return name
+    raise InternalError(f"there is no rule {code}")
+
+
+@cache
+def _load(name: RuleName) -> Rule:
+    import yaml
+
+    path = f"{name.family}/{name.code}-{name.id}.yaml"
+    text = resources.read_text("rules", path)
+    loader = getattr(yaml, "CSafeLoader", yaml.SafeLoader)
+    data: dict[str, Any] = yaml.load(text, Loader=loader)
+    try:
+        return Rule(
+            code=data["code"],
+            id=data["id"],
+            family=name.family,
+            title=data["title"],
+            severity=Severity(data["severity"]),
+            since=data["since"],
+            why=data["why"].strip(),
+            remedy=data["remedy"].strip(),
+            bad=data.get("bad", ""),
+            good=data.get("good", ""),
+            url=name.url,
+            yields_to={code: frozenset(kinds) for code, kinds in data.get("yields_to", {}).items()},
+            file=data.get("file", "estate.yaml"),
+            mend=data["mend"].strip(),
+        )
+    except (AttributeError, KeyError, ValueError, TypeError) as error:
+        raise InternalError(f"rules/{path} is not a valid rule file: {error!r}") from error
+
+
+def load_rules() -> tuple[Rule, ...]:
+    """Load all built-in rules, sorted by code."""
+    return tuple(name.load() for name in rule_names())
+
+
+def yields_to(code: str) -> Mapping[str, frozenset[str]]:
+    """Return the rules that supersede the rule `code` (see `Rule.yields_to`)."""
+    return rule_name(code).load().yields_to
+
+
+@lru_cache(1 << 12)  # called for every rule and file, with few distinct options
+def is_selected(code: str, select: tuple[str, ...], ignore: tuple[str, ...]) -> bool:
+    """Return whether `code` is enabled by ``--select`` and ``--ignore``. An empty selection means all rules.
+
+    The longer prefix wins, so ``--ignore MOM3 --select MOM302`` keeps MOM302. ``--ignore`` wins a tie.
+    """
+    chosen = max((len(prefix) for prefix in select if code.startswith(prefix)), default=0 if select else 1)
+    dropped = max((len(prefix) for prefix in ignore if code.startswith(prefix)), default=0)
+    return chosen > dropped

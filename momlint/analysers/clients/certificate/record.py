@@ -1,0 +1,96 @@
+"""Writes and verifies the certificate record of a `pubsub` section, which holds one invariant per property."""
+
+from __future__ import annotations
+
+import json
+import reprlib
+from collections.abc import Mapping, Sequence
+from typing import TYPE_CHECKING, Any, NamedTuple
+
+from momlint.analysers.clients.certificate.check import violation
+from momlint.analysers.clients.certificate.invariant import Excluded, Invariant
+from momlint.analysers.clients.compiled import Question, TooLarge, compile_question
+
+if TYPE_CHECKING:
+    from momlint.analysers.clients.form import Clients, Property
+    from momlint.solving.limits import SolverLimits
+
+
+class Unproved(Exception):
+    """A certificate record does not prove its claim. The message gives the reason."""
+
+
+class Proved(NamedTuple):
+    """A proved property's title and a description of its invariant."""
+
+    title: str
+    words: tuple[str, ...]
+
+
+class Verified(NamedTuple):
+    """The properties that a record proves. If `exact`, they hold only for the declared numbers of clients."""
+
+    properties: tuple[Proved, ...]
+    exact: bool
+
+
+def record(head: Mapping[str, Any], proofs: Sequence[tuple[Property, Invariant, Sequence[str]]]) -> str:
+    """Return a section's record as one JSON line. `head` names the files and `proofs` holds the invariants."""
+    properties = [
+        {
+            "never": list(asked.texts),
+            "excluded": [[f"{one.world:x}", *(f"{mask:x}" for mask in one.clients)] for one in invariant],
+            "words": list(words),
+        }
+        for asked, invariant, words in proofs
+    ]
+    return json.dumps({"discipline": "pubsub", **head, "properties": properties}, ensure_ascii=True)
+
+
+def check_record(form: Clients, data: Mapping[str, Any], limits: SolverLimits) -> Verified:
+    """Verify a record against the clients. Raises `Unproved` if it is invalid, and `GaveUp` at a solver limit."""
+    claimed = data.get("properties")
+    if not isinstance(claimed, list) or len(claimed) != len(form.properties):
+        raise Unproved("the certificate does not cover every property")
+    shown = []
+    for asked, claim in zip(form.properties, claimed, strict=True):
+        if not isinstance(claim, dict) or claim.get("never") != list(asked.texts):
+            raise Unproved(f"the certificate does not cover {asked.title}")
+        try:
+            model = compile_question(form, Question(asked.never))
+        except TooLarge as error:
+            raise Unproved(f"{asked.title}: {error}") from error
+        invariant = _invariant(claim.get("excluded"), len(model.worlds), len(model.states))
+        fault = violation(model, invariant, limits)
+        if fault is not None:
+            raise Unproved(f"{asked.title}: the invariant is not a proof: {fault}")
+        words = claim.get("words")
+        if not isinstance(words, list) or not all(isinstance(one, str) for one in words):
+            raise Unproved(f"{asked.title}: the `words` field is missing or invalid")
+        shown.append(Proved(asked.title, tuple(words)))
+    return Verified(tuple(shown), form.exact)
+
+
+def _invariant(data: object, worlds: int, states: int) -> Invariant:
+    """Parse an invariant written by `record`. Raises `Unproved` if it is malformed."""
+    if not isinstance(data, list):
+        raise Unproved("the `excluded` field is missing or invalid")
+    found = []
+    for entry in data:
+        if not isinstance(entry, list) or len(entry) < 2:
+            raise Unproved(f"{reprlib.repr(entry)} excludes nothing")
+        clients = tuple(_mask(one, states) for one in entry[1:])
+        found.append(Excluded(_mask(entry[0], worlds), clients))
+    return tuple(found)
+
+
+def _mask(text: object, size: int) -> int:
+    if not isinstance(text, str) or len(text) > size // 4 + 1:
+        raise Unproved(f"{reprlib.repr(text)} is not a set of states")
+    try:
+        mask = int(text, 16)
+    except ValueError:
+        raise Unproved(f"{reprlib.repr(text)} is not a set of states") from None
+    if not 0 <= mask < 1 << size:
+        raise Unproved(f"{reprlib.repr(text)} contains unknown states")
+    return mask

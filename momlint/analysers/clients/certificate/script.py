@@ -1,0 +1,126 @@
+"""Renders proof obligations as SMT-LIB text. jinja2 is imported on first use."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Sequence
+from typing import NamedTuple
+
+import numpy as np
+from numpy.typing import NDArray
+
+from momlint.base.rendering import template
+
+Bits = NDArray[np.bool_]
+
+
+class Named(NamedTuple):
+    """A condition that the solver must rule out: a named Boolean that implies one of several conjunctions."""
+
+    name: str
+    what: str
+    ways: tuple[tuple[str, ...], ...]
+
+
+class Sets:
+    """The sets of broker or client states in a solver script, with equivalent states merged into classes.
+
+    `classes` is the number of classes. `members` lists the classes in each set.
+    """
+
+    def __init__(self) -> None:
+        self.number: dict[bytes, int] = {}
+        self.members: list[list[int]] = []
+        self.classes = 1
+
+    def classify(self, sets: Iterable[Bits]) -> None:
+        """Number the sets of states, and merge the states that belong to exactly the same sets."""
+        kept: list[Bits] = []
+        for one in sets:
+            if self.number.setdefault(one.tobytes(), len(kept)) == len(kept):
+                kept.append(one)
+        kinds: dict[bytes, int] = {}
+        columns = np.array(kept, bool).T if kept else np.zeros((1, 0), bool)
+        label = [kinds.setdefault(np.packbits(column).tobytes(), len(kinds)) for column in columns]
+        self.classes = max(1, len(kinds))
+        self.members = [sorted({label[int(state)] for state in np.flatnonzero(one)}) for one in kept]
+
+    @property
+    def width(self) -> int:
+        """Return the number of bits needed to number the groups of equivalent states."""
+        return (self.classes - 1).bit_length()
+
+    def is_everything(self, number: int) -> bool:
+        """Return whether a set contains every state."""
+        return len(self.members[number]) == self.classes
+
+
+class Script:
+    """The data for a solver script that checks an invariant for a fixed number of clients.
+
+    `excluded` holds the conjunctions that the invariant forbids.
+    """
+
+    def __init__(self, clients: int) -> None:
+        self.clients = clients
+        self.worlds = Sets()
+        self.states = Sets()
+        self.excluded: list[tuple[str, ...]] = []
+        self.obligations: list[Named] = []
+        #: The name of each set in use, keyed by (client or -1 for the global state, set number).
+        self.used: dict[tuple[int, int], str] = {}
+
+    def literals(self, world: Bits, clients: Sequence[Bits]) -> tuple[str, ...]:
+        """Return the solver symbols that constrain the broker and client states, omitting those that allow all."""
+        found = []
+        number = self.worlds.number[world.tobytes()]
+        if not self.worlds.is_everything(number):
+            found.append(self.used.setdefault((-1, number), f"w{number}"))
+        for client, one in enumerate(clients):
+            number = self.states.number[one.tobytes()]
+            if not self.states.is_everything(number):
+                found.append(self.used.setdefault((client, number), f"c{client}s{number}"))
+        return tuple(found)
+
+    def oblige(self, name: str, what: str, ways: Sequence[tuple[str, ...]]) -> None:
+        """Add a condition that the solver must rule out, given as alternative conjunctions."""
+        self.obligations.append(Named(name, what, tuple(dict.fromkeys(ways))))
+
+    # -- for the template
+
+    @property
+    def variables(self) -> list[tuple[str, str, Sets]]:
+        """Describe the solver variables that encode the state of the broker and of each client.
+
+        Each item holds the name prefix for bits, the name prefix for classes, and the state sets.
+        """
+        return [
+            ("g", "gs", self.worlds),
+            *((f"l{client}b", f"l{client}s", self.states) for client in range(self.clients)),
+        ]
+
+    @property
+    def named_sets(self) -> list[tuple[str, list[str]]]:
+        """Return the name of each set of states in the script, with the groups of equivalent states in it."""
+        found = []
+        for (client, number), name in self.used.items():
+            sets, prefix = (self.worlds, "gs") if client < 0 else (self.states, f"l{client}s")
+            found.append((name, [f"{prefix}{one}" for one in sets.members[number]]))
+        return found
+
+
+def number_of(prefix: str, number: int, width: int) -> str:
+    """Encode a number as a term over bits, such as ``(and g0 (not g1))``."""
+    bits = [f"{prefix}{bit}" if number >> bit & 1 else f"(not {prefix}{bit})" for bit in range(width)]
+    return bits[0] if len(bits) == 1 else f"(and {' '.join(bits)})" if bits else "true"
+
+
+def term(word: str, terms: Sequence[str]) -> str:
+    """Combine any number of terms with ``and`` or ``or``."""
+    if not terms:
+        return "true" if word == "and" else "false"
+    return terms[0] if len(terms) == 1 else f"({word} {' '.join(terms)})"
+
+
+def render(script: Script) -> str:
+    """Render a script as SMT-LIB text."""
+    return template("clients.smt2.j2").render(s=script, number_of=number_of, term=term)

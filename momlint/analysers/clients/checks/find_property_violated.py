@@ -1,0 +1,58 @@
+"""Reports MOM851: a client property can be violated. The trace is the shortest one with the fewest clients."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import TYPE_CHECKING
+
+from momlint.base.phrasing import counted, joined
+from momlint.findings import Draft, Place, RelatedDraft, Witness
+
+if TYPE_CHECKING:
+    from momlint.analysers.clients.queries import ClientQueries, ReplayedTrace
+
+
+def find(queries: ClientQueries) -> Iterator[Draft]:
+    """Yield a finding for each violated property."""
+    for number, asked in enumerate(queries.form.properties):
+        answer, replayed = queries.property(number)
+        if answer.trace is None or replayed is None:
+            continue
+        clients, steps = len(replayed.clients), len(replayed.lines)
+        how = f"after {counted(steps, 'step')}" if steps else "from the start"
+        yield Draft(
+            "MOM851",
+            asked.place,
+            f"{asked.title} fails with {counted(clients, 'client')}, {how}",
+            help="follow the trace; then change a step, its `if`, or how the broker delivers messages",
+            witness=Witness(clients=replayed.clients, trace=replayed.lines),
+            related=_taken(queries, replayed),
+            label="a client can reach this state"
+            if len(asked.never) == 1
+            else "clients can be in these states at once",
+            data={"property": asked.name, "clients": clients, "steps": steps},
+            steps=_lines(queries, replayed, asked.place),
+        )
+
+
+def _lines(queries: ClientQueries, replayed: ReplayedTrace, otherwise: Place) -> tuple[RelatedDraft, ...]:
+    """Return a source location for each line of a counterexample trace.
+
+    A line points to its first client step, or to `otherwise` if only a broker worker acts.
+    """
+    places: dict[int, Place] = {}
+    for (role, step), lines in replayed.taken.items():
+        for line in lines:
+            places.setdefault(line, queries.form.roles[role].steps[step].place)
+    return tuple(RelatedDraft(places.get(number, otherwise), line) for number, line in enumerate(replayed.lines, 1))
+
+
+def _taken(queries: ClientQueries, replayed: ReplayedTrace) -> tuple[RelatedDraft, ...]:
+    """Return the source locations of the trace's steps, in order of first use."""
+    return tuple(
+        RelatedDraft(
+            queries.form.roles[role].steps[step].place,
+            f"line{'s' * (len(lines) > 1)} {joined([str(line) for line in lines])} of the trace",
+        )
+        for (role, step), lines in replayed.taken.items()
+    )

@@ -1,0 +1,60 @@
+"""Reports MOM852: a property holds only because no client ever satisfies one of its subformulas."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import TYPE_CHECKING
+
+from momlint.analysers.clients.form import All, Formula, Negation, Property, atoms
+from momlint.findings import Draft
+
+if TYPE_CHECKING:
+    from momlint.analysers.clients.queries import ClientQueries
+
+#: These predicates describe faults. They should never be true, so they do not make a property vacuous.
+_FAULTS = frozenset(("late", "twice", "missed"))
+
+
+def find(queries: ClientQueries) -> Iterator[Draft]:
+    """Yield a finding for each vacuous property, naming the first subformula that no client satisfies."""
+    for number, asked in enumerate(queries.form.properties):
+        answer, _ = queries.property(number)
+        if not answer.holds:
+            continue
+        found = _never_true(queries, asked)
+        if found is not None:
+            yield Draft(
+                "MOM852",
+                asked.place,
+                f"{asked.title} holds vacuously: no client ever satisfies {found}",
+                help="correct the formula, or add a step that makes it true",
+                label="trivially true",
+                data={"property": asked.name},
+            )
+
+
+def _never_true(queries: ClientQueries, asked: Property) -> str | None:
+    """Return the text of a subformula that no client ever satisfies, or None."""
+    if len(asked.never) > 1:
+        for text, formula in zip(asked.texts, asked.never, strict=True):
+            if queries.reachable(formula) is False:
+                return f"`{text}`"
+    for text, formula in zip(asked.texts, asked.never, strict=True):
+        for part in formula.parts if isinstance(formula, All) else ():
+            if not _is_fault(part) and queries.reachable(part) is False:
+                return _written(text, part)
+    return None
+
+
+def _is_fault(part: Formula) -> bool:
+    return any(atom.kind in _FAULTS for atom in atoms(part))
+
+
+def _written(text: str, part: Formula) -> str:
+    """Return the source text of a subformula without its enclosing brackets."""
+    places = [(atom.start, atom.end) for atom in atoms(part)]
+    if not places:
+        return "a part of it"
+    start, end = min(places)[0], max(end for _, end in places)
+    written = text[start:end]
+    return f"`not {written}`" if isinstance(part, Negation) and len(places) == 1 else f"`{written}`"

@@ -1,0 +1,614 @@
+"""Compiles a client model and one query into numbered broker states, client states and transitions.
+
+A configuration is a global state plus a local state per client. The global state holds each worker's message and each
+topic's retained message. A local state holds the client's role, state, connection, subscriptions, queue, history flags
+and pending deliveries.
+
+A *transition* maps the global state, the acting client's state and the other clients' states independently. Each case
+of a step is therefore a separate transition, and the preimage of a product of sets is again a product.
+
+Three reductions shrink the model without changing the length of any trace:
+
+* history is tracked only if the query or a guard uses it;
+* equivalent messages are merged (`merge_messages`);
+* indistinguishable local states are merged (`merge_states`, the coarsest congruence).
+
+Idle workers are interchangeable, so the first idle worker takes each published message.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Sequence
+from dataclasses import dataclass
+from typing import Final, NamedTuple, TypeVar
+
+import numpy as np
+from numpy.typing import NDArray
+
+from momlint.analysers.clients.form import (
+    All,
+    Any,
+    Atom,
+    Clients,
+    Constant,
+    Formula,
+    Kind,
+    Move,
+    Negation,
+    Step,
+    atoms,
+)
+
+Ints = NDArray[np.int32]
+T = TypeVar("T")
+#: Marks a state in which a transition is disabled.
+NONE: Final = -1
+#: The size limits of a compiled model.
+MAX_LOCAL = 40_000
+MAX_GLOBAL = 4_000
+MAX_WORKERS = 64
+
+# Flags for the delivery that one worker has pending for a client.
+_LISTED = 1  # snapshot: the client is in the snapshot and, with `each`, not yet served
+_DONE = 2  # live, with `each`: the client has been served
+_AWAITING = 4  # the client was connected and subscribed at publication; the message is not yet delivered or queued
+
+
+class TooLarge(Exception):
+    """The model exceeds a size limit. The message is a clause shown to the user."""
+
+
+class Question(NamedTuple):
+    """A query whether clients can reach forbidden states or take a given step.
+
+    Distinct clients must satisfy the formulas in `never`. `step` is (role, step).
+    """
+
+    never: tuple[Formula, ...] = ()
+    step: tuple[int, int] | None = None
+
+
+@dataclass(frozen=True, slots=True)
+class Transition:
+    """A transition, stored as arrays that map each state to its successor, or to `NONE` if it is disabled.
+
+    - `move`: the action, with the client unspecified.
+    - `world`: int32[G], for the global state.
+    - `actor`: int32[L], for the acting client. None if no client acts.
+    - `others`: int32[L], for every other client. None if they are unaffected.
+    """
+
+    move: Move
+    world: Ints
+    actor: Ints | None
+    others: Ints | None
+
+
+@dataclass(frozen=True, slots=True)
+class Compiled:
+    """The finite model for one query about clients.
+
+    - `worlds`: the global states. State 0 is initial.
+    - `states`: one representative `Local` for each local state.
+    - `starts`: each role's initial local state.
+    - `counts`: each role's number of clients, or None for any number.
+    - `role_of`: int32[L], each local state's role. A state shared by unbounded roles has any one of them.
+    - `bad`: bool[k, L], the local states that satisfy the k-th formula.
+    """
+
+    form: Clients
+    question: Question
+    worlds: tuple[World, ...]
+    states: tuple[Local, ...]
+    starts: tuple[int, ...]
+    counts: tuple[int | None, ...]
+    role_of: Ints
+    bad: NDArray[np.bool_]
+    transitions: tuple[Transition, ...]
+    messages: tuple[int, ...]
+
+
+class World(NamedTuple):
+    """A global state: each worker's message (`NONE` if idle) and each topic's retained message."""
+
+    workers: tuple[int, ...]
+    retained: tuple[int, ...]
+
+
+class Local(NamedTuple):
+    """The local state of a client.
+
+    Sets of topics and messages are bit masks. `taken` records whether the queried step was taken. `work` holds the
+    pending-delivery flags for each worker.
+    """
+
+    role: int
+    state: int
+    connected: bool
+    lists: int = 0
+    queue: int = 0
+    ever: int = 0
+    received: int = 0
+    twice: int = 0
+    late: int = 0
+    missed: int = 0
+    taken: bool = False
+    work: tuple[int, ...] = ()
+
+
+#: Maps a local state to its successor, or to None if the transition is disabled.
+LocalMap = Callable[[Local], Local | None]
+
+
+class _Rule(NamedTuple):
+    """A transition expressed as functions, before the states are numbered."""
+
+    move: Move
+    world: Callable[[World], World | None]
+    actor: LocalMap | None
+    others: LocalMap | None
+
+
+def holds(formula: Formula, client: Local) -> bool:
+    """Return whether a client state satisfies the formula."""
+    match formula:
+        case Constant(value):
+            return value
+        case Negation(part):
+            return not holds(part, client)
+        case All(parts):
+            return all(holds(part, client) for part in parts)
+        case Any(parts):
+            return any(holds(part, client) for part in parts)
+        case Atom(kind, index, states):
+            match kind:
+                case "state":
+                    return (client.role, client.state) in states
+                case "role":
+                    return client.role == index
+                case "connected":
+                    return client.connected
+                case "subscribed":
+                    return bool(client.lists >> index & 1)
+                case "ever":
+                    return bool(client.ever >> index & 1)
+                case "received":
+                    return bool(client.received >> index & 1)
+                case "twice":
+                    return bool(client.twice >> index & 1)
+                case "late":
+                    return bool(client.late >> index & 1)
+                case "missed":
+                    return bool(client.missed >> index & 1)
+
+
+def compile_question(form: Clients, question: Question) -> Compiled:
+    """Compile the clients for one query. Raises `TooLarge` if the model exceeds a size limit."""
+    return _Compiler(form, question).run()
+
+
+class _Compiler:
+    def __init__(self, form: Clients, question: Question) -> None:
+        self.form = form
+        self.question = question
+        asked: dict[Kind, int] = {}
+        guards = [step.condition for role in form.roles for step in role.steps]
+        for formula in (*question.never, *guards):
+            for atom in atoms(formula):
+                asked[atom.kind] = asked.get(atom.kind, 0) | 1 << atom.number
+        self.ever = asked.get("ever", 0)
+        self.twice = asked.get("twice", 0)
+        self.received = asked.get("received", 0) | self.twice
+        self.late = asked.get("late", 0)
+        self.missed = asked.get("missed", 0)
+        self.same = self.merge_messages()
+
+    def merge_messages(self) -> tuple[int, ...]:
+        """Map each message to the first equivalent message.
+
+        Equivalent messages have the same topic and retain flag, have no tracked history, and trigger the same steps in
+        every role. With persistent sessions they must trigger no steps, because a queue delivers both messages.
+        """
+        form = self.form
+        remembered = self.received | self.twice | self.late | self.missed
+        first: dict[object, int] = {}
+        found = []
+        for index, message in enumerate(form.messages):
+            key: object = index
+            if not remembered >> index & 1:
+                reactions = tuple(
+                    tuple(
+                        (step.sources, step.target, step.condition, self.question.step == (number, position))
+                        for position, step in enumerate(role.steps)
+                        if step.verb == "on" and step.object == index
+                    )
+                    for number, role in enumerate(form.roles)
+                )
+                if not any(reactions) or not form.broker.persistent:
+                    key = message.topic, message.retained, reactions
+            found.append(first.setdefault(key, index))
+        return tuple(found)
+
+    # -- rules --------------------------------------------------------------------------------------------------------
+
+    def rules(self) -> list[_Rule]:
+        """Return all transitions, in order of preference for traces."""
+        form = self.form
+        rules: list[_Rule] = []
+        for number, role in enumerate(form.roles):
+            for index, step in enumerate(role.steps):
+                if step.verb != "on":
+                    rules += self.step_rules(number, index, step)
+        crashing = {number for number, role in enumerate(form.roles) if role.crash}
+        if crashing:
+            rules.append(_Rule(Move("crash"), lambda world: world, self.crash(crashing), None))
+        held = dict.fromkeys(
+            self.same[step.object] for role in form.roles for step in role.steps if step.verb == "publish"
+        )
+        for worker in range(form.broker.workers):
+            for message in held:
+                rules += self.worker_rules(worker, message)
+        return rules
+
+    def step_rules(self, number: int, index: int, step: Step) -> list[_Rule]:
+        move = Move("step", step=index)
+        go = self.go(number, index, step)
+        topic = step.object
+        match step.verb:
+            case "subscribe":
+                kept: list[int] = list(dict.fromkeys(self.same[one] for one in self.form.retained_on(topic)))
+                return [
+                    _Rule(
+                        move,
+                        _where_retained(topic, value) if kept else _anywhere,
+                        self.subscribe(go, topic, value),
+                        None,
+                    )
+                    for value in (NONE, *kept)
+                ]
+            case "unsubscribe":
+                return [
+                    _Rule(move, _anywhere, _then(go, lambda one: one._replace(lists=one.lists & ~(1 << topic))), None)
+                ]
+            case "disconnect":
+                keep = self.form.broker.persistent
+                return [
+                    _Rule(
+                        move,
+                        _anywhere,
+                        _then(go, lambda one: one._replace(connected=False, lists=one.lists if keep else 0)),
+                        None,
+                    )
+                ]
+            case "connect":
+                return [_Rule(move, _anywhere, _then(go, self.connect), None)]
+            case "publish":
+                message = self.same[step.object]
+                return [
+                    _Rule(
+                        move._replace(worker=worker),
+                        self.taken_by(worker, message),
+                        _then(go, self.copied(worker, message)),
+                        self.copied(worker, message),
+                    )
+                    for worker in range(self.form.broker.workers)
+                ]
+            case _:
+                return [_Rule(move, _anywhere, go, None)]
+
+    def go(self, number: int, index: int, step: Step) -> LocalMap:
+        """Return a function that moves a client to the step's target state if the step is enabled."""
+        online = step.verb != "connect"
+        mine = self.question.step == (number, index)
+
+        def moved(one: Local) -> Local | None:
+            if one.role != number or one.connected != online or one.state not in step.sources:
+                return None
+            if not holds(step.condition, one):
+                return None
+            return self.moved(one, step, mine)
+
+        return moved
+
+    @staticmethod
+    def moved(one: Local, step: Step, mine: bool) -> Local:
+        state = one.state if step.target is None else step.target
+        return one._replace(state=state, taken=one.taken or mine)
+
+    def subscribe(self, go: LocalMap, topic: int, retained: int) -> LocalMap:
+        def subscribed(one: Local) -> Local | None:
+            found = go(one)
+            if found is None:
+                return None
+            bit = 1 << topic
+            found = found._replace(lists=found.lists | bit, ever=found.ever | bit & self.ever)
+            return found if retained == NONE else self.receive(found, retained)
+
+        return subscribed
+
+    def connect(self, one: Local) -> Local:
+        """Connect the client and deliver its queued messages."""
+        queue = one.queue
+        one = one._replace(connected=True, queue=0)
+        for message in range(queue.bit_length()):
+            if queue >> message & 1:
+                one = self.receive(one, message)
+        return one
+
+    def crash(self, crashing: set[int]) -> LocalMap:
+        return lambda one: one._replace(connected=False) if one.connected and one.role in crashing else None
+
+    def taken_by(self, worker: int, message: int) -> Callable[[World], World | None]:
+        """Return a function that assigns a message to `worker` if it is the first idle worker."""
+        kind = self.form.messages[message]
+
+        def taken(world: World) -> World | None:
+            if world.workers[worker] != NONE or NONE in world.workers[:worker]:
+                return None
+            retained = world.retained
+            if kind.retained:
+                retained = (*retained[: kind.topic], message, *retained[kind.topic + 1 :])
+            return World((*world.workers[:worker], message, *world.workers[worker + 1 :]), retained)
+
+        return taken
+
+    def copied(self, worker: int, message: int) -> Callable[[Local], Local]:
+        """Return a function that sets a client's pending-delivery flags when a worker takes a message."""
+        topic = self.form.messages[message].topic
+        listed = 0 if self.form.broker.live else _LISTED
+        awaiting = _AWAITING if self.missed >> message & 1 else 0
+
+        def copied(one: Local) -> Local:
+            if not one.lists >> topic & 1:
+                return one
+            return self.with_work(one, worker, listed | (awaiting if one.connected else 0))
+
+        return copied
+
+    @staticmethod
+    def with_work(one: Local, worker: int, work: int) -> Local:
+        if one.work[worker] == work:
+            return one
+        return one._replace(work=(*one.work[:worker], work, *one.work[worker + 1 :]))
+
+    def worker_rules(self, worker: int, message: int) -> list[_Rule]:
+        broker = self.form.broker
+        free, holding = _freed(worker, message), _holding(worker, message)
+        if not broker.each:
+            return [_Rule(Move("notify", worker=worker), free, None, self.notified(worker, message))]
+        rules = [_Rule(Move("hand", worker=worker), holding, self.deliver_one(worker, message, lost=False), None)]
+        if broker.acknowledged:
+            lost = self.deliver_one(worker, message, lost=True)
+            rules.append(_Rule(Move("hand", worker=worker, lost=True), holding, lost, None))
+        rules.append(_Rule(Move("idle", worker=worker), free, None, self.idle(worker, message)))
+        return rules
+
+    def is_target(self, one: Local, worker: int, message: int) -> bool:
+        work = one.work[worker]
+        if not self.form.broker.live:
+            return bool(work & _LISTED)
+        return bool(one.lists >> self.form.messages[message].topic & 1) and not work & _DONE
+
+    def served(self, one: Local, worker: int, message: int) -> Local:
+        """Deliver a message to one recipient. If the recipient is offline, queue or drop the message."""
+        if one.connected:
+            one = self.with_work(one, worker, one.work[worker] & ~_AWAITING)
+            return self.receive(one, message)
+        if self.form.broker.persistent:
+            one = self.with_work(one, worker, one.work[worker] & ~_AWAITING)
+            return one._replace(queue=one.queue | 1 << message)
+        return one
+
+    def notified(self, worker: int, message: int) -> LocalMap:
+        def notified(one: Local) -> Local:
+            if self.is_target(one, worker, message):
+                one = self.served(one, worker, message)
+            return self.forgotten(one, worker, message)
+
+        return notified
+
+    def forgotten(self, one: Local, worker: int, message: int) -> Local:
+        """Update a client's state once the broker has finished delivering a message.
+
+        This clears the worker's flags, and records an undelivered message as missed.
+        """
+        if one.work[worker] & _AWAITING:
+            one = one._replace(missed=one.missed | 1 << message)
+        return self.with_work(one, worker, 0)
+
+    def deliver_one(self, worker: int, message: int, *, lost: bool) -> LocalMap:
+        live = self.form.broker.live
+
+        def deliver_one(one: Local) -> Local | None:
+            if not self.is_target(one, worker, message) or (lost and not one.connected):
+                return None
+            one = self.served(one, worker, message)
+            if lost:
+                return one
+            work = one.work[worker]
+            return self.with_work(one, worker, work | _DONE if live else work & ~_LISTED)
+
+        return deliver_one
+
+    def idle(self, worker: int, message: int) -> LocalMap:
+        abort = self.form.broker.abort
+
+        def idle(one: Local) -> Local | None:
+            if not abort and self.is_target(one, worker, message):
+                return None
+            return self.forgotten(one, worker, message)
+
+        return idle
+
+    def receive(self, one: Local, message: int) -> Local:
+        """Apply the client's first matching `on` step and update its history flags."""
+        for index, step in enumerate(self.form.roles[one.role].steps):
+            here = step.verb == "on" and self.same[step.object] == message and one.state in step.sources
+            if here and holds(step.condition, one):
+                moved = self.moved(one, step, self.question.step == (one.role, index))
+                break
+        else:
+            moved = one
+        bit = 1 << message
+        return moved._replace(
+            received=one.received | bit & self.received,
+            twice=one.twice | bit & one.received & self.twice,
+            late=one.late | (0 if one.lists >> self.form.messages[message].topic & 1 else bit & self.late),
+        )
+
+    # -- state numbering ----------------------------------------------------------------------------------------------
+
+    def run(self) -> Compiled:
+        form = self.form
+        workers = form.broker.workers
+        if workers > MAX_WORKERS:
+            raise TooLarge(f"{workers:,} workers are too many")
+        rules = self.rules()
+        first = World((NONE,) * workers, (NONE,) * len(form.topics))
+        worlds = _closure([first], [rule.world for rule in rules], MAX_GLOBAL, "states of the broker")
+        starts = [
+            Local(number, role.start, not role.offline, work=(0,) * workers) for number, role in enumerate(form.roles)
+        ]
+        maps: list[LocalMap] = [one for rule in rules for one in (rule.actor, rule.others) if one is not None]
+        present = [start for start, role in zip(starts, form.roles, strict=True) if role.count != 0]
+        states = _closure(present, maps, MAX_LOCAL, "states of a client")
+        world_number = {world: number for number, world in enumerate(worlds)}
+        number = {state: index for index, state in enumerate(states)}
+        transitions = [
+            Transition(
+                rule.move,
+                _numbered(worlds, rule.world, world_number),
+                None if rule.actor is None else _numbered(states, rule.actor, number),
+                None if rule.others is None else _numbered(states, rule.others, number),
+            )
+            for rule in rules
+        ]
+        bad = np.array(
+            [[holds(formula, state) for state in states] for formula in self.question.never]
+            or [[state.taken for state in states]],
+            bool,
+        ).reshape(max(1, len(self.question.never)), len(states))
+        counted = [NONE if role.count is None else index for index, role in enumerate(form.roles)]
+        kinds = np.array([counted[state.role] for state in states], np.int32)
+        label = merge_states(np.vstack((bad, kinds)), transitions)
+        return self.reduced(worlds, states, [number.get(start, NONE) for start in starts], transitions, bad, label)
+
+    def reduced(
+        self,
+        worlds: Sequence[World],
+        states: Sequence[Local],
+        starts: Sequence[int],
+        transitions: Iterable[Transition],
+        bad: NDArray[np.bool_],
+        label: Ints,
+    ) -> Compiled:
+        """Build a smaller model in which the client states with the same label are merged."""
+        _, chosen = np.unique(label, return_index=True)
+        kept: list[Transition] = []
+        seen: set[tuple[bytes, bytes | None, bytes | None]] = set()
+        for one in transitions:
+            actor, others = _reduced_map(one.actor, label, chosen), _reduced_map(one.others, label, chosen)
+            key = one.world.tobytes(), _bytes(actor), _bytes(others)
+            if key in seen or (one.world == NONE).all() or (actor is not None and (actor == NONE).all()):
+                continue
+            if others is not None and (others == np.arange(others.size)).all():
+                others = None
+            seen.add(key)
+            kept.append(Transition(one.move, one.world, actor, others))
+        return Compiled(
+            self.form,
+            self.question,
+            tuple(worlds),
+            tuple(states[index] for index in chosen),
+            tuple(NONE if start == NONE else int(label[start]) for start in starts),
+            tuple(role.count for role in self.form.roles),
+            np.array([states[index].role for index in chosen], np.int32),
+            bad[:, chosen],
+            tuple(kept),
+            self.same,
+        )
+
+
+def merge_states(observations: NDArray[np.generic], transitions: Sequence[Transition]) -> Ints:
+    """Group the client states that behave identically, and return each state's group (int32[L]).
+
+    States are equivalent if `observations` ([rows, L]) cannot distinguish them after any sequence of transitions.
+    """
+    maps = {one.tobytes(): one for step in transitions for one in (step.actor, step.others) if one is not None}
+    columns = list(maps.values())
+    label = _labels(np.ascontiguousarray(observations.T.astype(np.int32)))
+    while True:
+        after = [np.where(one == NONE, NONE, label[one]) for one in columns]
+        refined = _labels(np.ascontiguousarray(np.stack([label, *after], axis=1)))
+        if refined.max(initial=0) == label.max(initial=0):
+            return refined
+        label = refined
+
+
+def _labels(rows: NDArray[np.int32]) -> Ints:
+    """Number the distinct rows in order of appearance and return each row's number."""
+    known: dict[bytes, int] = {}
+    return np.array([known.setdefault(row.tobytes(), len(known)) for row in rows], np.int32)
+
+
+def _reduced_map(one: Ints | None, label: Ints, chosen: NDArray[np.intp]) -> Ints | None:
+    if one is None:
+        return None
+    after = one[chosen]
+    return np.where(after == NONE, NONE, label[after]).astype(np.int32)
+
+
+def _bytes(one: Ints | None) -> bytes | None:
+    return None if one is None else one.tobytes()
+
+
+def _numbered(states: Sequence[T], map_: Callable[[T], T | None], number: dict[T, int]) -> Ints:
+    after = (map_(state) for state in states)
+    return np.array([NONE if one is None else number[one] for one in after], np.int32)
+
+
+def _closure(first: Sequence[T], maps: Sequence[Callable[[T], T | None]], most: int, what: str) -> list[T]:
+    """Return all states that the transitions can reach. Raise `TooLarge` if there are more than `most`."""
+    found = dict.fromkeys(first)
+    queue = list(found)
+    for state in queue:
+        for one in maps:
+            after = one(state)
+            if after is not None and after not in found:
+                found[after] = None
+                queue.append(after)
+        if len(found) > most:
+            raise TooLarge(f"there are more than {most:,} {what}")
+    return queue
+
+
+def _then(first: LocalMap, second: Callable[[Local], Local]) -> LocalMap:
+    def both(one: Local) -> Local | None:
+        found = first(one)
+        return None if found is None else second(found)
+
+    return both
+
+
+def _anywhere(world: World) -> World:
+    return world
+
+
+def _where_retained(topic: int, message: int) -> Callable[[World], World | None]:
+    return lambda world: world if world.retained[topic] == message else None
+
+
+def _holding(worker: int, message: int) -> Callable[[World], World | None]:
+    return lambda world: world if world.workers[worker] == message else None
+
+
+def _freed(worker: int, message: int) -> Callable[[World], World | None]:
+    def freed(world: World) -> World | None:
+        if world.workers[worker] != message:
+            return None
+        return World((*world.workers[:worker], NONE, *world.workers[worker + 1 :]), world.retained)
+
+    return freed
+
+
+__all__ = ["NONE", "Compiled", "Local", "Question", "TooLarge", "Transition", "World", "compile_question"]

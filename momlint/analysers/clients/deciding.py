@@ -1,0 +1,91 @@
+"""Decides one query about clients by finding a shortest trace or a proof for any number of clients."""
+
+from __future__ import annotations
+
+import time
+from dataclasses import dataclass
+from typing import Final
+
+from momlint.analysers.clients.backward import Distance, Reached
+from momlint.analysers.clients.backward import search as search_backward
+from momlint.analysers.clients.budget import Budget, OutOfBudget
+from momlint.analysers.clients.compiled import Compiled, Question, TooLarge, compile_question
+from momlint.analysers.clients.form import Clients
+from momlint.analysers.clients.forward import Trace
+from momlint.analysers.clients.forward import search as search_forward
+
+#: The default time limit per query. `--timeout` overrides it.
+QUESTION_SECONDS: Final = 60.0
+#: How many client counts the initial forward search tries, starting from the minimum.
+_FEW: Final = 3
+#: The size limits of the initial forward search and of the full searches.
+_INITIAL_SEARCH: Final = 20_000
+_MAX_CLIENTS: Final = 500
+_MAX_CONFIGURATIONS: Final = 1_000_000
+_MAX_CUBES: Final = 20_000
+
+
+@dataclass(frozen=True, slots=True)
+class Answer:
+    """The result of a query.
+
+    - `model`: the compiled query, or None if it is too large.
+    - `trace`: a shortest counterexample with the fewest clients, or None.
+    - `reached`: the configurations that lead to a violation. Without a trace, their complement is the proof. None if
+      the forward search decided the query alone.
+    - `reason`: a clause that explains why the query is undecided, or None.
+    """
+
+    model: Compiled | None
+    trace: Trace | None = None
+    reached: Reached | None = None
+    reason: str | None = None
+
+    @property
+    def holds(self) -> bool:
+        """Return whether the search proved that no violation is reachable."""
+        return self.reason is None and self.trace is None
+
+
+def decide(form: Clients, question: Question, seconds: float = QUESTION_SECONDS) -> Answer:
+    """Decide a query within approximately `seconds`."""
+    deadline = time.monotonic() + seconds
+    try:
+        model = compile_question(form, question)
+    except TooLarge as error:
+        return Answer(None, reason=str(error))
+    try:
+        return _decide(model, deadline, seconds)
+    except OutOfBudget as error:
+        return Answer(model, reason=str(error))
+
+
+def _decide(model: Compiled, deadline: float, seconds: float) -> Answer:
+    fixed = sum(count for count in model.counts if count is not None)
+    exact = None not in model.counts
+    least = max(1, fixed)
+    too_many = fixed > _MAX_CLIENTS
+    for clients in () if too_many else range(least, least + (1 if exact else _FEW)):
+        try:
+            trace = search_forward(model, clients, Budget(_INITIAL_SEARCH, deadline, seconds))
+        except OutOfBudget:
+            break
+        if trace is not None:
+            return Answer(model, trace)
+        least = clients + 1
+    exhausted = exact and least > max(1, fixed)
+    try:
+        reached = search_backward(model, Budget(_MAX_CUBES, deadline, seconds), least)
+    except OutOfBudget:
+        if exhausted:
+            return Answer(model)  # The forward search covered every configuration.
+        if exact and not too_many:
+            return Answer(model, search_forward(model, fixed, Budget(_MAX_CONFIGURATIONS, deadline, seconds)))
+        raise
+    if reached.fewest is None:
+        return Answer(model, reached=reached)
+    if too_many:
+        raise OutOfBudget(f"a violation exists, but {fixed:,} clients are too many for a trace; lower `count`")
+    budget = Budget(_MAX_CONFIGURATIONS, deadline, seconds)
+    trace = search_forward(model, reached.fewest, budget, Distance(reached))
+    return Answer(model, trace, reached)

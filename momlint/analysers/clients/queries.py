@@ -1,0 +1,205 @@
+"""Runs and caches the queries about a topology's clients, and records how each was decided."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Mapping
+from dataclasses import dataclass
+from typing import TYPE_CHECKING, Any, Final
+
+from momlint.analysers.clients.backward import to_mask, views
+from momlint.analysers.clients.compiled import Question, TooLarge, compile_question
+from momlint.analysers.clients.deciding import QUESTION_SECONDS, Answer, decide
+from momlint.analysers.clients.form import Clients, Formula, Property, atoms
+from momlint.analysers.clients.replay import Run
+from momlint.base.clock import limited
+from momlint.base.errors import ReplayError
+
+if TYPE_CHECKING:
+    from momlint.analysers.clients.certificate.invariant import Invariant
+    from momlint.analysers.interface import Request
+
+#: The engine names of the search and of the solver that checks its proofs.
+SEARCH: Final = "graph"
+SOLVER: Final = "smt"
+_RLIMIT_PER_SECOND: Final = 4_000_000
+
+
+@dataclass(frozen=True, slots=True)
+class ReplayedTrace:
+    """A replayed trace with the client names and one line per move.
+
+    `taken` maps each (role, step) to the trace lines that take it, numbered from 1.
+    """
+
+    clients: tuple[str, ...]
+    lines: tuple[str, ...]
+    taken: dict[tuple[int, int], list[int]]
+
+
+class ClientQueries:
+    """The queries about one `pubsub` section. `undecided` and `disagreements` hold (subject, reason) pairs."""
+
+    def __init__(self, form: Clients, request: Request) -> None:
+        self.form = form
+        self.request = request
+        self.seconds = request.timeout or QUESTION_SECONDS
+        self.undecided: list[tuple[str, str]] = []
+        self.disagreements: list[tuple[str, str]] = []
+        self.engines: set[str] = set()
+        #: The numbers of properties checked, proved, refuted and confirmed by both engines.
+        self.checked = 0
+        self.proved = 0
+        self.refuted = 0
+        self.decided_twice = 0
+        #: The seconds left for auxiliary queries (vacuity and unreachable steps).
+        self._left = self.seconds
+        self._properties: dict[int, tuple[Answer, ReplayedTrace | None]] = {}
+        self._reachable: dict[tuple[Formula, ...], bool | None] = {}
+        self._steps: dict[tuple[int, int], bool | None] = {}
+
+    def property(self, number: int) -> tuple[Answer, ReplayedTrace | None]:
+        """Return the cached result for a property, with a replayed trace if the property is violated."""
+        found = self._properties.get(number)
+        if found is None:
+            found = self._properties[number] = self._decide_property(self.form.properties[number])
+        return found
+
+    def answers(self) -> dict[int, Answer]:
+        """Return the results of the properties checked so far."""
+        return {number: answer for number, (answer, _) in self._properties.items()}
+
+    def reachable(self, formula: Formula) -> bool | None:
+        """Return whether a client can ever satisfy the formula, or None if undecided.
+
+        This is not counted as a claim.
+        """
+        key = (formula,)
+        if key not in self._reachable:
+            self._reachable[key] = self._can(Question(key))
+        return self._reachable[key]
+
+    def takes(self, role: int, step: int) -> bool | None:
+        """Return whether a client can ever take the step, or None if undecided."""
+        key = role, step
+        if key not in self._steps:
+            self._steps[key] = self._can(Question(step=key))
+        return self._steps[key]
+
+    def words(self, number: int) -> list[str]:
+        """Describe the invariant of a proved property in terms of the property's predicates."""
+        from momlint.analysers.clients.certificate.words import sentences, together
+
+        never = self.form.properties[number].never
+        wording = together(self.form.properties[number])
+        asked = list(dict.fromkeys(atom._replace(start=0, end=0) for formula in never for atom in atoms(formula)))
+        if not asked:
+            return wording
+        try:
+            model = compile_question(self.form, Question(tuple(asked)))
+        except TooLarge:
+            return wording
+        return [*sentences(self.form, asked, model.bad[:, views(model).any(axis=0)]), *wording]
+
+    def record(self, head: Mapping[str, Any]) -> str | None:
+        """Return the certificate record, or None unless an invariant proves every property."""
+        from momlint.analysers.clients.certificate.record import record
+
+        proofs = []
+        for number, asked in enumerate(self.form.properties):
+            invariant = invariant_of(self.property(number)[0])
+            if invariant is None:
+                return None
+            proofs.append((asked, invariant, self.words(number)))
+        return record(head, proofs)
+
+    def _can(self, question: Question) -> bool | None:
+        """Decide an auxiliary reachability query. There are many of these, so they share one time limit."""
+        if self._left <= 0:
+            return None
+        started = time.monotonic()
+        answer = self._decide(question, self._left)
+        self._left -= time.monotonic() - started
+        return None if answer.reason is not None else not answer.holds
+
+    def _decide(self, question: Question, seconds: float) -> Answer:
+        answer = limited(seconds, lambda: decide(self.form, question, seconds))
+        return answer or Answer(None, reason=f"it takes more than {seconds:g} s")
+
+    def _decide_property(self, asked: Property) -> tuple[Answer, ReplayedTrace | None]:
+        subject = f"whether {asked.title} holds"
+        self.checked += 1
+        answer = self._decide(Question(asked.never), self.seconds)
+        self.engines.add(SEARCH)
+        if answer.reason is not None:
+            self.undecided.append((subject, answer.reason))
+            return answer, None
+        if answer.trace is not None:
+            self.refuted += 1
+            return answer, self._replay(subject, answer, asked)
+        self.proved += 1
+        if self.request.engine != "graph":
+            self._check(subject, answer)
+        return answer, None
+
+    def _replay(self, subject: str, answer: Answer, asked: Property) -> ReplayedTrace | None:
+        """Replay a counterexample. If the replay fails, record a MOM902 and return None."""
+        assert answer.trace is not None
+        try:
+            run = Run(self.form, answer.trace.roles)
+            lines: list[str] = []
+            taken: dict[tuple[int, int], list[int]] = {}
+            for number, move in enumerate(answer.trace.moves, 1):
+                before = len(run.taken)
+                lines.append(run.do(move))
+                for step in run.taken[before:]:
+                    taken.setdefault(step, []).append(number)
+            if not run.violates(asked.never):
+                raise ReplayError("the trace ends without the violation")
+        except ReplayError as error:
+            self.disagreements.append((subject, f"the trace does not replay: {error}"))
+            return None
+        return ReplayedTrace(run.names, tuple(lines), taken)
+
+    def _check(self, subject: str, answer: Answer) -> None:
+        """Check the search's invariant with an SMT solver."""
+        invariant = invariant_of(answer)
+        if answer.model is None or invariant is None:
+            return  # An exhaustive forward search produces no invariant.
+        from momlint.analysers.clients.certificate import violation
+        from momlint.solving.limits import GaveUp, SolverLimits
+
+        deadline = None if self.request.timeout is None else time.monotonic() + self.request.timeout
+        limits = SolverLimits(int(self.seconds * _RLIMIT_PER_SECOND), deadline, self.request.timeout)
+        model = answer.model
+        try:
+            fault = limited(self.seconds, lambda: (violation(model, invariant, limits, self.request.solver),))
+        except GaveUp as error:
+            fault = None
+            why = str(error)
+        else:
+            why = f"checking the proof takes more than {self.seconds:g} s"
+        if fault is None:
+            if self.request.engine == "smt":
+                self.undecided.append((subject, why))
+            return
+        self.engines.add(SOLVER)
+        self.decided_twice += 1
+        if fault[0] is not None:
+            self.disagreements.append((subject, f"the proof does not hold: {fault[0]}"))
+
+
+def invariant_of(answer: Answer) -> Invariant | None:
+    """Return the invariant that the backward search found, or None."""
+    if not answer.holds or answer.reached is None:
+        return None
+    from momlint.analysers.clients.certificate.invariant import Excluded
+
+    found: dict[int, int] = {}
+    size = answer.reached.views.shape[1]
+    for world, row in enumerate(answer.reached.views):
+        cannot = ((1 << size) - 1) ^ to_mask(row)
+        if cannot:
+            found[cannot] = found.get(cannot, 0) | 1 << world
+    never = [Excluded(worlds, (states,)) for states, worlds in found.items()]
+    return (*never, *(Excluded(cube.world, cube.clients) for cube in answer.reached.cubes))

@@ -1,0 +1,244 @@
+"""Builds `Clients` from a topology's documents and reports undeclared names as MOM102."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import TYPE_CHECKING, NamedTuple, TypeVar
+
+from momlint.analysers.clients.form import Broker, Clients, Constant, Formula, Message, Property, Role, Step, Verb
+from momlint.analysers.clients.formulas import FormulaError, Names, parse
+from momlint.findings import Draft, Place, RelatedDraft
+from momlint.topology import pubsub_places as places
+from momlint.topology.nearest import did_you_mean
+
+if TYPE_CHECKING:
+    from momlint.topology.load import LoadedTopology
+    from momlint.topology.pubsub_model import ClientsEntry, PropertyEntry, PubsubBrokerEntry, PubsubEntry, StepEntry
+
+T = TypeVar("T")
+
+#: The verb and argument type (none, topic or message) of each action.
+_VERBS: dict[str, tuple[Verb, str]] = {
+    "local": ("local", ""),
+    "connect": ("connect", ""),
+    "disconnect": ("disconnect", ""),
+    "subscribe": ("subscribe", "topic"),
+    "unsubscribe": ("unsubscribe", "topic"),
+    "publish": ("publish", "message"),
+    "on": ("on", "message"),
+}
+_ACTIONS = "write local, subscribe TOPIC, unsubscribe TOPIC, publish MESSAGE, on MESSAGE, disconnect or connect"
+_PREDICATES = (
+    "formulas can use states, roles, role.state, connected, subscribed(t), ever_subscribed(t), received(m), twice(m), "
+    "late(m), missed(m), true, and, or, not"
+)
+#: The topic of a message that specifies none.
+DEFAULT_TOPIC = "main"
+
+
+class Reading(NamedTuple):
+    """The parsed section and its input errors. `clients` is None if errors leave their behaviour undefined."""
+
+    clients: Clients | None
+    drafts: list[Draft]
+
+
+def read(loaded: LoadedTopology) -> Reading:
+    """Read the `pubsub` section from all documents of the topology."""
+    return _Read(loaded).run()
+
+
+class _Read:
+    def __init__(self, loaded: LoadedTopology) -> None:
+        self.loaded = loaded
+        self.drafts: list[Draft] = []
+        #: False once an error leaves the clients' behaviour undefined.
+        self.known = loaded.topology is not None and "pubsub" not in loaded.topology.incomplete
+        self.models: list[tuple[int, PubsubEntry]] = [
+            (number, checked.model.pubsub)
+            for number, checked in enumerate(loaded.checked)
+            if checked.model is not None and checked.model.pubsub is not None
+        ]
+        self.lost = 0
+
+    def run(self) -> Reading:
+        if not self.known:
+            return Reading(None, [])
+        messages: dict[str, tuple[str, bool, Place]] = {}
+        roles: dict[str, tuple[ClientsEntry, Place]] = {}
+        broker: tuple[PubsubBrokerEntry, Place] | None = None
+        for number, model in self.models:
+            for name, entry in (model.messages or {}).items():
+                topic, retained = (entry.topic, entry.retained) if entry is not None else (DEFAULT_TOPIC, False)
+                value = (topic, retained, places.message(number, name))
+                if self.is_new(f"message `{name}`", value[2], messages[name][2] if name in messages else None):
+                    messages[name] = value
+            for name, role in (model.clients or {}).items():
+                place = places.role(number, name)
+                if self.is_new(f"role `{name}`", place, roles[name][1] if name in roles else None):
+                    roles[name] = role, place
+            if model.broker is not None:
+                place = places.broker(number)
+                if self.is_new("the broker of the clients", place, broker[1] if broker else None):
+                    broker = model.broker, place
+        topics = tuple(dict.fromkeys(topic for topic, _, _ in messages.values()))
+        self.topics = topics
+        self.messages = tuple(messages)
+        self.names = Names(tuple(roles), [_states(role) for role, _ in roles.values()], topics, self.messages)
+        made = tuple(self.role(number, *roles[name]) for number, name in enumerate(roles))
+        properties = self.properties()
+        if not self.known:
+            return Reading(None, self.drafts)
+        return Reading(
+            Clients(
+                topics,
+                tuple(Message(name, topics.index(topic), retained) for name, (topic, retained, _) in messages.items()),
+                made,
+                _broker(broker[0] if broker else None),
+                properties,
+                self.lost,
+            ),
+            self.drafts,
+        )
+
+    def is_new(self, what: str, place: Place, first: Place | None) -> bool:
+        """Return whether this is the first declaration of a name. Report a repeated one as MOM103."""
+        if first is None:
+            return True
+        self.drafts.append(
+            Draft(
+                "MOM103",
+                place.key,
+                f"{what} is declared twice; the first declaration counts",
+                "remove one of the two",
+                related=(RelatedDraft(first.key, "declared here first"),),
+            )
+        )
+        return False
+
+    def report_error(self, place: Place, message: str, help_: str) -> None:
+        """Report an invalid step, which prevents all further checks of the clients."""
+        self.known = False
+        self.drafts.append(Draft("MOM102", place, message, help_))
+
+    def role(self, number: int, entry: ClientsEntry, place: Place) -> Role:
+        states = self.names.states[number]
+        steps = []
+        for index, step in enumerate(entry.steps or ()):
+            at = places.step(place, index)
+            made = self.step(step, states, at)
+            if made is not None:
+                steps.append(made)
+        return Role(
+            self.names.roles[number],
+            tuple(states),
+            states.index(entry.start),
+            entry.count,
+            entry.offline,
+            entry.crash,
+            tuple(steps),
+        )
+
+    def step(self, entry: StepEntry, states: Sequence[str], place: Place) -> Step | None:
+        sources = entry.sources if isinstance(entry.sources, list) else [entry.sources]
+        action = self.action(entry.action, places.action(place))
+        condition: Formula | None = Constant(True)
+        if entry.condition:
+            condition = self.formula(entry.condition, places.condition(place))
+        if action is None or condition is None:
+            self.known = False
+            return None
+        verb, found = action
+        target = states.index(entry.target) if entry.target else None
+        return Step(frozenset(states.index(state) for state in sources), target, verb, found, condition, place)
+
+    def action(self, text: str, place: Place) -> tuple[Verb, int] | None:
+        """Parse a ``do`` value into its verb and its topic or message id."""
+        word, _, rest = text.strip().partition(" ")
+        rest = rest.strip()
+        found = _VERBS.get(word)
+        if found is None:
+            hint = did_you_mean(word, tuple(_VERBS))
+            self.report_error(place, f"there is no action `{word}`{hint}", _ACTIONS)
+            return None
+        verb, what = found
+        if not what:
+            if rest:
+                self.report_error(place, f"`{word}` takes nothing after it, not `{rest}`", _ACTIONS)
+                return None
+            return verb, 0
+        known = self.topics if what == "topic" else self.messages
+        if not rest:
+            if what == "topic" and len(known) == 1:
+                return verb, 0
+            self.report_error(place, f"`{word}` needs a {what}", _ACTIONS)
+            return None
+        if rest not in known:
+            start = text.index(rest, text.index(word) + len(word))
+            declared = "use a topic declared under `messages`" if what == "topic" else "declare it under `messages`"
+            self.report_error(
+                places.part(place, start, start + len(rest)),
+                f"there is no {what} `{rest}`{did_you_mean(rest, known)}",
+                declared,
+            )
+            return None
+        return verb, known.index(rest)
+
+    def formula(self, text: str, place: Place) -> Formula | None:
+        try:
+            return parse(text, self.names)
+        except FormulaError as error:
+            where = places.part(place, error.start, error.end)
+            self.drafts.append(Draft("MOM102", where, error.message, _PREDICATES))
+            return None
+
+    def properties(self) -> tuple[Property, ...]:
+        found = []
+        for number, model in self.models:
+            kept = self.loaded.checked[number].kept.get(("pubsub", "properties"))
+            for position, entry in enumerate(model.properties or ()):
+                index = position if kept is None else kept[position]
+                made = self.property(entry, places.property_item(number, index))
+                if made is not None:
+                    found.append(made)
+                else:
+                    self.lost += 1
+        return tuple(found)
+
+    def property(self, entry: PropertyEntry, place: Place) -> Property | None:
+        never = places.never(place)
+        if isinstance(entry.never, list):
+            texts = list(entry.never)
+            where = [places.never(place, index) for index in range(len(texts))]
+        else:
+            texts, where = [entry.never], [never]
+        formulas = [self.formula(text, at) for text, at in zip(texts, where, strict=True)]
+        whole = [formula for formula in formulas if formula is not None]
+        if len(whole) < len(formulas):
+            return None
+        return Property(entry.name or "", tuple(whole), tuple(texts), place, never)
+
+
+def _states(role: ClientsEntry) -> list[str]:
+    """Return the states of a role in order of first mention."""
+    found = {role.start: None}
+    for step in role.steps or ():
+        for source in step.sources if isinstance(step.sources, list) else [step.sources]:
+            found[source] = None
+        if step.target:
+            found[step.target] = None
+    return list(found)
+
+
+def _broker(entry: PubsubBrokerEntry | None) -> Broker:
+    if entry is None:
+        return Broker()
+    each = entry.notify == "each"
+    return Broker(
+        workers=entry.workers,
+        live=entry.subscribers == "live",
+        each=each,
+        abort=each and entry.on_error == "abort",
+        acknowledged=each and entry.qos == "1",
+        persistent=entry.session == "persistent",
+    )

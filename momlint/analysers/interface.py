@@ -1,0 +1,126 @@
+"""Defines the interface of an analyser, which checks one routing model, such as routed or bridged.
+
+The linter, fleet and commands use analysers only through these protocols. `momlint.analysers.registry` lists them.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
+from dataclasses import field
+from typing import TYPE_CHECKING, Any, Literal, NamedTuple, Protocol, TypeAlias
+
+from momlint.base.errors import ReplayError
+from momlint.base.records import dataclass
+from momlint.findings import Draft, Proof, Section, Summary
+
+if TYPE_CHECKING:
+    from momlint.analysers.custom_rules.form import Policy
+    from momlint.topology.load import LoadedTopology
+
+EngineChoice: TypeAlias = Literal["auto", "graph", "smt", "nusmv"]
+#: Recovery tables by URL, in the analyser's own format.
+Tables: TypeAlias = Mapping[str, Any]
+
+
+class FleetServices(NamedTuple):
+    """Optional services that `momlint.workers` provides to an analyser.
+
+    `spread` distributes queries to workers (see `momlint.analysers.routed.questions.spread`). `read_pieces` reads
+    recovery tables in parallel (see `momlint.analysers.routed.recovery`). `tables` holds the remote tables fetched so
+    far, or is None if fetching is unavailable.
+    """
+
+    spread: Any = None
+    read_pieces: Any = None
+    tables: Tables | None = None
+
+
+@dataclass(frozen=True, slots=True)
+class Request:
+    """The options for one analysis.
+
+    - `selects`: returns whether a rule code is enabled.
+    - `timeout`: seconds per solver query, or None for the engine's default.
+    - `nusmv`: the NuSMV executable, or None to search for it.
+    - `solver`: the solver of the SMT engine.
+    - `sections`: extra report sections.
+    - `certificate_folder`: the folder of the certificate, or None if none is requested.
+    - `spread`: see `FleetServices`.
+    - `policies`: the custom rules.
+    - `bound`: explicit limits for bounded checks. Failover uses `events`, `publishers` and `crashes`. The recovery
+      protocol uses `brokers`, `failures` and `losses`.
+    - `protocol`: whether to check the recovery protocol.
+    """
+
+    selects: Callable[[str], bool]
+    engine: EngineChoice = "auto"
+    timeout: float | None = None
+    nusmv: str | None = None
+    solver: str = "z3"
+    sections: tuple[str, ...] = ()
+    certificate_folder: str | None = None
+    spread: Any = None
+    policies: Sequence[Policy] = ()
+    bound: tuple[tuple[str, int], ...] = ()
+    protocol: bool = False
+
+
+@dataclass(slots=True)
+class Outcome:
+    """The results of an analysis, apart from its ordinary findings.
+
+    `verdicts` holds MOM901 and MOM902. `summary` and `proof` are added to the report's totals. `certificates` holds
+    certificate records, and `uncertified` explains any that are missing.
+    """
+
+    summary: Summary
+    proof: Proof
+    verdicts: list[Draft] = field(default_factory=list)
+    sections: list[Section] = field(default_factory=list)
+    certificates: list[str] = field(default_factory=list)
+    uncertified: list[str] = field(default_factory=list)
+
+
+class Analysis(Protocol):
+    """The analysis of one topology."""
+
+    def drafts(self) -> Iterator[Draft]:
+        """Yield the findings of the selected checks."""
+        ...
+
+    def disagreed(self, code: str, error: ReplayError) -> None:
+        """Record that a counterexample for the rule `code` failed to replay, to be reported as MOM902."""
+        ...
+
+    def outcome(self, found: Collection[str]) -> Outcome:
+        """Return the final results. Call this once, last. `found` includes the codes of suppressed findings."""
+        ...
+
+
+class Analyser(Protocol):
+    """The analyser for one routing model."""
+
+    @property
+    def name(self) -> str:
+        """Return the analyser's name, such as ``routed``."""
+        ...
+
+    @property
+    def section(self) -> str:
+        """Return the topology section that this analyser checks, such as ``brokers``."""
+        ...
+
+    def claims(self, loaded: LoadedTopology) -> bool:
+        """Return whether this analyser handles the topology, which may be only partly readable."""
+        ...
+
+    def complete(self, loaded: LoadedTopology, services: FleetServices) -> str | None:
+        """Read the topology's extra inputs, such as recovery table files, into `loaded`.
+
+        If a remote file must be fetched first, read nothing and return its URL.
+        """
+        ...
+
+    def analyse(self, loaded: LoadedTopology, request: Request) -> Analysis:
+        """Start analysing a topology. `loaded` must contain one, and `complete` must have succeeded."""
+        ...

@@ -1,0 +1,96 @@
+"""Lists the analysers and selects those that apply to a topology. Register new analysers here."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from typing import TYPE_CHECKING
+
+from momlint.analysers.interface import Analyser, Analysis, FleetServices, Request
+from momlint.base.records import dataclass
+
+if TYPE_CHECKING:
+    from momlint.topology.load import LoadedTopology
+
+
+@dataclass(frozen=True, slots=True)
+class Sectional:
+    """A proxy that imports an analyser only if the topology has that analyser's section."""
+
+    name: str
+    section: str
+    load: Callable[[], Analyser]
+    #: Other sections that also activate the analyser.
+    others: tuple[str, ...] = ()
+
+    def claims(self, loaded: LoadedTopology) -> bool:
+        """Return whether the topology has one of the analyser's sections."""
+        if loaded.topology is None:
+            return False
+        return any(section in loaded.topology.section_places for section in (self.section, *self.others))
+
+    def complete(self, loaded: LoadedTopology, services: FleetServices) -> str | None:
+        """Import the analyser and let it read the topology's extra inputs."""
+        return self.load().complete(loaded, services)
+
+    def analyse(self, loaded: LoadedTopology, request: Request) -> Analysis:
+        """Import the analyser and start analysing the topology."""
+        return self.load().analyse(loaded, request)
+
+
+class _WithBrokers(Sectional):
+    """A proxy for any topology that has brokers. It spares bridged topologies the import of NumPy."""
+
+    def claims(self, loaded: LoadedTopology) -> bool:
+        """Return whether the topology has brokers."""
+        return loaded.topology is not None and bool(loaded.topology.brokers)
+
+
+def _routed() -> Analyser:
+    from momlint.analysers.routed.analyser import ROUTED
+
+    return ROUTED
+
+
+def _pubsub() -> Analyser:
+    from momlint.analysers.clients.analyser import PUBSUB
+
+    return PUBSUB
+
+
+def _delivery() -> Analyser:
+    from momlint.analysers.sites.analyser import DELIVERY
+
+    return DELIVERY
+
+
+def analysers() -> tuple[Analyser, ...]:
+    """Return all analysers in priority order. For each section, the first that claims a topology handles it."""
+    from momlint.analysers.bridged.analyser import BRIDGED
+
+    return (
+        Sectional("pubsub", "pubsub", _pubsub),
+        Sectional("delivery", "sites", _delivery, ("delivery", "clients")),
+        BRIDGED,
+        _WithBrokers("routed", "brokers", _routed),
+    )
+
+
+def analysers_of(loaded: LoadedTopology) -> tuple[Analyser, ...]:
+    """Return the analysers for a topology, at most one per section.
+
+    For example, a topology may have both routed brokers and a `pubsub` section.
+    """
+    found: dict[str, Analyser] = {}
+    for one in analysers():
+        if one.section not in found and one.claims(loaded):
+            found[one.section] = one
+    return tuple(found.values())
+
+
+def complete(loaded: LoadedTopology, services: FleetServices = FleetServices()) -> str | None:  # noqa: B008 - it is a tuple
+    """Let each applicable analyser read its extra inputs. Return a URL that must be fetched first, or None."""
+    for analyser in analysers_of(loaded):
+        address = analyser.complete(loaded, services)
+        if address is not None:
+            return address
+    return None

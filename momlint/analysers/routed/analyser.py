@@ -1,0 +1,294 @@
+"""Run the checks on a routed topology and collect findings and proof results (see `momlint.analysers.interface`)."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Collection, Iterable, Iterator
+from functools import partial
+from typing import TYPE_CHECKING, Final, Literal
+
+from momlint.analysers.catalogue import SECTIONS_OF_FAMILY, rule_names
+from momlint.analysers.interface import Analysis, FleetServices, Outcome, Request
+from momlint.analysers.routed.query_runner import QUESTION_SECONDS, Disagreement, QueryRunner
+from momlint.base.clock import limited
+from momlint.base.errors import ReplayError
+from momlint.findings import Draft, Place, Proof, Summary
+from momlint.topology.files import is_address
+from momlint.topology.load import LoadedTopology
+
+if TYPE_CHECKING:
+    from momlint.analysers.custom_rules.form import Policy
+    from momlint.analysers.routed.diagnosis.context import Context
+    from momlint.analysers.routed.recovery.colours import Failure
+
+#: The rule categories that `momlint.analysers.routed.checks` implements.
+FAMILIES: Final = frozenset({"budget", "forwarding", "recovery", "resilience", "spec", "topology"})
+#: The recovery protocol rule, which runs only with ``--protocol``.
+SETTLES: Final = "MOM410"
+
+
+class Routed:
+    """The analyser for topologies in which messages follow next-hop tables."""
+
+    name: Final = "routed"
+    section: Final = "brokers"
+
+    def claims(self, loaded: LoadedTopology) -> bool:
+        """Return whether this analyser applies, which it does to any topology with brokers."""
+        return loaded.topology is not None and bool(loaded.topology.brokers)
+
+    def complete(self, loaded: LoadedTopology, services: FleetServices) -> str | None:
+        """Load external recovery tables, or return their address if they must be fetched first."""
+        address = loaded.topology.recovery_file if loaded.topology is not None else None
+        if address is None:
+            return None
+        from momlint.analysers.routed.recovery.attach import attach_recovery
+
+        if services.tables is not None and address not in services.tables and is_address(address):
+            return address
+        attach_recovery(loaded, services.tables, services.read_pieces)
+        return None
+
+    def analyse(self, loaded: LoadedTopology, request: Request) -> Analysis:
+        """Build the routing model and return its analysis, without running any query yet."""
+        return limited(request.timeout or QUESTION_SECONDS, lambda: RoutedAnalysis(loaded, request)) or _Unbuilt(
+            loaded, request
+        )
+
+
+class _Unbuilt:
+    """The analysis of a topology whose overlay could not be built within the time limit."""
+
+    def __init__(self, loaded: LoadedTopology, request: Request) -> None:
+        self._loaded = loaded
+        self._request = request
+
+    def drafts(self) -> Iterator[Draft]:
+        """Return no findings, because no check ran."""
+        return iter(())
+
+    def disagreed(self, code: str, error: ReplayError) -> None:
+        """Do nothing, because no engine ran."""
+
+    def outcome(self, found: Collection[str]) -> Outcome:
+        """Return an undecided outcome with one MOM901 finding."""
+        topology = self._loaded.topology
+        assert topology is not None
+        outcome = Outcome(
+            Summary(brokers=len(topology.brokers), links=len(topology.links), topics=len(topology.topics), undecided=1),
+            Proof(),
+            [
+                _undecided(
+                    topology.place,
+                    "whether anything is wrong with this topology",
+                    _too_long(self._request),
+                    self._request,
+                )
+            ],
+        )
+        if self._request.certificate_folder is not None:
+            outcome.uncertified.append(f"{self._loaded.source.file}: the check was undecided")
+        return outcome
+
+
+class RoutedAnalysis:
+    """The analysis of one routed topology. `context` is passed to each check."""
+
+    def __init__(self, loaded: LoadedTopology, request: Request) -> None:
+        from momlint.analysers.routed.diagnosis.context import Context
+        from momlint.analysers.routed.overlay.build import build
+        from momlint.analysers.routed.overlay.needs import Needs
+
+        topology = loaded.topology
+        assert topology is not None
+        self.loaded = loaded
+        self.request = request
+        needs = Needs.of(len(topology.brokers), topology.topics)
+        implied: tuple[Failure, ...] = ()
+        beyond = 0
+        if topology.colours_declared or topology.tolerate is not None:
+            from momlint.analysers.routed.recovery.implied import implied_failures
+
+            implied, beyond = implied_failures(topology)
+        overlay, entries = build(topology, needs, implied)
+        ask = QueryRunner(request.engine, request.timeout, request.nusmv, request.solver, spread=request.spread)
+        if beyond:
+            subject = f"whether the topology survives the {beyond:,} failures that `tolerate` covers"
+            ask.undecided.append((subject, "there are too many to check individually; lower `tolerate`"))
+        self.context = Context(topology, overlay, ask, entries, needs)
+        if request.protocol and request.selects(SETTLES):
+            from momlint.analysers.routed.flooding.queries import ConvergenceCheck, setting_of
+
+            self.context.settling = ConvergenceCheck(topology, setting_of(loaded), request)
+
+    def drafts(self) -> Iterator[Draft]:
+        """Yield the findings of the selected built-in rules, custom rules and specification syntax checks."""
+        selects, sections = self.request.selects, self.context.topology.section_places.keys()
+        seconds = self.request.timeout or QUESTION_SECONDS
+        for name in rule_names():
+            if name.family not in FAMILIES or not selects(name.code):
+                continue
+            needed = SECTIONS_OF_FAMILY.get(name.family)
+            if needed is not None and sections.isdisjoint(needed):
+                continue
+            drafts: list[Draft] = []
+            try:
+                # Engine queries have their own timeouts and do not count towards this limit.
+                done = limited(
+                    seconds, partial(_fill, drafts, name.check("momlint.analysers.routed.checks"), self.context)
+                )
+            except ReplayError as error:
+                self.disagreed(name.code, error)
+            else:
+                if not done:
+                    self.context.ask.undecided.append((f"whether {name.code} applies", _too_long(self.request)))
+            yield from drafts
+        for policy in self.request.policies:
+            if selects(policy.code):
+                yield from self._broken(policy, seconds)
+        if self.context.topology.specs and selects("MOM102"):
+            from momlint.analysers.routed.diagnosis.specifications import unreadable
+
+            yield from unreadable(self.context)
+
+    def _broken(self, policy: Policy, seconds: float) -> list[Draft]:
+        """Return the violations of a custom rule."""
+        from momlint.analysers.routed import policies
+
+        drafts: list[Draft] = []
+        try:
+            done = limited(seconds, partial(_fill, drafts, partial(policies.find, policy), self.context))
+        except ReplayError as error:
+            self.disagreed(policy.code, error)
+        else:
+            if not done:
+                self.context.ask.undecided.append((f"whether {policy.code} applies", _too_long(self.request)))
+        return drafts
+
+    def disagreed(self, code: str, error: ReplayError) -> None:
+        """Record a failed replay, so that `outcome` reports it as MOM902."""
+        self.context.ask.disagreements.append(Disagreement(f"what {code} found", str(error)))
+
+    def outcome(self, found: Collection[str]) -> Outcome:
+        """Return the counts, proof results, report sections and any MOM901 or MOM902 findings."""
+        from momlint.analysers.routed.checks.sections import MODULES, section
+
+        context, ask, request = self.context, self.context.ask, self.request
+        topology, overlay = context.topology, context.overlay
+        file = self.loaded.source.file
+        seconds = request.timeout or QUESTION_SECONDS
+        sections = []
+        for name in (name for name in request.sections if name in MODULES):
+            made = limited(seconds, partial(section, name, context, file))
+            if made is None:
+                ask.undecided.append((f"the section {name}", _too_long(request)))
+            else:
+                sections.append(made)
+        if "coverage" in request.sections:
+            from momlint.analysers.routed.why.coverage import section as coverage
+
+            coverage_section = limited(seconds, lambda: coverage(self.loaded))
+            if coverage_section is None:
+                ask.undecided.append(("which lines the proofs depend on", _too_long(request)))
+            else:
+                sections.append(coverage_section)
+        # Do this before reading the counters, because it may run more queries.
+        checked = context.asked_arrival
+        silent = {name.code for name in rule_names() if request.selects(name.code)}.difference(found)
+        # An undecided query or rule might hide a violation of `tolerate`.
+        kept = checked and not ask.undecided and context.meets_tolerance(silent)
+        ask.settle()
+        bounds = self._settling()
+        outcome = Outcome(
+            Summary(
+                brokers=len(topology.brokers),
+                links=len(topology.links),
+                colours=context.declared_overlay.colours,
+                topics=len(topology.topics),
+                pairs=len(overlay.pair_source),
+                undecided=len(ask.undecided),
+            ),
+            Proof(
+                estates=int(checked),
+                with_colours=int(checked and topology.colours_declared),
+                with_promise=int(checked and topology.tolerate is not None),
+                promise_kept=int(kept),
+                engines=tuple(sorted(ask.engines_used)),
+                questions=ask.questions,
+                decided_twice=ask.decided_twice,
+                refuted=context.refuted_pairs if context.is_whole("links") else 0,
+                specifications=ask.specifications,
+                false_specifications=ask.false_specifications,
+                healing=int(checked and context.assumed == "heal"),
+                keeping=int(checked and context.assumed == "keep"),
+                bounds=bounds,
+            ),
+            list(self._verdicts()),
+            sections,
+        )
+        if request.certificate_folder is not None:
+            from momlint.analysers.routed.certificate.make import certify
+
+            folder = request.certificate_folder
+            certified = limited(seconds, lambda: certify(self.loaded, context.declared_overlay, folder))
+            if certified is None:
+                outcome.uncertified.append(
+                    f"{file}: cannot create the certificate: {_too_long(request)}; increase `--timeout`"
+                )
+            elif certified.record is not None:
+                outcome.certificates.append(certified.record)
+            else:
+                outcome.uncertified.append(certified.reason)
+        return outcome
+
+    def _settling(self) -> tuple[str, ...]:
+        """Record the query statistics of the recovery protocol check and return its summary lines."""
+        case, ask = self.context.settling, self.context.ask
+        if case is None:
+            return ()
+        why = case.skip_reason()
+        if why is not None:
+            return (f"Not checked: whether the recovery protocol converges (MOM410): {why}.",)
+        ask.undecided += case.undecided
+        ask.disagreements += [Disagreement(*one) for one in case.disagreements]
+        ask.questions += case.questions
+        ask.decided_twice += case.decided_twice
+        ask.engines_used |= case.engines
+        if case.violations() or case.undecided or case.disagreements:
+            return ()
+        return (f"The recovery protocol converges {case.within()}; nothing is proved beyond that.",)
+
+    def _verdicts(self) -> Iterator[Draft]:
+        where = self.context.topology_place
+        # Deselecting MOM901 or MOM902 hides the finding but does not make the run pass.
+        for subject, why in self.context.ask.undecided:
+            yield _undecided(where, subject, why, self.request)
+        for difference in self.context.ask.disagreements:
+            yield Draft(
+                "MOM902",
+                where,
+                f"the engines disagree on {difference.subject}: {difference.details}",
+                help="this is a bug in momlint: please report it with this topology and this text",
+            )
+
+
+def _fill(found: list[Draft], check: Callable[[Context], Iterable[Draft]], context: Context) -> Literal[True]:
+    """Append a check's findings to `found`, so that the caller keeps partial results after a timeout."""
+    found.extend(check(context))
+    return True
+
+
+def _undecided(where: Place, subject: str, why: str, request: Request) -> Draft:
+    by_graph = request.engine == "graph"
+    return Draft(
+        "MOM901",
+        where,
+        f"undecided: {subject}: {why}",
+        help="increase `--timeout`" if by_graph else "increase `--timeout`, or use `--engine graph`",
+    )
+
+
+def _too_long(request: Request) -> str:
+    return f"it takes more than {request.timeout or QUESTION_SECONDS:g} s"
+
+
+ROUTED: Final = Routed()

@@ -1,0 +1,221 @@
+"""Verify a certificate file: read its records, compare the file digests and check the claims."""
+
+from __future__ import annotations
+
+import os
+import reprlib
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass
+from typing import TYPE_CHECKING, Any
+
+import numpy as np
+
+from momlint.analysers.digests import digest as digest_of
+from momlint.analysers.digests import seen_from
+from momlint.analysers.routed.certificate.form import (
+    LEGACY_CLAIMS,
+    MAX_LEVEL,
+    Potentials,
+    ProvedCounts,
+    Refused,
+    is_legacy,
+    read,
+    read_record,
+)
+from momlint.analysers.routed.certificate.given import NO_HOP, CheckerInput, Ints, States
+from momlint.analysers.routed.certificate.verify import verify
+from momlint.base.access import Access, read_regular
+from momlint.base.errors import UsageError
+
+if TYPE_CHECKING:
+    from momlint.topology import LoadedTopology
+    from momlint.topology.resolved import Topology
+
+_LEGACY_ADVICE = (
+    "; this certificate has the format of an earlier release, which assumed that all routes are recomputed after a "
+    "failure; write a new one with `momlint check --certificate`"
+)
+
+
+@dataclass(frozen=True, slots=True)
+class Accepted:
+    """A verified record: its file, the topology's name and the proved counts."""
+
+    file: str
+    topology: str
+    shown: ProvedCounts
+
+
+def verify_file(path: str) -> list[Accepted]:
+    """Read the certificate at `path` and the topologies that it names, and check every claim.
+
+    Raise `Refused` if the certificate is invalid, `OSError` if it is unreadable, and `UsageError` if a topology uses
+    Parquet and pyarrow is missing.
+    """
+    records = read_records(path)
+    folder = os.path.dirname(path)
+    return [accept(record, folder) for record in records]
+
+
+def read_records(path: str) -> list[dict[str, Any]]:
+    """Return the records of the certificate at `path`. Raise `Refused` or `OSError` on failure."""
+    # A certificate grows with its topologies, so the usual file size limit does not apply.
+    return read(read_regular(path, None))
+
+
+def accept(record: Mapping[str, Any], folder: str) -> Accepted:
+    """Check one routing record of a certificate in `folder`. Raise the same errors as `verify_file`."""
+    main, loaded = opened(record, folder)
+    topology = loaded.topology
+    assert topology is not None
+    try:
+        return Accepted(main, topology.name, check_record(topology, record))
+    except Refused as error:
+        advice = _LEGACY_ADVICE if is_legacy(record) else ""
+        raise Refused(f"{main}: `{topology.name}`: {error}{advice}") from error
+
+
+def opened(record: Mapping[str, Any], folder: str) -> tuple[str, LoadedTopology]:
+    """Return the file and the topology that a record names. Raise `Refused` if any source file has changed."""
+    file, sources, document = record.get("file"), record.get("sources"), record.get("document")
+    if not isinstance(file, str) or not isinstance(sources, list) or type(document) is not int:
+        raise Refused("a certificate record does not name its topology")
+    for entry in sources:
+        match entry:
+            case [str(name), str(wanted)]:
+                if digest(_from(folder, name)) != wanted:
+                    raise Refused(f"`{_from(folder, name)}` has changed: its SHA-256 is different")
+            case _:
+                raise Refused("a certificate record does not name its files")
+    named = [entry[0] for entry in sources]
+    main = _from(folder, file)
+    if not named or named[0] != file:
+        raise Refused(f"a record has no digest for `{main}`")
+    loaded = _load(main, document)
+    topology = loaded.topology
+    if topology is None:
+        raise Refused(f"`{main}` has no valid topology in document {document}")
+    used = list(dict.fromkeys(seen_from(folder, source.file) for source in loaded.sources))
+    if used != named:
+        raise Refused(f"`{main}` now uses other files: {', '.join(used)}")
+    return main, loaded
+
+
+def check_record(topology: Topology, data: Mapping[str, Any]) -> ProvedCounts:
+    """Check a record's claims against a topology, ignoring file digests. Raise `Refused` if a claim fails.
+
+    With recovery tables, the record needs path costs along those tables in every colour. Otherwise it needs:
+
+    * Distances wherever next hops are computed. With ``shortest-path``, that is every state, or only the no-failure
+      state under ``after_failure: keep``. With ``tables`` that heal, it is every state with a failure.
+    * Path costs wherever messages may leave the shortest paths. With ``tables``, that is every state, or only the
+      no-failure state if they heal. With ``shortest-path``, it is every state if there are static routes or next hops
+      do not react to failures.
+    """
+    # A legacy record covers fewer states, but each of them must pass the same checks.
+    states = States.of(topology, colours_only=is_legacy(data))
+    record = read_record(data, len(topology.brokers), len(states.failed))
+    given = CheckerInput.of(topology, states, record.unit)
+    everywhere = np.arange(len(states.failed))
+    is_intact = np.array([not any(failed) for failed in states.failed])
+    intact, failing = everywhere[is_intact], everywhere[~is_intact]
+    levels = np.full(given.n, MAX_LEVEL)
+    cut = np.zeros(everywhere.size, np.int64)
+    if topology.recovery_rows is not None:
+        from momlint.analysers.routed.overlay.super_tables import table_of_rows
+
+        hops = given.recovery_hops(table_of_rows(topology.recovery_rows, everywhere.size))
+        followed = everywhere
+    else:
+        hops, by_links = given.table_hops(), topology.protocol == "shortest-path"
+        if by_links:
+            measured = everywhere if topology.heals else intact
+            followed = (
+                everywhere if (hops.base != NO_HOP).any() or (failing.size and not topology.heals) else intact[:0]
+            )
+        else:
+            measured, followed = (failing, intact) if topology.heals else (intact[:0], everywhere)
+        if measured.size:
+            # Without failures the distances must equal the base, because computed next hops come from the base.
+            distances = _only(record.distances, np.intersect1d(measured, failing), "distances")
+            cut[measured], computed = verify(given, distances, None, np.ones_like(levels), measured)
+            if by_links:
+                hops = given.rows_beside(hops, computed)
+    if followed.size:
+        walks = _only(record.walks, followed, "path costs")
+        if record.levels is None:
+            raise Refused("the record has no `levels`")
+        levels = record.levels
+        cut[followed], _ = verify(given, walks, hops, levels, followed)
+    shown = ProvedCounts(
+        given.n,
+        states.colours,
+        states.intact,
+        states.promised,
+        states.unspoken,
+        int(given.needed.sum()),
+        int(cut[intact].sum()),
+        int(cut[failing[failing < states.colours]].sum()),
+        int(cut[failing[failing >= states.colours]].sum()),
+        int((levels > 0).sum()),
+        int((levels > 1).sum()),
+    )
+    _check_counts(data, shown)
+    return shown
+
+
+def _check_counts(data: Mapping[str, Any], shown: ProvedCounts) -> None:
+    """Raise `Refused` unless the counts that a record claims equal the proved ones."""
+    proved = shown._asdict()
+    names: Sequence[str] = ProvedCounts._fields[:-2]
+    if is_legacy(data):
+        names, proved["colours"] = LEGACY_CLAIMS, max(shown.colours, 1)
+    for name in names:
+        claimed = data["claims"].get(name, "nothing")
+        if claimed != proved[name]:
+            raise Refused(f"the record claims {reprlib.repr(claimed)} for `{name}`, but proves {proved[name]}")
+
+
+def _only(found: Potentials | None, states: Ints, what: str) -> Potentials:
+    """Return a certificate's path costs. Raise `Refused` if they are missing or cover unexpected failure states."""
+    if found is None:
+        raise Refused(f"the record has no {what}")
+    others = np.ones(found.bounds.size - 1, bool)
+    others[states] = False
+    if np.diff(found.bounds)[others].any():
+        raise Refused(f"the record has {what} for a state that must not have any")
+    return found
+
+
+def _load(file: str, document: int) -> LoadedTopology:
+    from momlint.inputs.opening import open_file
+
+    # No root folder is needed: the caller rejects any file whose digest the certificate does not list.
+    topologies: Sequence[LoadedTopology] = open_file(file, Access(None)).topologies
+    if not 0 <= document < len(topologies):
+        raise Refused(f"`{file}` has no document {document}")
+    loaded = topologies[document]
+    if loaded.topology is not None and loaded.topology.recovery_file is not None:
+        from momlint.analysers.routed.recovery.arrow import INSTALL, is_parquet, why_no_parquet
+        from momlint.analysers.routed.recovery.attach import attach_recovery
+
+        path = loaded.topology.recovery_file
+        reason = why_no_parquet() if is_parquet(path) else None
+        if reason is not None:  # a missing library does not make the certificate invalid
+            raise UsageError(f"{file}: `{path}` cannot be read: {reason}; {INSTALL}")
+        attach_recovery(loaded)
+    return loaded
+
+
+def digest(file: str) -> str:
+    """Return a file's SHA-256 in hexadecimal. Raise `Refused` if the file is missing or unreadable."""
+    try:
+        return digest_of(file)
+    except FileNotFoundError as error:
+        raise Refused(f"there is no file `{file}`") from error
+    except (OSError, ValueError) as error:
+        raise Refused(f"`{file}` cannot be read: {error}") from error
+
+
+def _from(folder: str, name: str) -> str:
+    return os.path.normpath(os.path.join(folder, name)).replace(os.sep, "/")

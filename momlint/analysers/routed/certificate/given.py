@@ -1,0 +1,274 @@
+"""Extract the certificate checker's input: links with integer costs, failures, required pairs and next hops.
+
+This module reads only the resolved topology. It uses none of the code that builds overlays or plans routes, so a bug
+there cannot mislead the checker.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from dataclasses import dataclass
+from fractions import Fraction
+from itertools import chain, combinations, product
+from math import comb, prod
+from typing import TYPE_CHECKING, NamedTuple, NoReturn
+
+import numpy as np
+from numpy.typing import NDArray
+
+from momlint.analysers.routed.certificate.form import CUT, NONE, Refused
+
+if TYPE_CHECKING:
+    from momlint.analysers.routed.overlay.super_tables import RecoveryTable
+    from momlint.topology.resolved import Topology
+
+Ints = NDArray[np.int64]
+Bools = NDArray[np.bool_]
+#: The failed links and the failed brokers, each ascending.
+Failed = tuple[tuple[int, ...], tuple[int, ...]]
+#: No next hop.
+NO_HOP = -1
+#: The maximum number of tolerated failures to list. The limit rises if the topology declares more colours.
+_MAX_PROMISED = 20_000
+
+
+class NextHops(NamedTuple):
+    """The next hops of all brokers, stored as one base table and the changes in each failure state.
+
+    The base table is int64[N * N], indexed by ``destination * N + broker``.
+
+    `key` (int64, sorted, unique) is ``state * N * N + cell``. `next` is the next hop for that key, or `NO_HOP`.
+    """
+
+    base: Ints
+    key: Ints
+    next: Ints
+
+    def at(self, key: Ints) -> Ints:
+        """Return the next hop for each packed (failure state, destination, broker)."""
+        place = np.searchsorted(self.key, key)
+        differs = np.append(self.key, -1)[place] == key
+        return np.where(differs, np.append(self.next, NO_HOP)[place], self.base[key % max(self.base.size, 1)])
+
+
+class States(NamedTuple):
+    """The failure states that a certificate covers. `failed` lists the failed links and brokers of each.
+
+    The topology's `colours` come first. Without recovery tables, two more groups follow: the no-failure state if it has
+    no colour (`intact`, 0 or 1), and the `promised` tolerated failures that have no colour. A topology without colours
+    always starts with the no-failure state. `unspoken` counts the tolerated states that are not covered, and is None if
+    there are too many to count.
+    """
+
+    failed: list[Failed]
+    colours: int
+    intact: int
+    promised: int
+    unspoken: int | None
+
+    @classmethod
+    def of(cls, topology: Topology, *, colours_only: bool = False) -> States:
+        """List the states of a topology. Tolerated failures are sorted by links, then by brokers.
+
+        `colours_only` omits the states without a colour, as recovery tables do.
+        """
+        colours_only = colours_only or topology.recovery_rows is not None
+        declared = [(tuple(one.failed_links), tuple(one.failed_brokers)) for one in topology.colours]
+        nothing: Failed = ((), ())
+        promised = _promised(topology)
+        lacking = None if promised is None else sorted({nothing, *promised}.difference(declared))
+        if colours_only and declared:
+            return cls(declared, len(declared), 0, 0, None if lacking is None else len(lacking))
+        intact = int(nothing not in declared)
+        failures = [] if lacking is None else [one for one in lacking if one != nothing]
+        spoken = [] if colours_only else failures
+        unspoken = None if lacking is None else len(failures) - len(spoken)
+        return cls(declared + [nothing] * intact + spoken, len(declared), intact, len(spoken), unspoken)
+
+
+def _promised(topology: Topology) -> set[Failed] | None:
+    """Return the failure states that ``tolerate`` covers, including no failure. Return None if there are too many."""
+    promise = topology.tolerate
+    if promise is None:
+        return set()
+    kinds: list[tuple[list[Failed], int]] = [
+        ([((link,), ()) for link in range(len(topology.links))], promise.links),
+        ([((), (broker,)) for broker in range(len(topology.brokers))], promise.brokers),
+        ([(tuple(group.links), tuple(group.brokers)) for group in topology.groups], promise.groups),
+    ]
+    number = prod(sum(comb(len(kind), size) for size in range(min(most, len(kind)) + 1)) for kind, most in kinds)
+    if number > max(_MAX_PROMISED, len(topology.colours) + 1):
+        return None
+    ways = [
+        [some for size in range(min(most, len(kind)) + 1) for some in combinations(kind, size)] for kind, most in kinds
+    ]
+    return {_together(chain.from_iterable(chosen)) for chosen in product(*ways)}
+
+
+def _together(failures: Iterable[Failed]) -> Failed:
+    links, brokers = set[int](), set[int]()
+    for some, others in failures:
+        links.update(some)
+        brokers.update(others)
+    return tuple(sorted(links)), tuple(sorted(brokers))
+
+
+@dataclass(frozen=True)
+class CheckerInput:
+    """A topology's directed links (A of them) and failure states, as arrays for the certificate checker.
+
+    `tail`, `head` and `link` are int64[A], sorted by tail. `cost` holds A integers, in cost units. `stub` (bool[N])
+    marks the brokers that do not forward messages. `needed` (bool[N * N]) marks the required pairs, by cell.
+    """
+
+    topology: Topology
+    n: int
+    tail: Ints
+    head: Ints
+    link: Ints
+    cost: list[int]
+    stub: Bools
+    states: States
+    needed: Bools
+
+    @classmethod
+    def of(cls, topology: Topology, states: States, unit: Fraction) -> CheckerInput:
+        """Build the arrays of a topology. Self-links are skipped, and each cost is the exact decimal in the file.
+
+        Raise `Refused` if `unit` does not divide every cost, or if part of the topology could not be read.
+        """
+        if topology.incomplete:
+            raise Refused(f"the topology has errors in `{'`, `'.join(sorted(topology.incomplete))}`")
+        found = sorted(
+            (tail, head, index, Fraction(repr(cost)) / unit)
+            for index, link in enumerate(topology.links)
+            for tail, head, cost in [
+                (link.tail, link.head, link.cost),
+                (link.head, link.tail, link.cost if link.cost_back is None else link.cost_back),
+            ][: 1 if link.one_way else 2]
+            if tail != head
+        )
+        if any(cost <= 0 or cost.denominator != 1 for *_, cost in found):
+            raise Refused(f"the unit of cost, {unit}, does not divide the costs of all links")
+        tail, head, link = (np.array([arc[place] for arc in found], np.int64) for place in range(3))
+        n = len(topology.brokers)
+        needed = np.full((n, n), not topology.topics)
+        for topic in topology.topics:
+            needed[np.ix_(topic.subscribers, topic.publishers)] = True
+        np.fill_diagonal(needed, False)
+        stub = np.array([not broker.transit for broker in topology.brokers], bool)
+        whole = [cost.numerator for *_, cost in found]
+        return cls(topology, n, tail, head, link, whole, stub, states, needed.reshape(-1))
+
+    def down(self, state: int) -> tuple[Bools, Bools]:
+        """Return the failed brokers (bool[N]) and the unusable directed links (bool[A]) of a state."""
+        links, brokers = self.states.failed[state]
+        gone = np.isin(np.arange(self.n), brokers)
+        return gone, np.isin(self.link, links) | gone[self.tail] | gone[self.head]
+
+    def refuse(self, state: int, cell: int, grade: int, value: int) -> NoReturn:
+        """Raise `Refused`, explaining why the path cost claimed for one broker and destination is wrong."""
+        at, to = self.topology.brokers[cell % self.n].id, self.topology.brokers[cell // self.n].id
+        if grade >= 0:
+            what = f"the path from `{at}` to `{to}` is not as short as claimed, or does not use the smallest next hop"
+        elif value == NONE:
+            what = f"there is no proof that messages from `{at}` to `{to}` arrive"
+        elif value == CUT:
+            what = f"`{at}` is marked as disconnected from `{to}`, but links to a broker that is not"
+        else:
+            what = f"messages from `{at}` to `{to}` do not arrive at the claimed cost"
+        raise Refused(f"{self._where(state)}{what}")
+
+    def _where(self, state: int) -> str:
+        """Return a message prefix that names the state, or an empty string if there are no failure states."""
+        if state < self.states.colours:
+            return f"in colour `{self.topology.colours[state].name}` "
+        links, brokers = self.states.failed[state]
+        down = [self.topology.links[link].id for link in links] + [self.topology.brokers[one].id for one in brokers]
+        if down:
+            return f"while `{'` and `'.join(down)}` {'is' if len(down) == 1 else 'are'} down, "
+        return "in normal operation, " if len(self.states.failed) > 1 else ""
+
+    def table_hops(self) -> NextHops:
+        """Return the next hops in ``routing.tables``. Raise `Refused` if two entries conflict."""
+        found: dict[int, int] = {}
+        for row in self.topology.table_rows:
+            for dest in row.destinations:
+                cell = dest * self.n + row.location
+                if found.setdefault(cell, row.via) != row.via:
+                    self._refuse_twice(cell)
+        base = np.full(self.n**2, NO_HOP, np.int64)
+        base[list(found.keys())] = list(found.values())
+        base[:: self.n + 1] = NO_HOP
+        return NextHops(base, base[:0], base[:0])
+
+    def rows_beside(self, rows: NextHops, computed: NextHops) -> NextHops:
+        """Return the next hops in every state when the static routes `rows` override the `computed` ones.
+
+        ``static_rows: withdraw`` removes a static route while its next hop, or every link to that hop, is down.
+        """
+        size = self.n**2
+        cell = np.flatnonzero(rows.base != NO_HOP)
+        free = rows.base[computed.key % size] == NO_HOP
+        keys, hops = [computed.key[free]], [computed.next[free]]
+        via = rows.base[cell]
+        hop, number = np.unique(self.tail * self.n + self.head, return_inverse=True)
+        wanted = cell % self.n * self.n + via
+        own = np.searchsorted(hop, wanted)
+        own[np.append(hop, -1)[own] != wanted] = hop.size  # no link leads to this next hop, so none can fail
+        for state in range(len(self.states.failed) if self.topology.withdraws_rows else 0):
+            gone, dead = self.down(state)
+            live = np.arange(hop.size + 1) == hop.size
+            live[number[~dead]] = True
+            key = state * size + cell[gone[via] | ~live[own]]
+            keys.append(key)
+            hops.append(computed.at(key))
+        key = np.concatenate(keys)
+        order = np.argsort(key)
+        base = np.where(rows.base == NO_HOP, computed.base, rows.base)
+        return NextHops(base, key[order], np.concatenate(hops)[order])
+
+    def recovery_hops(self, rows: RecoveryTable) -> NextHops:
+        """Return the next hops in the recovery tables. Raise `Refused` if two entries overlap.
+
+        A cell's base is the entry that applies in most colours (`RecoveryTable.inverted`), if it has one. The colours
+        that this entry excludes, and the colours that other entries list, are stored as differences.
+        """
+        size = self.n**2
+        cell = rows.to.astype(np.int64) * self.n + rows.broker
+        useful = rows.to != rows.broker
+        row_of = np.repeat(np.arange(rows.rows), np.diff(rows.start))
+        key = rows.listed * np.int64(size) + cell[row_of]
+        wide = useful & rows.inverted
+        base = np.full(size, NO_HOP, np.int64)
+        base[cell[wide]] = rows.via[wide]
+        left_out = np.sort(key[wide[row_of]])
+        listing = np.flatnonzero((useful & ~rows.inverted)[row_of])
+        listing = listing[np.argsort(key[listing], kind="stable")]
+        listed, via = key[listing], rows.via[row_of[listing]].astype(np.int64)
+        beyond = listed[(base[listed % size] != NO_HOP) & ~_among(listed, left_out)]
+        for twice in (_repeated(cell[wide]), _repeated(listed), beyond):
+            if twice.size:
+                self._refuse_twice(int(twice[0] % size))
+        gaps = left_out[~_among(left_out, listed)]
+        keys = np.concatenate((listed, gaps))
+        order = np.argsort(keys)
+        return NextHops(base, keys[order], np.concatenate((via, np.full(gaps.size, NO_HOP, np.int64)))[order])
+
+    def _refuse_twice(self, cell: int) -> NoReturn:
+        at, to = self.topology.brokers[cell % self.n].id, self.topology.brokers[cell // self.n].id
+        raise Refused(f"two routing entries of broker `{at}` give a next hop for `{to}`")
+
+
+def _repeated(values: Ints) -> Ints:
+    """Return the values that occur more than once."""
+    ordered: Ints = np.sort(values)
+    again: Ints = ordered[1:][ordered[1:] == ordered[:-1]]
+    return again
+
+
+def _among(values: Ints, ordered: Ints) -> Bools:
+    """Return a mask of the values that occur in the sorted array `ordered`."""
+    place = np.searchsorted(ordered, values)
+    found: Bools = np.append(ordered, -1)[place] == values
+    return found

@@ -1,0 +1,141 @@
+"""Check the path costs in a certificate with exact arithmetic.
+
+The checker computes no paths. It shares no code with the engines, the planner or their overlay. A message for broker d
+may use a live arc that leads to d or to a transit broker. In one failure state, let D(v) be the potential (the
+remaining cost) of broker v for d, w(v, u) the cost of the cheapest usable arc to u, and f(v) the next hop. For every v
+≠ d, the checker tests these claims:
+
+* Delivery: D(d) = 0 and D(v) = w(v, f(v)) + D(f(v)). Costs are positive, so D falls with every hop and the message
+  reaches d without a loop. For computed next hops, D(v) = min over u of w(v, u) + D(u).
+* Disconnection: v is marked `CUT`, and so is every broker that a usable arc reaches from v. No path leaves the marked
+  brokers, and d is not marked.
+* Shortest paths, if claimed: D(v) ≤ w(v, u) + D(u) for every usable arc, and every broker has a potential or is
+  disconnected.
+* The tie-break, if claimed: f(v) is the smallest u with D(v) = w(v, u) + D(u).
+
+Each condition involves only one broker and its neighbours. The base is checked once, without failures. Each state then
+rechecks the cells next to a changed potential, a changed next hop or a failed link, and the cells that failed the base
+check. Time grows with the differences between states. Memory grows with brokers² and the certificate's size.
+"""
+
+from __future__ import annotations
+
+from typing import Any
+
+import numpy as np
+from numpy.typing import NDArray
+
+from momlint.analysers.routed.certificate.form import CUT, NONE, Potentials, Refused
+from momlint.analysers.routed.certificate.given import NO_HOP, Bools, CheckerInput, Ints, NextHops
+
+#: The number of cells checked in one batch.
+_BLOCK = 1 << 17
+
+
+def verify(
+    given: CheckerInput, claim: Potentials, hops: NextHops | None, levels: Ints, states: Ints
+) -> tuple[Ints, NextHops]:
+    """Check the claimed path costs in the given failure states (ascending). Raise `Refused` if one is wrong.
+
+    The potentials are path costs along `hops`, or shortest distances if `hops` is None. `levels` gives the claim for
+    each destination (see `Record`).
+
+    Return the number of disconnected required pairs in each state (int64, ignoring pairs with a failed end), and the
+    smallest next hops on shortest paths. These next hops are verified only for the given states.
+    """
+    n, cells = given.n, np.arange(given.n**2)
+    if (claim.base[:: n + 1] != 0).any() or (claim.cells % (n + 1) == 0).any():
+        raise Refused("the path cost from a destination to itself is not 0")
+    never = 1 + int(max(claim.base.max(), claim.values.max(initial=0))) + max(given.cost, default=0)
+    kind: Any = np.int64 if never < 2**62 else np.object_
+    base, values = claim.base.astype(kind), claim.values.astype(kind)
+    checker = _CellChecker(
+        given, base.copy(), None if hops is None else hops.base.copy(), np.array(given.cost, kind), never
+    )
+    back = np.argsort(given.head, kind="stable")
+    into = np.searchsorted(given.head[back], np.arange(n + 1))
+    grade, nearest = checker(cells, np.zeros(given.tail.size, bool))
+    always = cells[(grade < np.repeat(levels, n)) | (given.needed & (base == CUT))]
+    cut = np.zeros(states.size, np.int64)
+    keys, found = [cells[:0]], [nearest[:0]]
+    for place, state in enumerate(states.tolist()):
+        part = slice(*claim.bounds[state : state + 2])
+        at = turned = claim.cells[part]
+        checker.value[at] = values[part]
+        if hops is not None and checker.hop is not None:
+            here = slice(*np.searchsorted(hops.key, (state * n * n, (state + 1) * n * n)))
+            turned = hops.key[here] - state * n * n
+            checker.hop[turned] = hops.next[here]
+        gone, dead = given.down(state)
+        item, arc = _runs(into, at % n)
+        before = (at - at % n)[item] + given.tail[back[arc]]
+        lost = (cells[::n, None] + given.tail[dead]).reshape(-1)
+        near = np.sort(np.concatenate((at, turned, before, lost, always)))
+        near = near[(np.diff(near, prepend=-1) > 0) & ~gone[near // n] & ~gone[near % n] & (near % (n + 1) != 0)]
+        grade, hop = checker(near, dead)
+        for wrong in np.flatnonzero(grade < levels[near // n])[:1]:
+            given.refuse(state, int(near[wrong]), int(grade[wrong]), int(checker.value[near[wrong]]))
+        cut[place] = np.count_nonzero(given.needed[near] & (checker.value[near] == CUT))
+        other = hop != nearest[near]
+        keys.append(state * n * n + near[other])
+        found.append(hop[other])
+        checker.value[at] = base[at]
+        if hops is not None and checker.hop is not None:
+            checker.hop[turned] = hops.base[turned]
+    return cut, NextHops(nearest, np.concatenate(keys), np.concatenate(found))
+
+
+class _CellChecker:
+    """Checks each broker's claimed path cost against those of its neighbours, in one failure state."""
+
+    def __init__(
+        self, given: CheckerInput, value: NDArray[Any], hop: Ints | None, cost: NDArray[Any], never: int
+    ) -> None:
+        self.given, self.value, self.hop, self.cost, self.never = given, value, hop, cost, never
+        self.out = np.searchsorted(given.tail, np.arange(given.n + 1))
+
+    def __call__(self, cells: Ints, dead: Bools) -> tuple[Ints, Ints]:
+        """Check the claimed path costs, and return what they prove and the best next hop for each routing entry.
+
+        See `Record` for the claim levels. -1 and `NO_HOP` mean that there is none.
+        """
+        parts = [self._at(part, dead) for part in np.split(cells, range(_BLOCK, cells.size, _BLOCK))]
+        return np.concatenate([grade for grade, _ in parts]), np.concatenate([nearest for _, nearest in parts])
+
+    def _at(self, cells: Ints, dead: Bools) -> tuple[Ints, Ints]:
+        item, arc = _runs(self.out, cells % self.given.n)
+        head = self.given.head[arc]
+        open_ = ~dead[arc] & (~self.given.stub[head] | (head == (cells // self.given.n)[item]))
+        item, arc, head = item[open_], arc[open_], head[open_]
+        claimed, far = self.value[cells], self.value[(cells - cells % self.given.n)[item] + head]
+        through = np.where(far >= 0, far + self.cost[arc], self.never)
+        best = own = _least(cells.size, item, through, self.never)
+        tight = through == claimed[item]
+        nearest = hop = _least(cells.size, item[tight], head[tight], self.given.n)
+        if self.hop is not None:
+            hop = self.hop[cells]
+            along = head == hop[item]
+            own = _least(cells.size, item[along], through[along], self.never)
+        is_cut = (claimed == CUT) & (np.bincount(item[far != CUT], minlength=cells.size) == 0)
+        holds = np.where(claimed >= 0, own == claimed, is_cut | ((claimed == NONE) & ~self.given.needed[cells]))
+        shortest = holds & np.where(claimed >= 0, best == claimed, is_cut)
+        smallest = shortest & (is_cut | (nearest == hop))
+        nearest[nearest == self.given.n] = NO_HOP
+        return holds.astype(np.int64) + shortest + smallest - 1, nearest
+
+
+def _runs(first: Ints, index: Ints) -> tuple[Ints, Ints]:
+    """Return the indices in the selected segments of a flat array, as (segment, index) arrays.
+
+    Segment i is ``first[i]:first[i + 1]``.
+    """
+    times = first[index + 1] - first[index]
+    item = np.repeat(np.arange(index.size), times)
+    return item, np.arange(item.size) + np.repeat(first[index] - np.cumsum(times) + times, times)
+
+
+def _least(size: int, item: Ints, values: NDArray[Any], never: int) -> NDArray[Any]:
+    """Group values by item and return each group's minimum, or `never` for an empty group."""
+    least = np.full(size, never, values.dtype)
+    np.minimum.at(least, item, values)
+    return least

@@ -1,0 +1,91 @@
+"""Build the ``check --explain-transients`` section about loops that occur while brokers switch tables.
+
+For each failure colour, the section lists the destinations that can loop, with an example cycle. It then gives a
+loop-free order for updating the brokers, or explains why none exists.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from momlint.analysers.routed.checks.find_mixed_colour_loop import has_normal, replayed
+from momlint.analysers.routed.diagnosis.context import Context
+from momlint.analysers.routed.overlay.orders import Order, update_order
+from momlint.analysers.routed.overlay.transients import MixedLoops, mixed_loops
+from momlint.base.phrasing import arrow, counted
+
+TITLE = "Transients"
+
+
+def explain(context: Context) -> Iterator[str]:
+    """Yield the lines of the transient loop section for one topology, without the title."""
+    if not context.topology.colours_declared:
+        yield "no failure scenarios are declared, so brokers never switch tables"
+        return
+    if not has_normal(context):
+        yield "unknown: part of the topology could not be read, or no colour covers normal operation"
+        return
+    back = mixed_loops(context.declared_overlay)
+    failed = mixed_loops(context.declared_overlay, "failed", back)
+    lasting = set(failed.columns.tolist())
+    if not back.size:
+        yield f"no loop is possible while brokers change between {counted(len(context.topology.colours), 'colour')}"
+        return
+    known: int | None = None
+    for index, (colour, dest, column) in enumerate(
+        zip(back.colour.tolist(), back.dest.tolist(), back.columns.tolist(), strict=True)
+    ):
+        if colour != known:
+            if known is not None:
+                yield from _orders(context, back, failed, known)
+            known = colour
+            count = int((back.colour == colour).sum())
+            yield f"colour {_titled(context, colour)}: loops are possible for {counted(count, 'destination')}"
+        once = "" if column in lasting else " (only when returning to normal)"
+        yield f"  towards {context.name(dest)}: {arrow(replayed(context, back, index))}{once}"
+    assert known is not None
+    yield from _orders(context, back, failed, known)
+
+
+def _titled(context: Context, colour: int) -> str:
+    """Return the colour's name followed by its failed links and brokers."""
+    found = context.topology.colours[colour]
+    names = [context.topology.links[link].id for link in found.failed_links]
+    names += context.names(found.failed_brokers)
+    return f"{found.name} ({', '.join(names)} failed)" if names else f"{found.name} (nothing failed)"
+
+
+def _orders(context: Context, back: MixedLoops, failed: MixedLoops, colour: int) -> Iterator[str]:
+    both = update_order(list(back.cores(colour)))
+    if both.verdict == "found":
+        there = context.names(both.brokers)
+        yield f"  order without loops: {arrow(there)}; back to normal: {arrow(reversed(there))}; others switch any time"
+        return
+    cores = list(failed.cores(colour))
+    if cores == list(back.cores(colour)):
+        yield f"  order without loops: {_why(context, both)}"
+        return
+    # Failed elements drop messages, so switching to the failure colour may have a safe order even if switching back has
+    # none.
+    there_only = update_order(cores)
+    if there_only.verdict == "found":
+        order = arrow(context.names(there_only.brokers)) or "any"
+        yield f"  order without loops, when the failure starts: {order}; others switch any time"
+    else:
+        yield f"  order without loops, when the failure starts: {_why(context, there_only)}"
+    yield f"  order without loops, back to normal: {_why(context, both)}"
+
+
+def _why(context: Context, order: Order) -> str:
+    """Explain why no loop-free update order was found."""
+    if order.conflict:
+        constraints = (
+            f"{context.name(one.first)} must change before {context.name(one.second)} (towards "
+            f"{context.name(one.dest)})"
+            for one in order.conflict
+        )
+        return f"none: {', '.join(constraints)}"
+    brokers = ", ".join(context.names(order.involved))
+    if order.verdict == "none":
+        return f"none: every order of {brokers} loops"
+    return f"not found after trying {order.sets:,} subsets of these brokers: {brokers}"

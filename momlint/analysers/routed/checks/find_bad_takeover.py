@@ -1,0 +1,242 @@
+"""MOM409: report clients that have no working failover target or never return to their broker."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import NamedTuple
+
+import numpy as np
+
+from momlint.analysers.routed.diagnosis.context import Context
+from momlint.analysers.routed.diagnosis.timing import serving_broker
+from momlint.analysers.routed.overlay.following import Walk, measure, reached_from, walk
+from momlint.analysers.routed.overlay.keys import Packing
+from momlint.analysers.routed.overlay.latency import placed, with_failed_end
+from momlint.analysers.routed.overlay.ragged import distinct
+from momlint.analysers.routed.overlay.tables import NEVER
+from momlint.base.phrasing import counted, listed
+from momlint.findings import Affected, Draft, Place, RelatedDraft, Witness
+
+#: The maximum number of related locations for brokers without a failover target. The message counts all of them.
+RELATED_BROKERS = 20
+
+
+def find(context: Context) -> Iterator[Draft]:
+    """Yield one finding per problem in a ``takeover`` entry, and one for all missing entries.
+
+    When a broker fails, its clients move to its first live failover target. If all targets have failed too, the clients
+    are down (see `placed`).
+    """
+    if not context.topology.takeover:
+        return
+    yield from _own_target(context)
+    yield from _fails_with_targets(context)
+    yield from _never_recovers(context)
+    yield from _missing(context)
+    yield from _out_of_reach(context)
+
+
+def _own_target(context: Context) -> Iterator[Draft]:
+    for failed, targets in context.topology.takeover.items():
+        if failed in targets:
+            yield Draft(
+                "MOM409",
+                context.topology.takeover_places[failed],
+                f"broker `{context.name(failed)}` takes over from itself",
+                label="it cannot serve its clients while it is down",
+                help="name another broker",
+                data={"broker": context.name(failed), "adopter": context.name(failed)},
+            )
+
+
+def _fails_with_targets(context: Context) -> Iterator[Draft]:
+    for failed, named in context.topology.takeover.items():
+        targets = [target for target in named if target != failed]
+        if not targets:
+            continue
+        down = context.overlay.failed_broker[context.all_colours]
+        colours = context.all_colours[down[:, [failed, *targets]].all(axis=1)]
+        if not colours.size:
+            continue
+        colour = int(colours[0])
+        all_down = context.names((failed, *targets))
+        witness = Witness(context.colour_name(colour), cut=all_down)
+        who = "its failover target" if len(targets) == 1 else "its failover targets"
+        noun = "other colour" if int(colours[-1]) < context.named_colours else "other failure"
+        more = f", and in {counted(len(colours) - 1, noun)}" if len(colours) > 1 else ""
+        yield Draft(
+            "MOM409",
+            context.topology.takeover_places[failed],
+            f"broker `{all_down[0]}` and {who} {listed(all_down[1:])} fail together {context.when(colour)}",
+            label=f"its clients cannot fail over in this case{more}",
+            help=f"name a broker that does not fail together with `{all_down[0]}`",
+            data={"broker": all_down[0], "adopter": ", ".join(all_down[1:]), "colours": len(colours)},
+            witness=witness,
+            related=context.colour_defined(witness),
+        )
+
+
+def _never_recovers(context: Context) -> Iterator[Draft]:
+    """Report brokers that fail in every colour, so that their clients never return."""
+    if (
+        not context.topology.colours_declared
+        or not context.is_whole("failures.colours")
+        or not len(context.all_colours)
+    ):
+        return
+    for failed in context.topology.takeover:
+        if context.declared_overlay.failed_broker[:, failed].all():
+            yield Draft(
+                "MOM409",
+                context.topology.takeover_places[failed],
+                f"broker `{context.name(failed)}` fails in every colour",
+                label="its clients never return to it",
+                help=f"declare a colour in which `{context.name(failed)}` works, or move its clients permanently",
+                data={"broker": context.name(failed)},
+                related=[RelatedDraft(context.topology.colours[0].place, "the first colour in which it has failed")],
+            )
+
+
+def _missing(context: Context) -> Iterator[Draft]:
+    """Report brokers that have clients and may fail, but have no failover target."""
+    topology = context.topology
+    if not context.is_whole("brokers", "failures.takeover"):
+        return
+    tolerated = topology.tolerate is not None and topology.tolerate.brokers > 0
+    down = context.overlay.failed_broker
+    may_fail = np.full(context.overlay.n, tolerated) | down[context.all_colours].any(axis=0)
+    if topology.tolerate is not None and topology.tolerate.groups:
+        may_fail[[broker for group in topology.groups for broker in group.brokers]] = True
+    clients = np.full(context.overlay.n, not len(topology.topics), np.bool_)
+    for topic in topology.topics:
+        clients[[*topic.publishers, *topic.subscribers]] = True
+    lost = [broker for broker in np.flatnonzero(may_fail & clients).tolist() if broker not in topology.takeover]
+    if not lost:
+        return
+    lost_set = set(lost)
+    topics = tuple(
+        topic.name for topic in topology.topics if not lost_set.isdisjoint((*topic.publishers, *topic.subscribers))
+    )
+    first = down[:, lost[0]].nonzero()[0]
+    names = context.names(lost)
+    colour = context.colour_name(int(first[0])) if len(first) else None
+    if colour is not None:
+        when = f"`{names[0]}` fails in colour `{colour}`"
+    else:
+        when = f"`tolerate` lets {'any broker' if tolerated else f'a group with `{names[0]}`'} fail"
+    yield Draft(
+        "MOM409",
+        topology.section_places["failures.takeover"],
+        f"no broker takes over the clients of {listed(names)}",
+        label=when,
+        help=f"add {'an entry' if len(lost) == 1 else 'entries'} for {listed(names)}",
+        data={"brokers": names},
+        affected=Affected(topics),
+        related=[
+            RelatedDraft(context.broker_place(broker), f"broker `{context.name(broker)}` is declared here")
+            for broker in lost[:RELATED_BROKERS]
+        ],
+    )
+
+
+# -- delivery after failover -----------------------------------------------------------------------------------------
+
+
+class _Lost(NamedTuple):
+    """A pair that loses delivery after failover: the colour, the original brokers and the current brokers."""
+
+    colour: int
+    home: tuple[int, int]
+    now: tuple[int, int]
+
+
+def _out_of_reach(context: Context) -> Iterator[Draft]:
+    if not context.is_whole("brokers", "links", "routing.tables", "failures.recovery"):
+        return
+    by_entry: dict[int, list[_Lost]] = {}
+    for lost in _lost(context):
+        failed = context.overlay.failed_broker[lost.colour]
+        culprit = lost.home[0] if failed[lost.home[0]] else lost.home[1]
+        by_entry.setdefault(culprit, []).append(lost)
+    for culprit in context.topology.takeover:
+        if culprit in by_entry:
+            yield _draft(context, culprit, by_entry[culprit])
+
+
+def _lost(context: Context) -> list[_Lost]:
+    """Return the pairs that lose delivery because of a failover, sorted by colour and original pair.
+
+    If a topic needs the same broker pair without failover, the rule that identifies the faulty route reports it.
+    """
+    keys = context.overlay.keys
+    needed = context.needs.pairs if context.topology.topics else np.arange(keys.cells)
+    home_source, home_dest = keys.split_pair(needed)
+    pair, colour = with_failed_end(context.overlay, home_source.astype(np.int32), home_dest.astype(np.int32))
+    in_colour = Packing(len(needed))  # packs (colour, pair index)
+    colour, pair = in_colour.split(distinct(in_colour.pack(colour, pair)))
+    source = placed(context.overlay, colour, home_source[pair].astype(np.int32), context.topology.takeover)
+    dest = placed(context.overlay, colour, home_dest[pair].astype(np.int32), context.topology.takeover)
+    keep = (source >= 0) & (dest >= 0) & (source != dest) & np.isin(colour, context.all_colours)
+    colour, pair, source, dest = colour[keep], pair[keep], source[keep], dest[keep]
+    lost = measure(context.overlay, colour, source, dest).hops == NEVER
+    if lost.any():
+        by_rows = np.union1d(np.setdiff1d(context.broken, context.cut), context.static_route_failures)
+        lost &= ~np.isin(keys.pack(colour, dest, source), by_rows)
+    return [
+        _Lost(c, (hs, hd), (s, d))
+        for c, hs, hd, s, d in zip(
+            colour[lost].tolist(),
+            home_source[pair[lost]].tolist(),
+            home_dest[pair[lost]].tolist(),
+            source[lost].tolist(),
+            dest[lost].tolist(),
+            strict=True,
+        )
+    ]
+
+
+def _draft(context: Context, culprit: int, lost: list[_Lost]) -> Draft:
+    first = lost[0]
+    colour = context.colour_name(first.colour)
+    cut = context.failed_names(first.colour)
+    target = serving_broker(context, first.colour, culprit)
+    homes = np.unique(np.array([context.overlay.keys.pair(*one.home) for one in lost], np.int64))
+    affected = Affected(
+        tuple(context.topology.topics[index].name for index in context.needs.topics_of(homes).tolist()), len(homes)
+    )
+    source, dest = context.names(first.now)
+    related: list[RelatedDraft] = []
+    if first.now[1] not in reached_from(context.overlay, first.colour, first.now[0]):
+        witness = Witness(colour, source, dest, cut=cut)
+        how = f"no path leads from `{source}` to `{dest}`"
+    else:
+        found = walk(context.overlay, first.colour, *first.now)
+        witness = Witness(colour, source, dest, context.names(found.brokers), cut)
+        ends = "loops" if found.end == "looped" else f"stops at `{witness.walk[-1]}`"
+        how = f"a message from `{source}` to `{dest}` {ends}"
+        related += _last_row(context, found)
+    other = first.home[1] if culprit == first.home[0] else first.home[0]
+    if context.overlay.failed_broker[first.colour, other]:
+        place = context.topology.takeover_places[other]
+        related.append(RelatedDraft(place, f"and `{context.name(other)}` has failed too"))
+    return Draft(
+        "MOM409",
+        context.topology.takeover_places[culprit],
+        f"while `{context.name(target)}` takes over from `{context.name(culprit)}`, {how}",
+        label=context.when(first.colour),
+        help="choose a failover target that can reach the other clients of these topics, or add the missing links or "
+        "routes",
+        data={"broker": context.name(culprit), "adopter": context.name(target)},
+        witness=witness,
+        affected=affected,
+        related=[*related, *context.colour_defined(witness)],
+    )
+
+
+def _last_row(context: Context, found: Walk) -> list[RelatedDraft]:
+    """Return the location of the last configured route on the message's path."""
+    for row in reversed(found.rows):
+        if context.has_row(row):
+            place: Place = context.row_place(row)
+            return [RelatedDraft(place, "the last route on its path")]
+    return []

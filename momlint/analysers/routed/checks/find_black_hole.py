@@ -1,0 +1,225 @@
+"""MOM303: report messages that are dropped before they reach their destination."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Iterator
+from dataclasses import replace
+from functools import partial
+from typing import TYPE_CHECKING, NamedTuple
+
+import numpy as np
+
+from momlint.analysers.routed.diagnosis.about import missing_of, rows_of
+from momlint.analysers.routed.diagnosis.causes import Cause
+from momlint.analysers.routed.diagnosis.context import Context
+from momlint.analysers.routed.diagnosis.subjects import colour
+from momlint.analysers.routed.diagnosis.subjects import entry as entry_subject
+from momlint.analysers.routed.diagnosis.wording import (
+    colour_names,
+    destinations,
+    ends_at,
+    in_colours,
+    nearer_hop,
+    no_nearer,
+    other_faults,
+    them,
+)
+from momlint.analysers.routed.overlay.ragged import distinct
+from momlint.base.phrasing import listed
+from momlint.findings import LAST_RANK, Data, Draft, RelatedDraft
+
+if TYPE_CHECKING:
+    from numpy.typing import NDArray
+
+    from momlint.analysers.routed.diagnosis.blame import TableEntry
+    from momlint.findings import Subject
+
+
+def find(context: Context) -> Iterator[Draft]:
+    """Yield one finding per incorrect route, and one per hop or broker with missing routes.
+
+    For recovery tables, the more specific rules MOM403 and MOM405 supersede these findings.
+    """
+    recovery = context.rows_are_recovery
+    # Do not report an unreadable route as missing.
+    whole = context.is_whole("brokers", *(("links", "failures.recovery") if recovery else ("routing.tables",)))
+    for cause in context.causes.needed:
+        if cause.kind == "black-hole":
+            yield _wrong_row(context, cause)
+        elif cause.kind == "failed-hop":
+            ends = {other.kind for other in context.causes.of_rows[cause.subject[0]]}
+            if not recovery:
+                yield _static_row(context, cause)
+            elif "black-hole" not in ends and context.is_whole("brokers", "links"):
+                yield _failed_recovery_route(context, cause)
+        elif cause.kind == "missing" and whole:
+            draft = _missing_rows(context, cause, _parts(context, cause))
+            yield replace(draft, without=partial(_unreported, context, cause)) if recovery else draft
+
+
+def _wrong_row(context: Context, cause: Cause) -> Draft:
+    keys = cause.key_array
+    witness, walk = context.witness(keys)
+    row = cause.subject[0]
+    affected = context.affected(context.causes.lost_by(row))
+    also, elsewhere = other_faults(context, row, "black-hole")
+    entry = cause.entries[0]
+    at, to, stop = context.name(entry.location), context.name(entry.hop), witness.walk[-1]
+    names = destinations(context, cause)
+    related = []
+    if len(walk.rows) and (last := walk.rows[-1]) != row and context.has_row(last):
+        related.append(
+            RelatedDraft(context.row_place(last), (f"this route forwards the message to `{stop}`, which drops it"))
+        )
+    related.append(
+        RelatedDraft(
+            context.tables_place(walk.brokers[-1]),
+            f"`{stop}` has no next hop for `{witness.destination}`",
+        )
+    )
+    return Draft(
+        "MOM303",
+        context.row_place(row),
+        f"broker `{at}` sends messages for {listed(names)} to `{to}`, and {ends_at(to, stop)}",
+        about=rows_of(context, cause),
+        rank=int(keys[0]),
+        label=no_nearer(to, names),
+        help=nearer_hop(at, names),
+        data={"broker": at, "via": to, "destinations": names, "stop": stop, **({"also": also} if also else {})},
+        witness=witness,
+        steps=context.steps(walk),
+        affected=affected,
+        related=[*related, *context.colour_defined(witness), *elsewhere],
+    )
+
+
+def _static_row(context: Context, cause: Cause) -> Draft:
+    """Report a static route that stays active after its link or next hop has failed."""
+    keys = cause.key_array
+    witness, walk = context.witness(keys)
+    row = cause.subject[0]
+    also, elsewhere = other_faults(context, row, "failed-hop")
+    entry = cause.entries[0]
+    at, to = context.name(entry.location), context.name(entry.hop)
+    names = destinations(context, cause)
+    colour = context.overlay.keys.colour_of(int(keys[0]))
+    return Draft(
+        "MOM303",
+        context.row_place(row),
+        f"broker `{at}` keeps sending messages for {listed(names)} to `{to}` after that hop has failed",
+        about=rows_of(context, cause),
+        rank=int(keys[0]),
+        label=f"this route stays active {context.when(colour)}",
+        help="remove the route, or set `static_rows: withdraw` if the broker withdraws it while its link is down",
+        data={
+            "broker": at,
+            "via": to,
+            "destinations": names,
+            "stop": witness.walk[-1],
+            **({"also": also} if also else {}),
+        },
+        witness=witness,
+        steps=context.steps(walk),
+        affected=context.affected(context.causes.lost_by(row)),
+        related=[*context.colour_defined(witness), *elsewhere],
+    )
+
+
+def _failed_recovery_route(context: Context, cause: Cause) -> Draft:
+    """Report a recovery route whose link or next hop has failed in one of the route's colours."""
+    draft = _static_row(context, cause)
+    names = colour_names(context, distinct(context.overlay.keys.colour_of(cause.key_array)).tolist())
+    return replace(
+        draft,
+        label=f"this hop has failed in {in_colours(names)}",
+        help=f"remove {listed(names)} from the route's colours; add a route with another next hop for {them(names)}",
+        # Rank last, so that other rules about the same route always take precedence.
+        rank=LAST_RANK,
+    )
+
+
+def _unreported(context: Context, cause: Cause, is_reported: Callable[[Subject], bool]) -> Draft | None:
+    """Rebuild a missing-route finding without the entries that are already reported."""
+    left = [part for part in _parts(context, cause) if not any(map(is_reported, part.names))]
+    if not left:
+        return None
+    entries = list({id(part.entry): part.entry for part in left}.values())
+    keys = [key for part in left for key in part.keys.tolist()]
+    return _missing_rows(context, replace(cause, entries=entries, keys=keys), left)
+
+
+class _Part(NamedTuple):
+    """A missing routing entry, the identifiers used to report it only once, and the deliveries that it breaks.
+
+    A part covers either all colours that have routes, or a single colour that has none.
+    """
+
+    entry: TableEntry
+    names: frozenset[Subject]
+    keys: NDArray[np.int64]
+
+
+def _parts(context: Context, cause: Cause) -> Iterator[_Part]:
+    """Yield the missing routing entries behind one finding.
+
+    A colour without routes is kept separate, as it may be a duplicate.
+    """
+    facts, missing = context.recovery, context.causes.missing
+    for entry, names in zip(cause.entries, missing_of(cause), strict=True):
+        blamed = missing[entry.location, entry.dest, entry.hop]
+        if facts is None:
+            yield _Part(entry, names, np.array(blamed.keys, np.int64))
+            continue
+        for number, keys in facts.parts(blamed):
+            if number is None:
+                yield _Part(entry, names, keys)
+            else:
+                others = names - {entry_subject(entry.dest, entry.location)}
+                yield _Part(entry, others | {colour(number), ("repeated-colour", number)}, keys)
+
+
+def _missing_rows(context: Context, cause: Cause, parts: Iterable[_Part]) -> Draft:
+    keys = cause.key_array
+    witness, walk = context.witness(keys)
+    affected = context.affected(keys)
+    stop, end = walk.brokers[-1], witness.walk[-1]
+    related = []
+    if len(walk.rows) and context.has_row(walk.rows[-1]):
+        related.append(RelatedDraft(context.row_place(walk.rows[-1]), f"this route forwards the message to `{end}`"))
+    if cause.scope == "broker":
+        broker = context.name(cause.subject[0])
+        message = f"broker `{broker}` is missing from the tables: no route uses its links"
+        place = context.tables_place(cause.subject[0])
+        fix = f"add routes for broker `{broker}`, or route around it"
+        data: Data = {"broker": broker}
+    else:
+        at, to = context.name(cause.entries[0].location), context.name(cause.entries[0].hop)
+        both = {entry.location for entry in cause.entries} == set(cause.subject)
+        names = destinations(context, cause)
+        if both:
+            message = f"no route for {listed(names)} uses the link between `{at}` and `{to}` in either direction"
+        else:
+            message = f"broker `{at}` has no next hop for {listed(names)}"
+        place = context.tables_place(cause.entries[0].location)
+        add = "add routes for {} to the table" if context.rows_are_recovery else "add {} to a route"
+        fix = f"{add.format(listed(names))} of broker `{at}`; the shortest path is via `{to}`"
+        data = {"broker": at, "via": to, "destinations": names}
+        if both:
+            related.append(
+                RelatedDraft(context.tables_place(cause.subject[1]), f"`{to}` has no route over this link either")
+            )
+    if place == context.tables_place(stop) and related and related[0].place == place:
+        related = related[1:]
+    return Draft(
+        "MOM303",
+        place,
+        message,
+        about=[part.names for part in parts],
+        label=f"a message for `{witness.destination}` is dropped at `{end}`",
+        help=fix,
+        data=data,
+        witness=witness,
+        steps=context.steps(walk),
+        affected=affected,
+        related=[*related, *context.colour_defined(witness)],
+    )

@@ -1,0 +1,197 @@
+"""MOM602: report messages that take more hops than their topic allows."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from operator import attrgetter
+from typing import TYPE_CHECKING, NamedTuple
+
+import numpy as np
+
+from momlint.analysers.routed.diagnosis.context import Context
+from momlint.analysers.routed.diagnosis.timing import moved, serving_broker
+from momlint.analysers.routed.overlay.following import measure, walk
+from momlint.analysers.routed.overlay.keys import Packing
+from momlint.analysers.routed.overlay.latency import placed, with_failed_end
+from momlint.analysers.routed.overlay.ragged import distinct, without
+from momlint.analysers.routed.overlay.tables import NEVER
+from momlint.analysers.routed.questions.question import Question
+from momlint.base.errors import ReplayError
+from momlint.base.phrasing import arrow, counted
+from momlint.findings import Affected, Draft, RelatedDraft, Witness
+
+if TYPE_CHECKING:
+    from numpy.typing import NDArray
+
+
+def find(context: Context) -> Iterator[Draft]:
+    """Yield one finding per topic that exceeds ``max_hops``, with the first longest path across all colours.
+
+    Clients of a failed broker are measured from their failover target. Other rules report undelivered messages.
+    """
+    if not context.is_whole("brokers", "links", "routing.tables"):
+        return
+    allowed = list(map(attrgetter("max_hops"), context.topology.topics))
+    if allowed.count(None) == len(allowed):
+        return
+    bounds = np.array([-1 if bound is None else bound for bound in allowed], dtype=np.int64)
+    needs = context.needs
+    bound_of = bounds[needs.topic]
+    exceeded: dict[int, tuple[_LongPath, int]] = {}
+    for bound in distinct(bound_of[bound_of >= 0]).tolist():
+        asked = np.flatnonzero(bound_of == bound)
+        pairs = distinct(needs.pair[asked])
+        late = _Walks.joined(
+            _without_failover(context, pairs, bound), _after_failover(context, pairs, bound)
+        ).worst_of_each_pair()
+        exceeded.update(_by_topic(context, late, needs.topic[asked], needs.pair[asked]))
+    for index in sorted(exceeded):
+        yield _draft(context, index, *exceeded[index])
+
+
+class _LongPath(NamedTuple):
+    """A path over the hop limit: its length, its colour, and its endpoints after and before failover."""
+
+    hops: int
+    colour: int
+    now: tuple[int, int]
+    home: tuple[int, int]
+
+
+class _Walks(NamedTuple):
+    """The message paths that exceed a hop limit, as int64 arrays.
+
+    `home` and `now` are the packed broker pair before and after failover.
+    """
+
+    hops: NDArray[np.int64]
+    colour: NDArray[np.int64]
+    now: NDArray[np.int64]
+    home: NDArray[np.int64]
+
+    @classmethod
+    def joined(cls, *some: _Walks) -> _Walks:
+        """Concatenate several sets of paths."""
+        return cls(*(np.concatenate(one) for one in zip(*some, strict=True)))
+
+    def worst_of_each_pair(self) -> _Walks:
+        """Return the longest path between each publisher and subscriber, sorted by their brokers before failover.
+
+        Ties go to the first colour.
+        """
+        order = np.lexsort((self.colour, -self.hops, self.home))
+        home = self.home[order]
+        first = order[np.concatenate(([True], home[1:] != home[:-1]))] if order.size else order
+        return _Walks(*(column[first] for column in self))
+
+
+_NONE = _Walks(*[np.zeros(0, np.int64)] * 4)
+
+
+def _by_topic(
+    context: Context, late: _Walks, topic: NDArray[np.int64], pair: NDArray[np.int64]
+) -> Iterator[tuple[int, tuple[_LongPath, int]]]:
+    """Yield each affected topic with its longest path and its number of pairs over the limit.
+
+    `topic` and `pair` are parallel arrays: ``topic[i]`` requires ``pair[i]``.
+    """
+    if not late.home.size:
+        return
+    row = np.minimum(np.searchsorted(late.home, pair), late.home.size - 1)
+    hit = np.flatnonzero(late.home[row] == pair)
+    topic, row = topic[hit], row[hit]
+    order = np.lexsort((row, late.colour[row], -late.hops[row], topic))
+    topic, row = topic[order], row[order]
+    starts = np.flatnonzero(np.concatenate(([True], topic[1:] != topic[:-1]))) if topic.size else topic
+    ends = np.append(starts[1:], topic.size)
+    keys = context.overlay.keys
+    for first, last in zip(starts.tolist(), ends.tolist(), strict=False):
+        worst = row[first]
+        now, home = (keys.split_pair(int(ends_of[worst])) for ends_of in (late.now, late.home))
+        count = distinct(row[first:last]).size
+        yield (
+            int(topic[first]),
+            (_LongPath(int(late.hops[worst]), int(late.colour[worst]), now, home), count),
+        )
+
+
+def _without_failover(context: Context, pairs: NDArray[np.int64], bound: int) -> _Walks:
+    n = context.overlay.n
+    if bound >= n - 1:
+        return _NONE  # a delivered message takes fewer than n hops
+    source, dest = context.overlay.keys.split_pair(pairs)
+    question = Question("arrive-within", source.astype(np.int32), dest.astype(np.int32), context.all_colours, bound)
+    failing = context.refuted(question, f"whether topics arrive within {counted(bound, 'hop')}")
+    failing = without(failing, context.broken)
+    colour, dest, source = context.overlay.keys.split(failing)
+    return _longer(context, bound, colour, (source, dest), (source, dest))
+
+
+def _after_failover(context: Context, pairs: NDArray[np.int64], bound: int) -> _Walks:
+    """Return the paths that exceed `bound` hops after clients have failed over."""
+    takeover, o = context.topology.takeover, context.overlay
+    if not takeover:
+        return _NONE
+    source, dest = (ends.astype(np.int32) for ends in o.keys.split_pair(pairs))
+    pair, colour = with_failed_end(o, source, dest)
+    in_colour = Packing(len(pairs))  # packs (colour, pair index)
+    colour, pair = in_colour.split(distinct(in_colour.pack(colour, pair)))
+    known = np.isin(colour, context.all_colours)
+    colour, pair = colour[known], pair[known]
+    at, to = (placed(o, colour, ends[pair], takeover) for ends in (source, dest))
+    there = (at >= 0) & (to >= 0)
+    home = source[pair[there]], dest[pair[there]]
+    return _longer(context, bound, colour[there], (at[there], to[there]), home)
+
+
+def _longer(
+    context: Context,
+    bound: int,
+    colour: NDArray[np.int64],
+    now: tuple[NDArray[np.integer], NDArray[np.integer]],
+    home: tuple[NDArray[np.integer], NDArray[np.integer]],
+) -> _Walks:
+    """Return the paths that reach their destination in more than `bound` hops."""
+    keys = context.overlay.keys
+    hops = measure(context.overlay, colour, now[0], now[1]).hops
+    which = np.flatnonzero((hops != NEVER) & (hops > bound))
+    now_pair, home_pair = (
+        keys.pair(source[which].astype(np.int64), dest[which].astype(np.int64)) for source, dest in (now, home)
+    )
+    return _Walks(hops[which].astype(np.int64), colour[which].astype(np.int64), now_pair, home_pair)
+
+
+def _draft(context: Context, index: int, worst: _LongPath, count: int) -> Draft:
+    topic = context.topology.topics[index]
+    found = walk(context.overlay, worst.colour, *worst.now)
+    if found.end != "arrived" or len(found.brokers) - 1 != worst.hops:
+        raise ReplayError(f"a walk of {worst.hops} hops does not replay: {arrow(context.names(found.brokers))}")
+    source, dest = context.names(worst.now)
+    witness = Witness(
+        context.colour_name(worst.colour),
+        source,
+        dest,
+        context.names(found.brokers),
+        cut=context.failed_names(worst.colour),
+    )
+    related = [
+        RelatedDraft(
+            context.topology.takeover_places[broker],
+            f"`{context.name(serving_broker(context, worst.colour, broker))}` serves the clients of "
+            f"`{context.name(broker)}` after failover",
+        )
+        for broker in moved(context, worst.colour, worst.home)
+    ]
+    return Draft(
+        "MOM602",
+        topic.hops_place,
+        f"topic `{topic.name}` allows {counted(topic.max_hops or 0, 'hop')}, and `{source}` to `{dest}` takes "
+        f"{worst.hops}",
+        label=f"exceeded{context.unnamed(worst.colour)}",
+        help="allow more hops, or shorten the path",
+        data={"topic": topic.name, "allowed_hops": topic.max_hops or 0, "takes_hops": worst.hops},
+        witness=witness,
+        steps=context.steps(found),
+        affected=Affected((topic.name,), count),
+        related=[*related, *context.colour_defined(witness)],
+    )

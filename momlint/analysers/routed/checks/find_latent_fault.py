@@ -1,0 +1,52 @@
+"""MOM306: report routes that loop or drop messages but that no topic uses yet."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from momlint.analysers.routed.diagnosis.about import latent_of
+from momlint.analysers.routed.diagnosis.causes import Cause
+from momlint.analysers.routed.diagnosis.context import Context
+from momlint.analysers.routed.diagnosis.wording import OWN_NEXT_HOP, destinations, ends_at, no_nearer
+from momlint.base.phrasing import listed
+from momlint.findings import Draft
+
+
+def find(context: Context) -> Iterator[Draft]:
+    """Yield one finding per root cause that affects only broker pairs that no topic uses."""
+    if not context.is_whole("brokers", "links", "routing.tables", "failures.recovery"):
+        return
+    for cause in context.causes.latent:
+        yield _draft(context, cause)
+
+
+def _draft(context: Context, cause: Cause) -> Draft:
+    keys = cause.latent_array
+    witness, walk = context.witness(keys)
+    affected = context.affected(keys)
+    entry = cause.entries[0]
+    names = destinations(context, cause)
+    at, to = context.name(entry.location), context.name(entry.hop)
+    place, advice = context.tables_place(entry.location), "add the route before a topic needs it"
+    if cause.scope == "row":
+        place = context.row_place(cause.subject[0])
+        advice = "correct the route before a topic needs it, or remove it"
+    if cause.scope != "row":
+        what, label = f"broker `{at}` has no next hop for {listed(names)}", "the route is missing here"
+    else:
+        end = "they loop" if entry.end == "loop" else ends_at(to, context.name(entry.stop))
+        what, label = f"broker `{at}` sends messages for {listed(names)} to `{to}`, and {end}", no_nearer(to, names)
+        if at == to:
+            what, label = f"broker `{at}` sends messages for {listed(names)} to itself", OWN_NEXT_HOP
+    return Draft(
+        "MOM306",
+        place,
+        f"{what}; no topic needs it today",
+        label=label,
+        help=advice,
+        data={"broker": at, "via": to, "destinations": names},
+        witness=witness,
+        steps=context.steps(walk),
+        affected=affected,
+        about=latent_of(context, cause),
+    )

@@ -1,0 +1,88 @@
+"""MOM304: report routes whose next hop is not linked to the broker."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+import numpy as np
+from numpy.typing import NDArray
+
+from momlint.analysers.routed.diagnosis.about import rows_of
+from momlint.analysers.routed.diagnosis.causes import Cause
+from momlint.analysers.routed.diagnosis.context import Context
+from momlint.base.phrasing import counted
+from momlint.findings import Affected, Draft, RelatedDraft, Witness
+
+#: The maximum number of further routes listed as related locations. The finding counts all of them.
+RELATED_ROWS = 20
+
+
+def find(context: Context) -> Iterator[Draft]:
+    """Yield one finding per missing link, or per broker that lacks all its links, even if no topic is affected."""
+    if not context.is_whole("brokers", "links"):
+        return
+    for cause in context.causes.needed:
+        if cause.kind == "not-neighbour":
+            yield _draft(context, cause)
+
+
+def _lost_at(context: Context, location: int, via: int) -> NDArray[np.int64]:
+    """Return the required deliveries that stop at an unusable hop.
+
+    Each delivery is encoded as ``(colour * n + dest) * n + source``.
+    """
+    return np.array(context.causes.lost_at_hop.get((location, via), []), np.int64)
+
+
+def _draft(context: Context, cause: Cause) -> Draft:
+    first = cause.rows[0]
+    location, via = context.row_hop(first)
+    keys = cause.key_array
+    # A hop cause covers both directions. Prefer a witness that stops at the reported route's broker.
+    forward = _lost_at(context, location, via) if cause.scope == "hop" else keys
+    only_reverse = bool(len(keys)) and not len(forward)
+    witness: Witness | None = None
+    affected = Affected()
+    label = "no topic needs this route today"
+    if not context.causes.pathless.isdisjoint(cause.rows):
+        label = "even with this hop, the messages have no path to their destination"
+    if len(keys):
+        witness, _ = context.witness(keys if only_reverse else forward)
+        affected = context.affected(keys)
+        label = "" if len(cause.rows) == 1 else f"the first of {counted(len(cause.rows), 'such route')}"
+    at, to = context.name(location), context.name(via)
+    if cause.scope == "broker":
+        broker = context.name(cause.subject[0])
+        message = f"broker `{broker}` has no link to any next hop in its tables"
+        fix = f"declare the links of broker `{broker}`, or route around it"
+    else:
+        # This is the first route over the hop, and it may be unused by any topic.
+        message = f"broker `{at}` sends to `{to}`, but no link joins them"
+        fix = f"declare a link between `{at}` and `{to}`, or use a neighbour of `{at}` as next hop"
+    if context.causes.is_adjacent(location, via):
+        message = f"broker `{at}` routes messages through `{to}`, which does not forward them (`transit: false`)"
+        fix = f"use a transit neighbour of `{at}` as next hop, or set `transit: true` on `{to}`"
+        label = label or "the next hop is not a transit broker"
+        if only_reverse:
+            witness = None
+    elif only_reverse:
+        message = f"brokers `{at}` and `{to}` send to each other, but no link joins them"
+    related = [
+        RelatedDraft(
+            context.row_place(row),
+            "this route joins the same two brokers" if cause.scope == "hop" else "this route is also affected",
+        )
+        for row in cause.rows[1 : 1 + RELATED_ROWS]
+    ]
+    return Draft(
+        "MOM304",
+        context.row_place(first),
+        message,
+        label=label or "uses a link that is not declared",
+        help=fix,
+        data={"broker": at, "via": to, "rows": len(cause.rows)},
+        witness=witness,
+        affected=affected,
+        about=rows_of(context, cause),
+        related=related,
+    )

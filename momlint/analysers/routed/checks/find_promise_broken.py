@@ -1,0 +1,384 @@
+"""MOM502: report failures within `tolerate` that disconnect a required broker pair or break its static route."""
+
+from __future__ import annotations
+
+import time
+from collections import defaultdict
+from collections.abc import Iterator
+from dataclasses import replace
+from itertools import pairwise
+from typing import TYPE_CHECKING, NamedTuple
+
+import numpy as np
+
+from momlint.analysers.routed.diagnosis.context import Context
+from momlint.analysers.routed.overlay.elements import ElementKind, Elements, with_failures
+from momlint.analysers.routed.overlay.following import walk
+from momlint.analysers.routed.overlay.form import Overlay
+from momlint.analysers.routed.overlay.ragged import distinct
+from momlint.analysers.routed.questions.question import Question, Refuted
+from momlint.analysers.routed.requests import SmallestOf
+from momlint.base.errors import ReplayError
+from momlint.base.phrasing import arrow, counted, joined
+from momlint.findings import Affected, Draft, Place, Witness
+from momlint.topology.resolved import Tolerate
+
+if TYPE_CHECKING:
+    from numpy.typing import NDArray
+
+
+def find(context: Context) -> Iterator[Draft]:
+    """Report disconnecting single failures, the smallest disconnecting combination, and static routes that fail."""
+    if not context.cutting.input_complete:
+        return
+    promise = context.topology.tolerate
+    if promise is not None and not context.is_whole("failures.tolerate", *(("groups",) if promise.groups else ())):
+        promise = None
+    if promise is not None:
+        yield from _single(context, promise)
+        yield from _together(context, promise)
+    yield from static_route_failures(context, promise)
+
+
+def _place(context: Context) -> Place:
+    return context.tolerate_place.entry
+
+
+def promised(promise: Tolerate) -> str:
+    """Describe the fault-tolerance requirement, such as ``any 2 links and any broker at once``."""
+    budgets = ((promise.links, "link"), (promise.brokers, "broker"), (promise.groups, "group"))
+    parts = [f"any {kind}" if number == 1 else f"any {number} {kind}s" for number, kind in budgets if number]
+    return joined(parts) + (" at once" if len(parts) > 1 else "")
+
+
+def _single(context: Context, promise: Tolerate) -> Iterator[Draft]:
+    cutting = context.cutting
+    within = frozenset(cutting.elements.within(promise))
+    for cut in cutting.survey:
+        if cut.element not in within:
+            continue
+        failed = (cut.element,)
+        if cutting.elements.kind(cut.element) == "group":
+            # Pairs that one tolerated member of the group disconnects have their own finding.
+            pairs = cutting.beyond_members(cut.element, within)
+            if not pairs.any():
+                continue
+            witness, affected = cutting.shown(failed, pairs)
+        else:
+            witness, affected = cutting.shown_alone(cut)
+        yield _topological(context, promise, failed, witness, affected)
+
+
+def _together(context: Context, promise: Tolerate) -> Iterator[Draft]:
+    """Report the smallest combination of failures that disconnects further pairs, and count the other ones."""
+    sets = sets_together(context, promise)
+    if not sets:
+        return
+    cutting = context.cutting
+    reported = _cut_by_single_failures(context, promise)
+    cut = np.zeros_like(reported)
+    for failed in sets:
+        cut |= cutting.pairs(failed) & ~reported
+    witness, _ = cutting.shown(sets[0], cutting.pairs(sets[0]) & ~reported)
+    _, affected = cutting.shown(sets[0], cut)
+    yield _topological(context, promise, sets[0], witness, affected, len(sets) - 1)
+
+
+def _cut_by_single_failures(context: Context, promise: Tolerate) -> NDArray[np.bool_]:
+    """Return a mask (bool[P]) of the pairs that a single tolerated failure disconnects."""
+    cutting = context.cutting
+    reported = np.zeros(len(context.overlay.pair_source), np.bool_)
+    for element in cutting.elements.within(promise):
+        if element in cutting.cutting:
+            reported |= cutting.pairs((element,))
+    return reported
+
+
+def sets_together(context: Context, promise: Tolerate) -> list[tuple[int, ...]]:
+    """Return the smallest failure combinations that disconnect topics which survive every single failure.
+
+    Each combination affects topics that the earlier ones do not. All searches share one time limit. If it expires, the
+    remaining topics are recorded as undecided.
+    """
+    cutting = context.cutting
+    if cutting.elements.largest(promise) < 2:
+        return []
+    overlay = context.overlay
+    every = overlay.keys.pair(overlay.pair_source, overlay.pair_dest)
+    reported = _cut_by_single_failures(context, promise)
+    left = ~reported & pairs_of_unreported_topics(context, every, reported)
+    sets: list[tuple[int, ...]] = []
+    cut = np.zeros(len(every), np.bool_)
+    subject = f"whether the topology tolerates the failure of {promised(promise)}"
+    at_least, began = 2, time.monotonic()
+    while left.any():
+        asked = replace(overlay, pair_source=overlay.pair_source[left], pair_dest=overlay.pair_dest[left])
+        found = context.ask.smallest(
+            SmallestOf(asked, cutting.elements, promise, at_least, subject, cross_check=len(sets) < MAX_CROSS_CHECKS),
+            time.monotonic() - began,
+        )
+        if found is None:
+            break
+        sets.append(found.failed)
+        # The next search covers a subset of these pairs, so its result cannot be smaller.
+        at_least = len(found.failed)
+        subject = f"whether the remaining topics tolerate the failure of {promised(promise)}"
+        new = cutting.pairs(found.failed) & ~reported
+        if not (new & left).any():
+            raise ReplayError(f"the replay finds no disconnection when {cutting.words(found.failed)} fail")
+        cut |= new
+        left &= ~cut & pairs_of_unreported_topics(context, every, reported | cut)
+        if not context.topology.topics:
+            break
+    return sets
+
+
+def pairs_of_unreported_topics(
+    context: Context, every: NDArray[np.int64], reported: NDArray[np.bool_]
+) -> NDArray[np.bool_]:
+    """Mark the broker pairs of the topics that no finding mentions yet (bool[P], aligned with `every`).
+
+    If the topology has no topics, all pairs are selected.
+    """
+    needs = context.needs
+    if not context.topology.topics:
+        return np.ones(len(every), np.bool_)
+    known = needs.topics_of(every[reported])
+    found: NDArray[np.bool_] = np.isin(every, needs.pair[~np.isin(needs.topic, known)])
+    return found
+
+
+def _topological(
+    context: Context, promise: Tolerate, failed: tuple[int, ...], witness: Witness, affected: Affected, more: int = 0
+) -> Draft:
+    cutting = context.cutting
+    if len(failed) == 1:
+        how = f"if {cutting.words(failed)} fails"
+        label, fix = "required here", "add a redundant path, or lower `tolerate`"
+    else:
+        how = f"if {cutting.words(failed)} fail together"
+        label, fix = (
+            "no smaller set of failures violates this requirement",
+            "add a redundant path, or lower `tolerate`",
+        )
+        if more:
+            label += f"; {counted(more, 'more combination disconnects', 'more combinations disconnect')} other topics"
+    return Draft(
+        "MOM502",
+        _place(context),
+        f"{how}, no path leads from `{witness.source}` to `{witness.destination}`",
+        label=label,
+        help=fix,
+        data={"promised": promised(promise), "elements": witness.cut},
+        # A combined failure does not supersede findings about its individual elements.
+        about=[frozenset({("element", failed[0])})] if len(failed) == 1 else (),
+        witness=witness,
+        affected=affected,
+        related=cutting.declared(failed),
+    )
+
+
+#: The maximum number of failure combinations that the second engine cross-checks.
+MAX_CROSS_CHECKS = 8
+
+
+class _Lost(NamedTuple):
+    """Deliveries that a tolerated failure breaks although another path exists.
+
+    `failure` indexes `asked`, and `pair` is ``source * n + dest``.
+    """
+
+    asked: list[tuple[int, ...]]
+    failure: NDArray[np.int64]
+    pair: NDArray[np.int64]
+
+
+def static_route_failures(
+    context: Context, promise: Tolerate | None, *, beyond_promise: bool = True
+) -> Iterator[Draft]:
+    """Report static routes that keep using a failed link or broker although another path exists.
+
+    All such routes share one finding. It is located at ``tolerate`` if that covers the failure, and otherwise at
+    ``colours``. If `beyond_promise` is false, colours outside ``tolerate`` are ignored.
+    """
+    if not context.keeps or not len(context.overlay.pair_source):
+        return
+    keys = context.overlay.keys
+    lost = None
+    if promise is not None:
+        withdrawn = context.topology.withdraws_rows and context.topology.protocol == "shortest-path"
+        lost = (_lost_in_colours if withdrawn and context.has_rows else _lost_under_tolerated_failures)(
+            context, promise
+        )
+    of_colours = context.static_route_failures if beyond_promise else context.static_route_failures[:0]
+    colours = distinct(keys.colour_of(of_colours))
+    pairs = context.pairs_of(of_colours)
+    named = int(np.count_nonzero(colours < context.named_colours))
+    if lost is None or not lost.pair.size:
+        if named:
+            yield _in_colours(context, pairs, named)
+        return
+    assert promise is not None
+    source, dest = keys.split_pair(lost.pair)
+    first = int(np.lexsort((dest, source, lost.failure))[0])
+    failed = lost.asked[int(lost.failure[first])]
+    a, b = int(source[first]), int(dest[first])
+    found = walk(context.overlay, int(np.argmax(context.without_failure)), a, b)
+    _replay(context, failed, found.brokers)
+    pairs = distinct(np.concatenate((lost.pair, pairs)))
+    witness = Witness(
+        source=context.name(a),
+        destination=context.name(b),
+        walk=context.names(found.brokers),
+        cut=tuple(context.cutting.name(element) for element in failed),
+    )
+    more = len(distinct(lost.failure)) - 1
+    others = f"; also violated by {counted(more, 'more failure')}" if more else ""
+    when = "it fails" if len(failed) == 1 else "they fail together"
+    yield Draft(
+        "MOM502",
+        _place(context),
+        f"the static tables keep using {context.cutting.words(failed)} when {when}",
+        label=f"required here{others}",
+        help=_REACT,
+        data={"promised": promised(promise), "failures": more + 1, **({"colours": named} if named else {})},
+        witness=witness,
+        affected=Affected(context.topics_of(pairs), len(pairs)),
+        related=context.cutting.declared(failed),
+    )
+
+
+_REACT = (
+    "another path exists, but static tables do not switch to it: run `momlint plan` to generate recovery "
+    "tables, or use `protocol: shortest-path`"
+)
+
+
+def _in_colours(context: Context, pairs: NDArray[np.int64], colours: int) -> Draft:
+    """Report static routes that fail in declared colours outside ``tolerate``."""
+    keys = context.static_route_failures
+    witness, found = context.witness(keys[context.overlay.keys.colour_of(keys) < context.named_colours])
+    others = f"; the same in {counted(colours - 1, 'more colour')}" if colours > 1 else ""
+    place = context.topology.section_places["failures.colours"]
+    return Draft(
+        "MOM502",
+        place,
+        f"the static tables stay as they are in colour `{witness.colour}`, and a message for `{witness.destination}` "
+        f"ends at `{context.name(found.brokers[-1])}`",
+        label=f"the routes do not adapt to this failure{others}",
+        help=_REACT,
+        data={"colours": colours},
+        witness=witness,
+        affected=Affected(context.topics_of(pairs), len(pairs)),
+        related=context.colour_defined(witness),
+    )
+
+
+def _lost_under_tolerated_failures(context: Context, promise: Tolerate) -> _Lost:
+    """Return the deliveries over static routes that tolerated failures break.
+
+    A combined failure breaks a path only if one element breaks it alone, or if it removes all parallel links of a hop.
+    Checking those two cases is therefore enough.
+    """
+    cutting, overlay = context.cutting, context.overlay
+    nothing = np.empty(0, np.int64)
+    asked: list[tuple[int, ...]] = [(element,) for element in cutting.elements.within(promise)]
+    if not asked:
+        return _Lost([], nothing, nothing)
+    asked += _hops_taken(overlay, cutting.elements, promise)
+    static = with_failures(overlay, cutting.elements, [(), *asked])
+    colours = np.arange(static.colours, dtype=np.int32)
+    subject = "whether the static routes survive the failures that `tolerate` covers"
+    verdict = context.ask(static, Question("arrive", overlay.pair_source, overlay.pair_dest, colours), subject)
+    if not isinstance(verdict, Refuted):
+        return _Lost(asked, nothing, nothing)
+    colour, cell = overlay.keys.colour_and_cell(verdict.failing)
+    broken_anyway = np.zeros(overlay.keys.cells, dtype=np.bool_)
+    broken_anyway[cell[colour == 0]] = True
+    keep = (colour > 0) & np.logical_not(broken_anyway[cell])
+    colour, cell = colour[keep], cell[keep]
+    starts = np.searchsorted(colour, np.arange(static.colours + 1))
+    left = np.ones(colour.size, dtype=np.bool_)
+    for index, failure in enumerate(asked):
+        if len(failure) > 1 or failure[0] in cutting.cutting:
+            # These pairs have no remaining path and are reported as disconnected instead.
+            cut = np.flatnonzero(cutting.pairs(failure))
+            gone = overlay.keys.cell(overlay.pair_dest[cut], overlay.pair_source[cut])
+            part = slice(starts[index + 1], starts[index + 2])
+            left[part] = ~np.isin(cell[part], gone)
+    dest, source = overlay.keys.split_cell(cell[left])
+    return _Lost(asked, colour[left] - 1, overlay.keys.pair(source, dest))
+
+
+def _lost_in_colours(context: Context, promise: Tolerate) -> _Lost:
+    """Return the deliveries that tolerated failures break when static routes are withdrawn.
+
+    In this mode, every tolerated failure has a declared or implied colour (see `Implied`).
+    """
+    overlay, elements = context.overlay, context.cutting.elements
+    keys = overlay.keys
+    colours = keys.colour_of(context.static_route_failures)
+    asked: dict[int, tuple[int, ...]] = {}
+    for colour in distinct(colours).tolist():
+        links = np.flatnonzero(overlay.failed_link[colour]).tolist()
+        brokers = np.flatnonzero(overlay.failed_broker[colour]).tolist()
+        if colour >= context.named_colours or elements.promises(promise, links, brokers):
+            asked[colour] = (*links, *(elements.links + broker for broker in brokers))
+    order = sorted(asked, key=lambda colour: (len(asked[colour]), asked[colour]))
+    number = np.full(overlay.colours, -1, np.int64)
+    number[order] = np.arange(len(order))
+    failure = number[colours]
+    return _Lost(
+        [asked[colour] for colour in order],
+        failure[failure >= 0],
+        keys.pair_of(context.static_route_failures)[failure >= 0],
+    )
+
+
+def _hops_taken(overlay: Overlay, elements: Elements, promise: Tolerate) -> list[tuple[int, ...]]:
+    """Return the minimal tolerated failure combinations that remove all parallel links of a hop."""
+    between: defaultdict[tuple[int, int], set[int]] = defaultdict(set)
+    for tail, head, link in zip(
+        overlay.arc_tail.tolist(), overlay.arc_head.tolist(), overlay.arc_link.tolist(), strict=True
+    ):
+        between[tail, head].add(link)
+    found: set[tuple[int, ...]] = set()
+    for links in {frozenset(links) for links in between.values() if len(links) > 1}:
+        found.update(_covers(links, elements, promise))
+    return sorted(found, key=lambda failure: (len(failure), failure))
+
+
+def _covers(links: frozenset[int], elements: Elements, promise: Tolerate) -> Iterator[tuple[int, ...]]:
+    """Yield the minimal tolerated sets of two or more links and groups that take down all `links`."""
+    budgets: tuple[tuple[ElementKind, int], ...] = (("link", promise.links), ("group", promise.groups))
+    takes = {
+        element: elements.kills((element,))[0] & links
+        for kind, budget in budgets
+        if budget
+        for element in elements.of_kind(kind)
+    }
+
+    def extend(failure: tuple[int, ...], left: frozenset[int]) -> Iterator[tuple[int, ...]]:
+        if any(sum(elements.kind(one) == kind for one in failure) > budget for kind, budget in budgets):
+            return
+        if left:
+            for element, taken in takes.items():
+                if min(left) in taken:
+                    yield from extend((*failure, element), left - taken)
+        elif len(failure) > 1 and all(
+            links.difference(*(takes[other] for other in failure if other != one)) for one in failure
+        ):
+            yield tuple(sorted(failure))
+
+    yield from extend((), links)
+
+
+def _replay(context: Context, failed: tuple[int, ...], brokers: tuple[int, ...]) -> None:
+    """Raise `ReplayError` unless the path through `brokers` depends on a failed link or broker."""
+    overlay = context.overlay
+    links, down = context.cutting.elements.kills(failed)
+    for at, to in pairwise(brokers):
+        over = overlay.arc_link[(overlay.arc_tail == at) & (overlay.arc_head == to)]
+        if {at, to} & down or links.issuperset(over.tolist()):
+            return
+    raise ReplayError(f"the walk {arrow(context.names(brokers))} does not need {context.cutting.words(failed)}")

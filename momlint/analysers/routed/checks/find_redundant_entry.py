@@ -1,0 +1,116 @@
+"""MOM408: report routes and colours that no message uses."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator
+from dataclasses import replace
+from functools import partial
+from typing import TYPE_CHECKING
+
+import numpy as np
+
+from momlint.analysers.routed.diagnosis.context import Context
+from momlint.analysers.routed.diagnosis.subjects import hop
+from momlint.analysers.routed.diagnosis.wording import colour_names, in_colours
+from momlint.analysers.routed.overlay.elements import Elements
+from momlint.analysers.routed.overlay.ragged import distinct, without
+from momlint.base.phrasing import listed
+from momlint.findings import Draft
+
+if TYPE_CHECKING:
+    from numpy.typing import NDArray
+
+    from momlint.analysers.routed.diagnosis.recovery_facts import RouteFault
+    from momlint.findings import Subject
+
+
+def find(context: Context) -> Iterator[Draft]:
+    """Yield one finding per route that is unusable in some or all colours, and one per unnecessary colour."""
+    facts = context.recovery
+    if facts is None or not context.is_whole("brokers", "links", "failures.recovery"):
+        return
+    table = facts.table
+    for row in facts.entries.idle.tolist():
+        broker, to = context.name(int(table.broker[row])), context.name(int(table.to[row]))
+        why = "the destination is the broker itself" if broker == to else "the route lists no colour"
+        yield Draft(
+            "MOM408",
+            context.row_place(row),
+            f"broker `{broker}` never uses its route for `{to}`",
+            label=why,
+            help="remove the route",
+            data={"broker": broker, "destinations": (to,)},
+        )
+    idle = set(facts.entries.idle.tolist())
+    explained = _Explained(context)
+    for fault in facts.idle:
+        if fault.row not in idle:
+            yield replace(
+                _idle(context, fault.row, fault.keys), without=partial(_unreported, context, explained, fault)
+            )
+    yield from _dead_colours(context)
+
+
+def _idle(context: Context, row: int, keys: NDArray[np.int64]) -> Draft:
+    """Build the finding for a route that lists failure scenarios in which its destination is unreachable."""
+    facts = context.recovery
+    assert facts is not None
+    names = colour_names(context, distinct(context.overlay.keys.colour_of(keys)).tolist())
+    broker, to = context.name(int(facts.table.broker[row])), context.name(int(facts.table.to[row]))
+    return Draft(
+        "MOM408",
+        context.row_place(row),
+        f"broker `{broker}` cannot use its route for `{to}` in {in_colours(names)}",
+        label=f"`{to}` is unreachable after this failure",
+        help=f"remove {listed(names)} from the route's colours",
+        data={"broker": broker, "destinations": (to,), "colours": names},
+    )
+
+
+def _unreported(
+    context: Context, explained: _Explained, fault: RouteFault, is_reported: Callable[[Subject], bool]
+) -> Draft | None:
+    keys = without(fault.keys, explained.by(is_reported))
+    return _idle(context, fault.row, keys) if len(keys) else None
+
+
+class _Explained:
+    """Finds routing entries that are unusable only because a link is undeclared."""
+
+    def __init__(self, context: Context) -> None:
+        self.context = context
+        self._known: dict[tuple[tuple[int, int], ...], NDArray[np.int64]] = {}
+
+    def by(self, is_reported: Callable[[Subject], bool]) -> NDArray[np.int64]:
+        """Return the routing entries that adding the reported missing links would make usable.
+
+        Each entry is encoded as ``(colour * n + dest) * n + broker``.
+        """
+        context = self.context
+        hops = tuple(one for one in context.causes.hops_without_link if is_reported(hop(*one)))
+        if hops not in self._known:
+            facts = context.recovery
+            assert facts is not None
+            keys = distinct(np.concatenate([fault.keys for fault in facts.idle]))
+            self._known[hops] = context.causes.joined_by_links(keys, list(hops)) if hops else np.empty(0, np.int64)
+        return self._known[hops]
+
+
+def _dead_colours(context: Context) -> Iterator[Draft]:
+    promise = context.topology.tolerate
+    if promise is None or not context.is_whole("groups", "failures.tolerate"):
+        return
+    elements = Elements.of(context.topology)
+    for index, colour in enumerate(context.topology.colours):
+        if colour.incomplete:
+            continue
+        if not elements.promises(promise, colour.failed_links, colour.failed_brokers):
+            yield Draft(
+                "MOM408",
+                colour.place,
+                f"colour `{colour.name}` contains more failures than `tolerate` covers",
+                label="never needed",
+                help="remove the colour, or raise `tolerate` to cover it",
+                data={"colour": colour.name},
+                about=[frozenset({("merged-colour", index)})],
+            )

@@ -1,0 +1,89 @@
+"""MOM701: report temporal specifications that do not hold."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import TYPE_CHECKING
+
+from momlint.analysers.routed.diagnosis.context import Context
+from momlint.analysers.routed.diagnosis.specifications import title
+from momlint.analysers.routed.overlay.following import walk
+from momlint.base.errors import ReplayError
+from momlint.base.phrasing import arrow
+from momlint.findings import Draft, Witness
+
+if TYPE_CHECKING:
+    from momlint.analysers.routed.specs import Trace
+    from momlint.topology.resolved import Spec
+
+
+def find(context: Context) -> Iterator[Draft]:
+    """Yield one finding per false specification, located at its formula and with a counterexample trace."""
+    topology = context.topology
+    # An unreadable part of the topology might make the specification true.
+    if not topology.specs or not topology.incomplete <= {"specs"}:
+        return
+    if any(topic.incomplete for topic in topology.topics) or any(colour.incomplete for colour in topology.colours):
+        return
+    from momlint.analysers.routed.overlay.moves import moves
+    from momlint.analysers.routed.specs import SpecFalse, names_of
+
+    names, steps = names_of(topology), moves(context.declared_overlay)
+    for spec in topology.specs:
+        found = context.ask.specification(context.declared_overlay, names, spec, f"whether {title(spec)} holds", steps)
+        if isinstance(found, SpecFalse):
+            trace = found.trace
+            yield _message_finding(context, spec, trace) if trace.walk else _failover_finding(spec, trace)
+
+
+def _message_finding(context: Context, spec: Spec, trace: Trace) -> Draft:
+    _replay(context, spec, trace)
+    assert trace.source is not None
+    assert trace.dest is not None
+    witness = Witness(
+        context.colour_name(trace.colour or 0),
+        context.name(trace.source),
+        context.name(trace.dest),
+        context.names(trace.walk),
+        trace=tuple(trace.lines()),
+    )
+    topic = f" of topic `{context.topology.topics[trace.topic].name}`" if trace.topic is not None else ""
+    return Draft(
+        "MOM701",
+        spec.formula_place(),
+        f"{title(spec)} does not hold for a message{topic} from `{witness.source}` to `{witness.destination}`",
+        label="false",
+        help="correct the route that misdirects the message (`momlint trace` shows each route), or the specification",
+        data={"specification": spec.name or ""},
+        witness=witness,
+        related=context.colour_defined(witness),
+    )
+
+
+def _failover_finding(spec: Spec, trace: Trace) -> Draft:
+    where = "at the start" if len(trace.states) == 1 else "once brokers fail"
+    return Draft(
+        "MOM701",
+        spec.formula_place(),
+        f"{title(spec)} does not hold {where}",
+        label="false",
+        help="correct `takeover`, or the specification",
+        data={"specification": spec.name or ""},
+        witness=Witness(trace=tuple(trace.lines())),
+    )
+
+
+def _replay(context: Context, spec: Spec, trace: Trace) -> None:
+    """Replay the trace on the routing model, and raise `ReplayError` if the message takes a different path."""
+    assert trace.source is not None
+    assert trace.dest is not None
+    brokers = walk(context.declared_overlay, trace.colour or 0, trace.source, trace.dest).brokers
+    # The replay lists a broker twice if it routes to itself, but the trace lists it once.
+    if len(brokers) > 1 and brokers[-1] == brokers[-2]:
+        brokers = brokers[:-1]
+    whole = trace.loop is not None
+    if trace.walk != (brokers if whole else brokers[: len(trace.walk)]):
+        raise ReplayError(
+            f"the trace of {title(spec)} is not a path in the overlay: {arrow(context.names(trace.walk))}, and "
+            f"the message goes {arrow(context.names(brokers))}"
+        )

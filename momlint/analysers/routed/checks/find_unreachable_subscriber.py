@@ -1,0 +1,79 @@
+"""MOM301: report subscribers that no chain of links connects to a publisher."""
+
+from __future__ import annotations
+
+from collections import Counter, defaultdict
+from collections.abc import Callable, Iterator
+from dataclasses import replace
+from functools import partial
+from typing import TYPE_CHECKING
+
+import numpy as np
+
+from momlint.analysers.routed.diagnosis.context import Context
+from momlint.analysers.routed.diagnosis.subjects import hop
+from momlint.analysers.routed.diagnosis.topology import strong_parts
+from momlint.analysers.routed.overlay.ragged import without
+from momlint.findings import Draft, Witness
+
+if TYPE_CHECKING:
+    from numpy.typing import NDArray
+
+    from momlint.findings import Subject
+
+
+def find(context: Context) -> Iterator[Draft]:
+    """Yield one finding per strongly connected component that lacks a required path to or from another."""
+    if not context.is_whole("brokers", "links"):
+        return
+    if not len(context.cut_without_failure):
+        return
+    keys_of = context.overlay.keys
+    part = strong_parts(context.overlay)
+    # Blame the smaller component (the later one in a tie), so that each component has at most one finding.
+    size = Counter(part)
+    groups: defaultdict[int, list[int]] = defaultdict(list)
+    for key in context.cut_without_failure.tolist():
+        _, dest, source = keys_of.split(key)
+        groups[min(part[source], part[dest], key=lambda one: (size[one], -one))].append(key)
+    for members in groups.values():
+        keys = np.array(members, dtype=np.int64)
+        yield replace(_draft(context, keys), without=partial(_unreported, context, keys))
+
+
+def _unreported(context: Context, keys: NDArray[np.int64], is_reported: Callable[[Subject], bool]) -> Draft | None:
+    """Rebuild the finding without the pairs that an already reported missing link explains."""
+    explained = [
+        key
+        for blamed in context.causes.blamed
+        if blamed.entry.fault == "not-neighbour" and is_reported(hop(blamed.entry.location, blamed.entry.hop))
+        for key in blamed.keys
+    ]
+    left = without(keys, np.array(explained, dtype=np.int64))
+    return _draft(context, left) if len(left) else None
+
+
+def _draft(context: Context, keys: NDArray[np.int64]) -> Draft:
+    keys_of = context.overlay.keys
+    pairs = context.pairs_of(keys)
+    affected = context.affected(keys)
+    source, dest = keys_of.split_pair(int(pairs[0]))
+    colour = keys_of.colour_of(int(keys[0]))
+    context.confirm_cut(keys_of.pack(colour, dest, source))
+    witness = Witness(context.colour_name(colour), context.name(source), context.name(dest))
+    if affected.topics:
+        topic = int(context.needs.topics_of(pairs[:1])[0])
+        place = context.subscriber_place(topic, dest)
+    else:
+        place = context.broker_place(dest)
+    return Draft(
+        "MOM301",
+        place,
+        f"no path leads from broker `{witness.source}` to broker `{witness.destination}`",
+        label=f"cannot be reached from `{witness.source}`",
+        help=f"declare links that lead from `{witness.source}` to `{witness.destination}`"
+        + (" (check the direction of one-way links)" if any(x.one_way for x in context.topology.links) else ""),
+        witness=witness,
+        affected=affected,
+        data={"source": context.name(source), "destination": context.name(dest)},
+    )

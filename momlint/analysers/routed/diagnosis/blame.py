@@ -1,0 +1,294 @@
+"""Locate the routing entry responsible for each failed delivery.
+
+If a message does not arrive, some broker either dropped it or forwarded it to a broker that is no closer to the
+destination. This module finds that broker's entry. `causes` then groups the entries by route, hop or broker.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from dataclasses import field
+from itertools import pairwise
+from typing import TYPE_CHECKING, Any, Literal, NamedTuple
+
+import numpy as np
+
+from momlint.analysers.routed.overlay.arcs import live_arcs
+from momlint.analysers.routed.overlay.form import NO_HOP, NO_ROW, Overlay
+from momlint.analysers.routed.overlay.paths import ShortestPaths, solve, towards
+from momlint.analysers.routed.overlay.ragged import distinct
+from momlint.base.records import dataclass
+
+if TYPE_CHECKING:
+    from numpy.typing import NDArray
+
+#: How the path of an undelivered message ends.
+End = Literal["loop", "stop"]
+#: The fault in an entry: its next hop is not a neighbour, has failed, is no closer to the destination, or is missing.
+Fault = Literal["not-neighbour", "failed-hop", "wrong-hop", "missing"]
+
+
+@dataclass(frozen=True, slots=True)
+class TableEntry:
+    """A faulty routing entry at broker `location` for `dest` in `colour`.
+
+    A missing entry covers all colours that have the same correct hop, and `colour` is the first of them.
+
+    `hop` is the next hop. For a missing entry it is the shortest-path hop, or `NO_HOP` if no path exists. `row` is the
+    configured route, or `NO_ROW` for a computed or missing entry. `stop` is the broker that drops the message, or the
+    lowest-numbered broker of a loop. `rivals` lists (location, row) for other entries of the loop that also make no
+    progress.
+    """
+
+    colour: int
+    dest: int
+    location: int
+    hop: int
+    row: int
+    fault: Fault
+    end: End
+    stop: int
+    stop_row: int
+    rivals: tuple[tuple[int, int], ...] = ()
+
+
+@dataclass(slots=True)
+class Blamed:
+    """A faulty routing entry and the deliveries that it breaks, encoded as in `Refuted.failing`."""
+
+    entry: TableEntry
+    keys: list[int] = field(default_factory=list)
+
+
+class Columns:
+    """Computes next hops, live hops and distances on demand, for one colour at a time.
+
+    Memory is O(N²) regardless of the number of colours, so callers should iterate colour by colour. Solving all
+    destinations together is cheaper than solving each alone. For a few destinations in many colours, use
+    `momlint.analysers.routed.overlay.towards`.
+    """
+
+    def __init__(self, overlay: Overlay) -> None:
+        self.overlay = overlay
+        n = overlay.n
+        self.adjacent: NDArray[np.bool_] = np.zeros((n, n), dtype=np.bool_)
+        self.adjacent[overlay.arc_tail, overlay.arc_head] = True
+        self._colour = -1
+        self._live = self.adjacent
+        self._paths: ShortestPaths | None = None
+        self._some: tuple[NDArray[np.int64], NDArray[Any], NDArray[np.int32]] | None = None
+
+    def enter(self, colour: int) -> None:
+        """Switch to `colour` and discard the previous colour's cached paths."""
+        if colour == self._colour:
+            return
+        o = self.overlay
+        self._colour = colour
+        self._paths = self._some = None
+        if not (o.failed_link[colour].any() or o.failed_broker[colour].any()):
+            self._live = self.adjacent
+            return
+        keep = live_arcs(o, colour)
+        self._live = np.zeros_like(self.adjacent)
+        self._live[o.arc_tail[keep], o.arc_head[keep]] = True
+
+    @property
+    def paths(self) -> ShortestPaths:
+        """Return the shortest paths of the current colour."""
+        if self._paths is None:
+            o = self.overlay
+            keep = live_arcs(o, self._colour)
+            self._paths = solve(o.n, o.arc_tail[keep], o.arc_head[keep], o.arc_cost[keep], o.transit)
+        return self._paths
+
+    def towards(self, dests: NDArray[np.int64]) -> tuple[NDArray[Any], NDArray[np.int32]]:
+        """Return distances and next hops ([D, N] each) towards the sorted `dests` in the current colour.
+
+        The first call's result is cached, so that call must include every destination needed later.
+        """
+        if self._some is None:
+            o = self.overlay
+            keep = live_arcs(o, self._colour)
+            solved = towards(o.n, o.arc_tail[keep], o.arc_head[keep], o.arc_cost[keep], o.transit, dests)
+            self._some = dests, *solved
+        known, whole, hop = self._some
+        place = np.searchsorted(known, dests)
+        return whole[place], hop[place]
+
+    def of(self, dests: NDArray[np.int64]) -> tuple[NDArray[np.int32], NDArray[np.int32], NDArray[np.bool_]]:
+        """Return the next hops, route indices and live flags ([D, N] each) for the sorted `dests`.
+
+        A hop from a broker to itself counts as live.
+        """
+        o = self.overlay
+        given, rows = o.base[dests], o.base_row[dests]
+        low = o.keys.pack(self._colour, 0, 0)
+        first, last = np.searchsorted(o.delta_key, (low, low + o.keys.cells))
+        dest, loc = o.keys.split_cell(o.delta_key[first:last] - low)
+        place = np.full(o.n, -1)
+        place[dests] = np.arange(dests.size)
+        wanted = np.flatnonzero(place[dest] >= 0)
+        where = place[dest[wanted]], loc[wanted]
+        given[where] = o.delta_next[first:last][wanted]
+        rows[where] = o.delta_row[first:last][wanted]
+        at = np.arange(o.n)
+        live = (given != NO_HOP) & ((given == at) | self._live[at, given])
+        return given, rows, live
+
+
+def blame(overlay: Overlay, failing: NDArray[np.int64]) -> list[Blamed]:
+    """Return the routing entries that cause the failed deliveries, sorted by colour, destination and broker.
+
+    `failing` holds the sorted int64 keys ``(colour * n + dest) * n + source`` of failed deliveries.
+
+    If a message stops at an unusable entry (no link, or a failed hop), that entry is at fault.
+
+    If it stops at a missing entry, the last entry that moved it no closer to the destination is at fault. Distance is
+    measured over live links. If every hop made progress, the missing entry is at fault.
+
+    If it loops, the cycle's first entry in broker order that makes no progress is at fault. Any others are its rivals.
+    """
+    keys = overlay.keys
+    columns = Columns(overlay)
+    result: list[Blamed] = []
+    lacking: list[_MissingEntries] = []
+    for colour in distinct(keys.colour_of(failing)).tolist():
+        columns.enter(colour)
+        first, last = np.searchsorted(failing, (keys.pack(colour, 0, 0), keys.pack(colour + 1, 0, 0)))
+        in_colour = failing[first:last]
+        at_missing, missing = _at_missing(columns, in_colour)
+        lacking.append(missing)
+        rest = in_colour[~at_missing]
+        groups, starts = np.unique(keys.column_of(rest), return_index=True)
+        for group, (start, end) in zip(groups.tolist(), pairwise([*starts.tolist(), rest.size]), strict=True):
+            found = _blame_column(columns, colour, keys.split_column(group)[1], keys.loc_of(rest[start:end]).tolist())
+            for blamed in found:
+                blamed.keys = [keys.in_column(group, source) for source in blamed.keys]
+            result.extend(found)
+    result += _missing(overlay, lacking)
+    return sorted(result, key=lambda one: (one.entry.colour, one.entry.dest, one.entry.location))
+
+
+class _MissingEntries(NamedTuple):
+    """Messages that stop for lack of a route, each with its last broker and the correct next hop."""
+
+    key: NDArray[np.int64]
+    location: NDArray[np.int32]
+    hop: NDArray[np.int32]
+
+
+def _at_missing(columns: Columns, failing: NDArray[np.int64]) -> tuple[NDArray[np.bool_], _MissingEntries]:
+    """Mark the failed deliveries that a missing route explains, and return the details of those routes.
+
+    Thousands of routes can be missing, so all messages of the current colour are followed at once by pointer doubling.
+    """
+    overlay, keys = columns.overlay, columns.overlay.keys
+    n = overlay.n
+    _, dest, source = keys.split(failing)
+    dests = distinct(dest)
+    given, rows, live = columns.of(dests)
+    at = np.broadcast_to(np.arange(n), given.shape)
+    distance, shortest = columns.towards(dests)
+    line = np.arange(dests.size)[:, None]
+    to = np.where(live, given, at)
+    #: True if an entry on the path so far makes no progress. Every loop contains such an entry.
+    astray = live & ~(distance[line, to] < distance)
+    span = 1
+    while span < n:
+        astray = astray | astray[line, to]
+        to = to[line, to]
+        span *= 2
+    place = np.searchsorted(dests, dest)
+    end = to[place, source]
+    lacks = (given[place, end] == NO_HOP) & (rows[place, end] == NO_ROW) & ~astray[place, source]
+    place, end = place[lacks], end[lacks]
+    return lacks, _MissingEntries(failing[lacks], end.astype(np.int32), shortest[place, end])
+
+
+def _missing(overlay: Overlay, lacking: list[_MissingEntries]) -> list[Blamed]:
+    """Group failed deliveries by missing entry, merging the colours that have the same correct hop."""
+    if not lacking:
+        return []
+    key, location, hop = (np.concatenate(part) for part in zip(*lacking, strict=True))
+    dest = overlay.keys.split(key)[1]
+    order = np.lexsort((key, hop, dest, location))
+    key, location, hop, dest = key[order], location[order], hop[order], dest[order]
+    starts = np.flatnonzero(np.any([part[1:] != part[:-1] for part in (location, dest, hop)], axis=0)) + 1
+    bounds = [0, *starts.tolist(), key.size] if key.size else [0]
+    return [
+        Blamed(
+            TableEntry(
+                colour=int(overlay.keys.colour_of(key[first])),
+                dest=int(dest[first]),
+                location=int(location[first]),
+                hop=int(hop[first]),
+                row=NO_ROW,
+                fault="missing",
+                end="stop",
+                stop=int(location[first]),
+                stop_row=NO_ROW,
+            ),
+            key[first:last].tolist(),
+        )
+        for first, last in pairwise(bounds)
+    ]
+
+
+def _blame_column(columns: Columns, colour: int, dest: int, sources: Iterable[int]) -> list[Blamed]:
+    dests = np.array([dest], np.int64)
+    given_array, rows_array, live_array = columns.of(dests)
+    given, rows, live = given_array[0].tolist(), rows_array[0].tolist(), live_array[0].tolist()
+    distance, shortest = (part[0].tolist() for part in columns.towards(dests))
+
+    def wrong_way(at: int) -> bool:
+        return not distance[given[at]] < distance[at]
+
+    def entry(location: int, fault: Fault, end: End, stop: int, rivals: Iterable[int] = ()) -> TableEntry:
+        missing = fault == "missing"
+        return TableEntry(
+            colour=colour,
+            dest=dest,
+            location=location,
+            hop=shortest[location] if missing else given[location],
+            row=NO_ROW if missing else int(rows[location]),
+            fault=fault,
+            end=end,
+            stop=stop,
+            stop_row=int(rows[stop]),
+            rivals=tuple((other, int(rows[other])) for other in rivals),
+        )
+
+    # The faulty entry depends only on the starting broker, so follow shared path segments once.
+    known: dict[int, TableEntry] = {}
+    blamed: dict[int, Blamed] = {}
+    for source in sources:
+        order: list[int] = []
+        at = source
+        place: dict[int, int] = {}
+        while at not in known and at not in place and live[at]:
+            place[at] = len(order)
+            order.append(at)
+            at = given[at]
+        if at in place:
+            cycle = order[place[at] :]
+            # Costs are positive, so some hop of a cycle does not bring the message nearer.
+            culprits = sorted(filter(wrong_way, cycle))
+            found = entry(culprits[0], "wrong-hop", "loop", min(cycle), culprits[1:])
+            known.update(dict.fromkeys(cycle, found))
+            del order[place[at] :]
+        elif at not in known:
+            if given[at] == NO_HOP and rows[at] != NO_ROW:
+                known[at] = entry(at, "not-neighbour", "stop", at)
+            elif given[at] == NO_HOP:
+                known[at] = entry(at, "missing", "stop", at)
+            else:
+                usable_without_failure = columns.adjacent[at, given[at]]
+                known[at] = entry(at, "failed-hop" if usable_without_failure else "not-neighbour", "stop", at)
+        found = known[at]
+        for at in reversed(order):
+            if found.fault == "missing" and wrong_way(at):
+                found = entry(at, "wrong-hop", "stop", found.stop)
+            known[at] = found
+        found = known[source]
+        blamed.setdefault(found.location, Blamed(found)).keys.append(source)
+    return [blamed[at] for at in sorted(blamed)]

@@ -1,0 +1,408 @@
+"""Group faulty routing entries into root causes: an incorrect route, a broken hop or a broken broker.
+
+Entries that share a broken hop form one cause. If every hop at a broker is broken, the broker is the cause. The
+`find_*` checks turn causes into findings.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Iterable, Mapping
+from dataclasses import field, replace
+from functools import cached_property
+from typing import TYPE_CHECKING, Any, Literal
+
+import numpy as np
+
+from momlint.analysers.routed.diagnosis.blame import Blamed, TableEntry, blame
+from momlint.analysers.routed.diagnosis.evidence import Evidence
+from momlint.analysers.routed.overlay.arcs import unconnected
+from momlint.analysers.routed.overlay.following import walk
+from momlint.analysers.routed.overlay.form import NO_HOP
+from momlint.analysers.routed.overlay.ragged import among, distinct, without
+from momlint.analysers.routed.questions.question import Question
+from momlint.base.records import dataclass
+
+if TYPE_CHECKING:
+    from numpy.typing import NDArray
+
+#: The extent of a cause: one configured route, all routes over one hop, or all hops at one broker.
+Scope = Literal["row", "hop", "broker"]
+Kind = Literal["loop", "black-hole", "missing", "not-neighbour", "failed-hop"]
+
+
+@dataclass(slots=True)
+class Cause:
+    """The root cause of a set of failed deliveries.
+
+    `subject` depends on the scope: the route index, the hop's two brokers (in the first entry's direction), or the
+    broker. `keys` are the failed deliveries that topics require, and `latent` are the others. `rows` are the indices of
+    the configured routes involved, ascending.
+    """
+
+    kind: Kind
+    scope: Scope
+    subject: tuple[int, ...]
+    entries: list[TableEntry] = field(default_factory=list)
+    keys: list[int] = field(default_factory=list)
+    latent: list[int] = field(default_factory=list)
+    rows: list[int] = field(default_factory=list)
+
+    @property
+    def key_array(self) -> NDArray[np.int64]:
+        """Return the required deliveries that this fault breaks.
+
+        Each delivery is encoded as ``(colour * n + dest) * n + source``, in a sorted int64 array.
+        """
+        return np.array(sorted(self.keys), dtype=np.int64)
+
+    @property
+    def latent_array(self) -> NDArray[np.int64]:
+        """Return the deliveries that this fault breaks but no topic requires.
+
+        Each delivery is encoded as ``(colour * n + dest) * n + source``, in a sorted int64 array.
+        """
+        return np.array(sorted(self.latent), dtype=np.int64)
+
+
+_Group = tuple[str, tuple[int, ...]]
+
+
+class Causes:
+    """Computes and caches the root causes of a topology's active and latent routing faults."""
+
+    def __init__(self, context: Evidence) -> None:
+        self.context = context
+
+    @property
+    def blamed(self) -> list[Blamed]:
+        """Return the routing entries that use an undeclared link, or lose messages although a path exists."""
+        return self._blamed[0]
+
+    @cached_property
+    def missing(self) -> dict[tuple[int, int, int], Blamed]:
+        """Return the missing entries, keyed by (broker, destination, correct next hop)."""
+        return {
+            (one.entry.location, one.entry.dest, one.entry.hop): one
+            for one in self.blamed
+            if one.entry.fault == "missing"
+        }
+
+    @cached_property
+    def lost_at_hop(self) -> dict[tuple[int, int], list[int]]:
+        """Group the failed deliveries by the unusable hop (no link, or a non-transit broker) at which they stop."""
+        found: dict[tuple[int, int], list[int]] = {}
+        for one in self.blamed:
+            if one.entry.fault == "not-neighbour":
+                found.setdefault((one.entry.location, one.entry.hop), []).extend(one.keys)
+        return found
+
+    @property
+    def pathless(self) -> set[int]:
+        """Return the routes that use an undeclared link, where adding that link would still not restore delivery."""
+        return self._blamed[1]
+
+    @cached_property
+    def _blamed(self) -> tuple[list[Blamed], set[int]]:
+        context = self.context
+        # A disconnected pair has no correct entry, and MOM301, MOM501 or MOM502 reports it. The exception is an entry
+        # over a missing link, if adding the link would connect the pair.
+        cut = context.cut if len(context.broken) else np.empty(0, np.int64)
+        if not self._any_non_neighbour:
+            return blame(context.overlay, np.setdiff1d(context.broken, cut, assume_unique=True)), set()
+        found = blame(context.overlay, context.broken)
+        for blamed in found:
+            if blamed.entry.fault == "not-neighbour" and blamed.entry.hop == NO_HOP:
+                # The overlay omits next hops that are not transit brokers, so read the hop from the route.
+                blamed.entry = replace(blamed.entry, hop=context.row_hop(blamed.entry.row)[1])
+        strays = [blamed for blamed in found if blamed.entry.fault == "not-neighbour"]
+        keys = np.array(sorted(key for blamed in strays for key in blamed.keys), np.int64)
+        hops = sorted({(blamed.entry.location, blamed.entry.hop) for blamed in strays})
+        lost = set(cut.tolist()) - set(self.joined_by_links(keys[among(keys, cut)], hops).tolist())
+        for blamed in found:
+            blamed.keys = [key for key in blamed.keys if key not in lost]
+        return [one for one in found if one.keys], {one.entry.row for one in strays if not one.keys}
+
+    def joined_by_links(self, keys: NDArray[np.int64], hops: list[tuple[int, int]]) -> NDArray[np.int64]:
+        """Return the failed deliveries that would have a path if the given hops had links.
+
+        Each delivery is encoded as ``(colour * n + dest) * n + source``.
+        """
+        o = self.context.overlay
+        ends = np.array(hops, np.int32).reshape(-1, 2)
+        tail, head = np.concatenate([ends, ends[:, ::-1]]).T
+        link = np.tile(o.links + np.arange(len(hops), dtype=np.int32), 2)
+        arcs: list[NDArray[Any]] = [
+            np.concatenate([there, more])
+            for there, more in (
+                (o.arc_tail, tail),
+                (o.arc_head, head),
+                (o.arc_cost, np.ones(tail.size)),
+                (o.arc_latency, np.zeros(tail.size)),
+                (o.arc_link, link),
+            )
+        ]
+        order = np.lexsort((arcs[4], arcs[2], arcs[1], arcs[0]))
+        declared = replace(
+            o,
+            arc_tail=arcs[0][order],
+            arc_head=arcs[1][order],
+            arc_cost=arcs[2][order],
+            arc_latency=arcs[3][order],
+            arc_link=arcs[4][order],
+            failed_link=np.concatenate([o.failed_link, np.zeros((o.colours, len(hops)), np.bool_)], axis=1),
+        )
+        joined = [np.empty(0, np.int64)]
+        for colour in distinct(o.keys.colour_of(keys)):
+            in_colour = keys[o.keys.colour_of(keys) == colour]
+            _, dest, source = o.keys.split(in_colour)
+            ((_, apart),) = unconnected(declared, np.array([colour]), source, dest)
+            joined.append(in_colour[~apart])
+        return np.concatenate(joined)
+
+    @cached_property
+    def needed(self) -> list[Cause]:
+        """Return the causes that break a required broker pair, plus all routes whose next hop is not a neighbour."""
+        groups: dict[_Group, Cause] = {}
+        for blamed in self.blamed:
+            cause = _cause_of(groups, blamed.entry)
+            cause.entries.append(blamed.entry)
+            cause.keys.extend(blamed.keys)
+        self._add_unused_non_neighbours(groups)
+        causes = self._merge_brokers(groups)
+        for cause in causes:
+            cause.rows = self._rows(cause)
+        return sorted(causes, key=lambda cause: (cause.rows or [-1], cause.kind, cause.subject))
+
+    @cached_property
+    def of_rows(self) -> dict[int, list[Cause]]:
+        """Map each route that loses messages over existing links to its faults, ordered by first failed delivery.
+
+        A route has one cause per kind. It may loop in one colour, drop messages in another and use a failed link in a
+        third.
+        """
+        found: defaultdict[int, list[Cause]] = defaultdict(list)
+        for cause in self.needed:
+            if cause.scope == "row" and cause.keys:
+                found[cause.subject[0]].append(cause)
+        return {row: sorted(causes, key=lambda cause: min(cause.keys)) for row, causes in found.items()}
+
+    def lost_by(self, row: int) -> NDArray[np.int64]:
+        """Return all required deliveries that the route breaks.
+
+        Each delivery is encoded as ``(colour * n + dest) * n + source``, in a sorted int64 array.
+        """
+        return np.array(sorted(key for cause in self.of_rows.get(row, ()) for key in cause.keys), np.int64)
+
+    def _add_unused_non_neighbours(self, groups: dict[_Group, Cause]) -> None:
+        context = self.context
+        n, adjacent = context.overlay.n, self._adjacent
+        table = context.recovery_table
+        transit = context.overlay.transit
+        stub = np.zeros(n, np.bool_) if transit is None else ~transit
+        if table is not None:
+            astray = ~adjacent[table.broker, table.via] | (stub[table.via] & (table.via != table.to))
+            astray &= (table.broker != table.via) & (table.broker != table.to)
+            wrong = [
+                (row, int(table.broker[row]), int(table.via[row]), int(table.to[row]))
+                for row in np.flatnonzero(astray).tolist()
+            ]
+        else:
+            wrong = [
+                (index, row.location, row.via, dest)
+                for index, row in enumerate(context.topology.table_rows)
+                if row.via != row.location and (stub[row.via] or not adjacent[row.location, row.via])
+                # A non-transit broker is a valid next hop for messages addressed to it.
+                if (own := row.via if adjacent[row.location, row.via] else n) is not None
+                if (dest := next((d for d in row.destinations if d not in (row.location, own)), n)) < n
+            ]
+        for index, location, via, dest in wrong:
+            entry = TableEntry(0, dest, location, via, index, "not-neighbour", "stop", location, index)
+            _cause_of(groups, entry).rows.append(index)
+
+    @cached_property
+    def hops_without_link(self) -> list[tuple[int, int]]:
+        """Return the hops that routes use although no usable link exists (MOM304)."""
+        rows = {row for cause in self.needed if cause.kind == "not-neighbour" for row in cause.rows}
+        return sorted({self.context.row_hop(row) for row in rows})
+
+    @cached_property
+    def _any_non_neighbour(self) -> bool:
+        """Return whether any next hop may be an unlinked or non-transit broker."""
+        if self.context.overlay.transit is not None:
+            return True
+        o, adjacent = self.context.overlay, self._adjacent
+        loc = np.broadcast_to(np.arange(o.n), o.base.shape)
+        for at, hop in ((loc, o.base), (o.keys.loc_of(o.delta_key), o.delta_next)):
+            astray = (hop != NO_HOP) & (hop != at)
+            astray &= ~adjacent[at, np.maximum(hop, 0)]
+            if astray.any():
+                return True
+        return False
+
+    @cached_property
+    def _adjacent(self) -> NDArray[np.bool_]:
+        o = self.context.overlay
+        adjacent = np.zeros((o.n, o.n), dtype=np.bool_)
+        adjacent[o.arc_tail, o.arc_head] = True
+        return adjacent
+
+    def is_adjacent(self, at: int, to: int) -> bool:
+        """Return whether a link leads from broker `at` to broker `to`."""
+        return bool(self._adjacent[at, to])
+
+    def _rows(self, cause: Cause) -> list[int]:
+        """Return the indices of a root cause's faulty routes, including all routes over the same broken hop."""
+        rows = {entry.row for entry in cause.entries if self.context.has_row(entry.row)} | set(cause.rows)
+        return sorted(rows)
+
+    # -- testing single hops -----------------------------------------------------------------------------------------
+
+    def hop_is_broken(self, at: int, to: int) -> bool:
+        """Return whether a message from `at` fails to reach `to` in one hop."""
+        o = self.context.overlay
+        colour = int(np.argmax(self.context.without_failure))
+        found = walk(o, colour, at, to)
+        return found.end != "arrived" or len(found.brokers) > 2
+
+    def every_hop_is_broken(self, kind: Kind, broker: int, *, out: bool) -> bool:
+        """Return whether all outgoing (or incoming) hops of a broker have the same kind of fault.
+
+        Either the broker has no link in that direction, or every hop has a link that no route uses.
+        """
+        o = self.context.overlay
+        linked = self._adjacent[broker] if out else self._adjacent[:, broker]
+        if kind == "not-neighbour":
+            return not linked.any()
+        used = o.base[:, broker] if out else np.nonzero(o.base == broker)[1]
+        joined = linked.copy()
+        joined[distinct(used[used != NO_HOP])] = True
+        joined[broker] = False
+        others = np.flatnonzero(joined).tolist()
+        return all(
+            linked[other] and self.hop_is_broken(*((broker, other) if out else (other, broker))) for other in others
+        )
+
+    def _merge_brokers(self, groups: dict[_Group, Cause]) -> list[Cause]:
+        """Blame a broker instead of its individual hops if all its outgoing or all its incoming hops are broken.
+
+        For example, `a` and `c` route to `hub` but have no link to it. The two causes become one at `hub` if no other
+        hop leads there.
+        """
+        at_broker: defaultdict[tuple[Kind, int], list[_Group]] = defaultdict(list)
+        for group, cause in groups.items():
+            if cause.scope == "hop":
+                for broker in cause.subject:
+                    at_broker[cause.kind, broker].append(group)
+        remaining = dict(groups)
+        merged: list[Cause] = []
+        # Start with the broker that has the most causes, so that a failed hub is blamed instead of its neighbours.
+        for kind, broker in sorted(at_broker, key=lambda place: (-len(at_broker[place]), place[1], place[0])):
+            parts = [group for group in at_broker[kind, broker] if group in remaining]
+            if len(parts) > 1:
+                parts = self._of_broker(kind, broker, {group: groups[group] for group in parts})
+            if len(parts) > 1:
+                merged.append(_joined(kind, broker, [remaining.pop(group) for group in parts]))
+        return merged + list(remaining.values())
+
+    def _of_broker(self, kind: Kind, broker: int, causes: Mapping[_Group, Cause]) -> list[_Group]:
+        """Return the routing faults that are explained by a broker being unable to send, or unable to receive.
+
+        A cause without entries consists of unused routes and matches either direction.
+        """
+        broken = {out for out in (True, False) if self.every_hop_is_broken(kind, broker, out=out)}
+        if not broken:
+            return []
+        return [
+            group for group, cause in causes.items() if {entry.location == broker for entry in cause.entries} <= broken
+        ]
+
+    # -- latent faults -----------------------------------------------------------------------------------------------
+
+    @cached_property
+    def latent(self) -> list[Cause]:
+        """Return the routing faults that affect no topic.
+
+        All entries missing from one table form one cause. A missing entry at the source itself is not a fault, because
+        tables only need to cover the topics.
+        """
+        context = self.context
+        o = context.overlay
+        if not len(context.topology.topics) or not context.has_rows:
+            return []
+        source, dest = o.keys.split_pair(np.arange(o.keys.cells))
+        unneeded = (source != dest) & ~among(o.keys.pair(source, dest), o.keys.pair(o.pair_source, o.pair_dest))
+        question = Question(
+            "arrive",
+            source[unneeded].astype(np.int32),
+            dest[unneeded].astype(np.int32),
+            np.flatnonzero(context.without_failure).astype(np.int32) if context.keeps else context.all_colours,
+        )
+        subject = "whether routes that no topic needs today lead to their destination"
+        broken = context.refuted(question, subject)
+        if not broken.size:
+            return []
+        cut = context.refuted(
+            Question("connected", question.sources, question.dests, question.colours),
+            "whether a path exists for pairs that no topic needs",
+        )
+        # An unreachable destination has no correct entry, so skip the disconnected pairs.
+        blamed = blame(o, without(broken, cut))
+        groups: dict[_Group, Cause] = {}
+        for one in blamed:
+            if one.entry.fault == "missing":
+                one.keys = [key for key in one.keys if o.keys.loc_of(key) != one.entry.location]
+            if one.keys and one.entry.fault != "not-neighbour":
+                if one.entry.fault == "missing":
+                    # Group missing routes by table, regardless of their next hops.
+                    at = (one.entry.location,)
+                    cause = groups.setdefault(("missing", at), Cause("missing", "broker", at))
+                else:
+                    cause = _cause_of(groups, one.entry)
+                cause.entries.append(one.entry)
+                cause.latent.extend(one.keys)
+        causes = _merge_by_route(groups.values())
+        for cause in causes:
+            cause.rows = self._rows(cause)
+        return sorted(causes, key=lambda cause: (cause.rows or [-1], cause.kind, cause.subject))
+
+
+def _merge_by_route(causes: Iterable[Cause]) -> list[Cause]:
+    """Merge the causes that share a route. A route may loop for some pairs and drop messages for others."""
+    found: dict[tuple[str, tuple[int, ...]], Cause] = {}
+    for cause in sorted(causes, key=lambda cause: min(cause.latent)):
+        first = found.setdefault(("row" if cause.scope == "row" else cause.kind + cause.scope, cause.subject), cause)
+        if first is not cause:
+            first.entries += cause.entries
+            first.latent += cause.latent
+    return list(found.values())
+
+
+def _joined(kind: Kind, broker: int, parts: list[Cause]) -> Cause:
+    """Merge the faults of several hops into one root cause at their common broker."""
+    return Cause(
+        kind,
+        "broker",
+        (broker,),
+        [entry for part in parts for entry in part.entries],
+        [key for part in parts for key in part.keys],
+        [],
+        [row for part in parts for row in part.rows],
+    )
+
+
+def _cause_of(groups: dict[_Group, Cause], entry: TableEntry) -> Cause:
+    """Return the root cause that a faulty routing entry belongs to, creating it if necessary."""
+    kind: Kind
+    scope: Scope = "row"
+    subject: tuple[int, ...] = (entry.row,)
+    if entry.fault == "not-neighbour" or entry.fault == "missing":  # noqa: PLR1714 (mypy narrows only this)
+        kind, scope, subject = entry.fault, "hop", (entry.location, entry.hop)
+    elif entry.fault == "failed-hop":
+        kind = "failed-hop"
+    else:
+        kind = "loop" if entry.end == "loop" else "black-hole"
+    group: _Group = (kind, tuple(sorted(subject)))
+    if group not in groups:
+        groups[group] = Cause(kind, scope, subject)
+    return groups[group]

@@ -1,0 +1,278 @@
+"""Query the engines about a topology on demand, and replay their counterexamples."""
+
+from __future__ import annotations
+
+from functools import cached_property
+from typing import TYPE_CHECKING, Literal
+
+import numpy as np
+
+from momlint.analysers.routed.diagnosis.places import SourceMap
+from momlint.analysers.routed.diagnosis.topic_names import TopicNames
+from momlint.analysers.routed.overlay.elements import Elements, first_colours, with_failures
+from momlint.analysers.routed.overlay.following import Walk, reached_from, walk
+from momlint.analysers.routed.overlay.form import NO_ROW, Overlay
+from momlint.analysers.routed.overlay.needs import Needs
+from momlint.analysers.routed.overlay.ragged import among, distinct, without
+from momlint.analysers.routed.questions.question import Kind, Question, Refuted
+from momlint.base.errors import ReplayError
+from momlint.findings import Affected, RelatedDraft, Witness
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+    from numpy.typing import NDArray
+
+    from momlint.analysers.routed.overlay.sweeps import SweepKind, SweepResult
+    from momlint.analysers.routed.query_runner import QueryRunner
+    from momlint.topology.resolved import Topology
+
+
+class Evidence(SourceMap):
+    """The engine results for one topology, computed lazily and cached."""
+
+    def __init__(self, topology: Topology, overlay: Overlay, ask: QueryRunner, needs: Needs | None = None) -> None:
+        """Store the topology and its engines. Pass `needs` to reuse precomputed required broker pairs."""
+        super().__init__(topology, overlay)
+        self.ask = ask
+        self._needs = needs
+
+    @cached_property
+    def declared_overlay(self) -> Overlay:
+        """Return the routing model with only the declared colours, or with one colour if none is declared."""
+        return first_colours(self.overlay, max(self.named_colours, 1))
+
+    @cached_property
+    def declared_colours(self) -> NDArray[np.int32]:
+        """Return the valid colours that the topology declares, excluding those added for `tolerate` (int32)."""
+        return self.all_colours[self.all_colours < max(self.named_colours, 1)]
+
+    # -- required pairs ----------------------------------------------------------------------------------------------
+
+    @cached_property
+    def needs(self) -> Needs:
+        """Return the broker pairs that each topic requires. Without topics it is empty, and all pairs are checked."""
+        return self._needs or Needs.of(self.overlay.n, self.topology.topics)
+
+    @cached_property
+    def all_colours(self) -> NDArray[np.int32]:
+        """Return the colours whose failed links and brokers are fully known (int32)."""
+        known = np.ones(self.overlay.colours, np.bool_)
+        if self.topology.colours_declared:
+            known[: self.named_colours] = [not colour.incomplete for colour in self.topology.colours]
+        return np.flatnonzero(known).astype(np.int32)
+
+    @cached_property
+    def without_failure(self) -> NDArray[np.bool_]:
+        """Return a mask (bool[C]) of the colours in which nothing has failed."""
+        o = self.overlay
+        none = np.logical_not(o.failed_link.any(axis=1) | o.failed_broker.any(axis=1))
+        known = np.zeros(o.colours, np.bool_)
+        known[self.all_colours] = True
+        return none & known
+
+    def pairs_of(self, keys: NDArray[np.int64]) -> NDArray[np.int64]:
+        """Return the distinct broker pairs of the given deliveries, packed as ``source * n + dest``."""
+        return distinct(self.overlay.keys.pair_of(keys))
+
+    def affected(self, keys: NDArray[np.int64]) -> Affected:
+        """Return the topics and the number of broker pairs that the failed deliveries affect."""
+        pairs = self.pairs_of(keys)
+        return Affected(self.topics_of(pairs), len(pairs))
+
+    def topics_of(self, pairs: NDArray[np.int64]) -> TopicNames:
+        """Return the names of the topics that need any of `pairs` (``source * n + dest``), in the order of the file."""
+        return TopicNames(self.topology.topics, self.needs.topics_of(pairs))
+
+    def swept(self, kind: SweepKind, overlay: Overlay, subject: str) -> Sequence[SweepResult]:
+        """Scan the routing tables for faults, and return one result per block of destinations.
+
+        `subject` describes the scan in the report if it stays undecided.
+        """
+        from momlint.analysers.routed.overlay.columns import Network, blocks
+        from momlint.analysers.routed.overlay.sweeps import sweep
+
+        if self.ask.spread is not None:
+            parts = self.ask.spread.sweep(kind, self.ask.timeout, overlay)
+            if parts is not None:
+                self.ask.undecided += [(subject, part.undecided) for part in parts if part.undecided is not None]
+                return parts
+        network = Network(overlay)
+        return [sweep(kind, overlay, block, network) for block in blocks(overlay)]
+
+    # -- queries -----------------------------------------------------------------------------------------------------
+
+    def failing(self, kind: Kind, subject: str, *, bound: int | None = None) -> NDArray[np.int64]:
+        """Return the required deliveries that fail a check, or none if it is proved or undecided.
+
+        Each delivery is encoded as ``(colour * n + dest) * n + source``, in a sorted int64 array.
+        """
+        o = self.overlay
+        return self.refuted(Question(kind, o.pair_source, o.pair_dest, self.all_colours, bound), subject)
+
+    def refuted(self, question: Question, subject: str) -> NDArray[np.int64]:
+        """Return the deliveries that fail the query; empty if it is proved or undecided.
+
+        Each delivery is encoded as ``(colour * n + dest) * n + source``.
+        """
+        if not len(question.sources) or not len(question.colours):
+            return np.empty(0, dtype=np.int64)
+        verdict = self.ask(self.overlay, question, subject)
+        return verdict.failing if isinstance(verdict, Refuted) else np.empty(0, dtype=np.int64)
+
+    @property
+    def keeps(self) -> bool:
+        """Return whether next hops stay unchanged after a failure."""
+        return not self.rows_are_recovery and self.topology.recovery_file is None and not self.topology.heals
+
+    @property
+    def assumed(self) -> Literal["heal", "keep"] | None:
+        """Return the assumed ``after_failure`` mode, or None with recovery tables or without failures to check."""
+        promise = self.topology.tolerate
+        promised = promise is not None and bool(promise.links or promise.brokers or promise.groups)
+        if not promised and self.without_failure[self.all_colours].all():
+            return None
+        if self.rows_are_recovery or self.topology.recovery_file is not None:
+            return None
+        return "heal" if self.topology.heals else "keep"
+
+    @cached_property
+    def _not_arriving(self) -> NDArray[np.int64]:
+        return self.failing("arrive", "whether the routes deliver every required message")
+
+    @cached_property
+    def broken(self) -> NDArray[np.int64]:
+        """Return the failed required deliveries, excluding those in `static_route_failures`.
+
+        Each delivery is encoded as ``(colour * n + dest) * n + source``.
+        """
+        if not self.keeps:
+            return self._not_arriving
+        return self._not_arriving[self.without_failure[self.overlay.keys.colour_of(self._not_arriving)]]
+
+    @cached_property
+    def static_route_failures(self) -> NDArray[np.int64]:
+        """Return the deliveries that fail only because static routes do not avoid a failure.
+
+        Each delivery is encoded as ``(colour * n + dest) * n + source``.
+        """
+        keys = self.overlay.keys
+        if not self.keeps or not self.without_failure.any():
+            return np.empty(0, np.int64)
+        rest = self._not_arriving[~self.without_failure[keys.colour_of(self._not_arriving)]]
+        if not len(rest):
+            return rest
+        broken_anyway = among(keys.cell_of(rest), distinct(keys.cell_of(self.broken)))
+        found: NDArray[np.int64] = without(rest[~broken_anyway], self.cut)
+        return found
+
+    @cached_property
+    def cut(self) -> NDArray[np.int64]:
+        """Return the required deliveries that have no path over live links.
+
+        Each delivery is encoded as ``(colour * n + dest) * n + source``.
+        """
+        return self.failing("connected", "whether a path leads from every publisher to its subscribers")
+
+    @cached_property
+    def cut_without_failure(self) -> NDArray[np.int64]:
+        """Return the required deliveries that have no path even in normal operation.
+
+        Each delivery is encoded as ``(colour * n + dest) * n + source``.
+        """
+        o = self.overlay
+        if self.without_failure.any() or not len(o.pair_source) or not len(self.all_colours):
+            return self.cut[self.without_failure[o.keys.colour_of(self.cut)]]
+        question = Question("connected", o.pair_source, o.pair_dest, np.zeros(1, np.int32))
+        verdict = self.ask(
+            self._without_failures,
+            question,
+            "whether a path leads from every publisher to its subscribers in normal operation",
+        )
+        if not isinstance(verdict, Refuted):
+            return np.empty(0, dtype=np.int64)
+        found = self.cut[among(o.keys.cell_of(self.cut), verdict.failing)]
+        # A pair with a failed endpoint in every colour was never queried. Report it in the first colour.
+        unasked = without(verdict.failing, o.keys.cell_of(found))
+        return distinct(np.concatenate([found, o.keys.in_colour(int(self.all_colours[0]), unasked)]))
+
+    @cached_property
+    def _without_failures(self) -> Overlay:
+        """Return the routing model with one colour, in which nothing has failed."""
+        return with_failures(self.overlay, Elements(self.overlay.links, self.overlay.n), [()])
+
+    @property
+    def asked_arrival(self) -> bool:
+        """Return whether any rule has run the delivery query."""
+        return "broken" in self.__dict__
+
+    @property
+    def refuted_pairs(self) -> int:
+        """Count the (pair, colour) combinations known to fail, without running further queries."""
+        known = [self.__dict__[name] for name in ("broken", "cut") if name in self.__dict__]
+        if not known:
+            return 0
+        keys = distinct(np.concatenate(known))
+        cut = self.__dict__.get("cut", np.empty(0, np.int64))
+        # Do not count pairs that are disconnected only by a failure, because no table could deliver to them.
+        unexcused = self.__dict__.get(
+            "cut_without_failure", cut[self.without_failure[cut // max(self.overlay.n**2, 1)]]
+        )
+        return int(np.count_nonzero(~among(keys, cut) | among(keys, unexcused)))
+
+    # -- witnesses ----------------------------------------------------------------------------------------------
+
+    def _walk(self, key: int) -> tuple[Witness, Walk]:
+        colour, dest, source = self.overlay.keys.split(key)
+        found = walk(self.overlay, colour, source, dest)
+        names = self.names(found.brokers)
+        cut = self.failed_names(colour)
+        return Witness(self.colour_name(colour), self.name(source), self.name(dest), names, cut=cut), found
+
+    def walk_of(self, keys: NDArray[np.int64]) -> tuple[Witness, Walk]:
+        """Return an example and its path for the first failed delivery, by colour, source and destination."""
+        colour, dest, source = self.overlay.keys.split(keys)
+        return self._walk(int(keys[np.lexsort((dest, source, colour))[0]]))
+
+    def witness(self, keys: NDArray[np.int64]) -> tuple[Witness, Walk]:
+        """Replay the first failed delivery, and return it as an example with its path.
+
+        Raises `ReplayError` if the message arrives, which means that an engine is wrong.
+        """
+        witness, found = self.walk_of(keys)
+        if found.end == "arrived":
+            raise ReplayError(
+                f"a message reported as lost arrives on replay: {witness.source} → {witness.destination}"
+                + (f" in colour {witness.colour}" if witness.colour is not None else "")
+            )
+        return witness, found
+
+    def confirm_cut(self, key: int) -> None:
+        """Verify that two brokers are disconnected in normal operation. Raise `ReplayError` if a path exists."""
+        colour, dest, source = self.overlay.keys.split(key)
+        overlay, colour = (self.overlay, colour) if self.without_failure.any() else (self._without_failures, 0)
+        if dest in reached_from(overlay, colour, source):
+            raise ReplayError(
+                f"a reported disconnection is wrong: a path leads from {self.name(source)} to {self.name(dest)}"
+            )
+
+    def steps(self, found: Walk) -> list[RelatedDraft]:
+        """Return a source location for each step of a path: the configured route, or else the broker."""
+        names, steps = self.names(found.brokers), []
+        for at, broker in enumerate(found.brokers):
+            row = found.rows[at] if at < len(found.rows) else NO_ROW
+            place = self.row_place(row) if self.has_row(row) else self.broker_place(broker)
+            sent = (
+                f"`{names[at]}` sends the message to `{names[at + 1]}`"
+                if at + 1 < len(names)
+                else f"the message is at `{names[at]}`"
+            )
+            steps.append(RelatedDraft(place, sent))
+        return steps
+
+    def colour_defined(self, witness: Witness) -> list[RelatedDraft]:
+        """Return where a counterexample's colour is declared, provided that something fails in that colour."""
+        for index, colour in enumerate(self.topology.colours if witness.colour is not None else ()):
+            if colour.name == witness.colour and not self.without_failure[index]:
+                return [RelatedDraft(colour.place, f"colour {colour.name} is defined here")]
+        return []

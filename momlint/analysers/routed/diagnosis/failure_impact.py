@@ -1,0 +1,181 @@
+"""Determine which pairs each failure disconnects, and verify the results before they are reported."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Sequence
+from functools import cached_property
+from typing import TYPE_CHECKING
+
+import numpy as np
+
+from momlint.analysers.routed.overlay.arcs import unconnected
+from momlint.analysers.routed.overlay.cuts import Graph
+from momlint.analysers.routed.overlay.elements import Elements, connected_pairs, cut_pairs, with_failures
+from momlint.analysers.routed.questions.failures import Cut, Survey
+from momlint.base.errors import ReplayError
+from momlint.base.phrasing import joined
+from momlint.findings import Affected, Place, RelatedDraft, Witness
+
+if TYPE_CHECKING:
+    from numpy.typing import NDArray
+
+    from momlint.analysers.routed.diagnosis.evidence import Evidence
+
+#: The number of elements analysed per batch. One mask over the required pairs is cached for each.
+_TOGETHER = 64
+
+
+class FailureImpact:
+    """Computes and caches the pairs that each failed link, broker or group disconnects."""
+
+    def __init__(self, context: Evidence) -> None:
+        self.context = context
+        self.elements = Elements.of(context.topology)
+        self._alone: dict[int, NDArray[np.bool_]] = {}
+
+    @property
+    def input_complete(self) -> bool:
+        """Return whether links, brokers and topics are known. An unreadable link might provide a redundant path."""
+        context = self.context
+        return context.is_whole("brokers", "links") and (bool(context.topology.topics) or context.is_whole("topics"))
+
+    @cached_property
+    def survey(self) -> Survey:
+        """Return the single points of failure; empty if the query is undecided."""
+        asked = range(len(self.elements))
+        return self.context.ask.survey(
+            self.context.overlay,
+            self.elements,
+            asked,
+            "which single failures disconnect a publisher from a subscriber",
+        )
+
+    @cached_property
+    def cutting(self) -> dict[int, Cut]:
+        """Return the single points of failure, keyed by element."""
+        return {cut.element: cut for cut in self.survey}
+
+    # -- names and source locations ----------------------------------------------------------------------------------
+
+    def name(self, element: int) -> str:
+        """Return the link's, broker's or group's id."""
+        topology, index = self.context.topology, self.elements.index(element)
+        match self.elements.kind(element):
+            case "link":
+                return topology.links[index].id
+            case "broker":
+                return topology.brokers[index].id
+            case "group":
+                return topology.groups[index].name
+
+    def words(self, elements: Sequence[int]) -> str:
+        """Describe links, brokers and groups for a message, such as ``link `1--2` and broker `4```."""
+        parts = [f"{self.elements.kind(element)} `{self.name(element)}`" for element in elements]
+        return joined(parts)
+
+    def place(self, element: int) -> Place:
+        """Return the source location of a link, broker or group."""
+        topology, index = self.context.topology, self.elements.index(element)
+        match self.elements.kind(element):
+            case "link":
+                return topology.links[index].place
+            case "broker":
+                return self.context.broker_place(index)
+            case "group":
+                return topology.groups[index].place.key
+
+    def declared(self, elements: Iterable[int]) -> list[RelatedDraft]:
+        """Return a related location for the declaration of each link, broker or group."""
+        return [
+            RelatedDraft(self.place(element), f"{self.elements.kind(element)} `{self.name(element)}` is declared here")
+            for element in elements
+        ]
+
+    # -- pairs --------------------------------------------------------------------------------------------------
+
+    @cached_property
+    def connected(self) -> NDArray[np.bool_]:
+        """Return a mask (bool[P]) of the required broker pairs that are connected in normal operation."""
+        return connected_pairs(self.context.overlay)
+
+    def pairs(self, failed: Sequence[int]) -> NDArray[np.bool_]:
+        """Mark the required broker pairs that a failure disconnects (bool[P]), without using the engines."""
+        if len(failed) != 1 or failed[0] not in self.cutting:
+            return cut_pairs(self.context.overlay, self.elements, failed, self.connected)
+        if failed[0] not in self._alone:
+            # Checks request elements in ascending order, and a batch costs little more than one search, so prefetch.
+            some = [element for element in self.cutting if element >= failed[0]][:_TOGETHER]
+            self._alone = dict(zip(some, self._cut_alone(some), strict=True))
+        return self._alone[failed[0]]
+
+    def _cut_alone(self, elements: Sequence[int]) -> Iterator[NDArray[np.bool_]]:
+        """Yield a mask of the disconnected pairs for the failure of each element alone."""
+        overlay = self.context.overlay
+        after = with_failures(overlay, self.elements, [(element,) for element in elements])
+        colours = np.arange(len(elements))
+        for colour, cut in unconnected(after, colours, overlay.pair_source, overlay.pair_dest):
+            down = after.failed_broker[colour]
+            yield cut & self.connected & ~down[overlay.pair_source] & ~down[overlay.pair_dest]
+
+    def beyond_members(self, group: int, members_count: Iterable[int]) -> NDArray[np.bool_]:
+        """Mark the broker pairs that a shared-risk group disconnects but no single member does.
+
+        `members_count` selects the members to compare with.
+        """
+        links, brokers = self.elements.groups[self.elements.index(group)]
+        members = {*links, *(self.elements.links + broker for broker in brokers)}
+        cut = self.pairs((group,))
+        for member in sorted(members.intersection(members_count)):
+            if member in self.cutting:
+                cut = cut & ~self.pairs((member,))  # not in place: `pairs` caches the array
+        return cut
+
+    def shown(self, failed: Sequence[int], cut: NDArray[np.bool_]) -> tuple[Witness, Affected]:
+        """Return an example of the disconnected pairs and the affected topics. Raise `ReplayError` if none exists."""
+        which = np.flatnonzero(cut)
+        if not which.size:
+            raise ReplayError(f"the replay finds no disconnection when {self.words(failed)} fails")
+        overlay, context = self.context.overlay, self.context
+        pairs = overlay.keys.pair(overlay.pair_source[which], overlay.pair_dest[which])
+        source, dest = overlay.keys.split_pair(int(pairs[0]))
+        return self._witness(failed, source, dest), Affected(context.topics_of(pairs), which.size)
+
+    def shown_alone(self, cut: Cut) -> tuple[Witness, Affected]:
+        """Return an example and the affected topics for a single point of failure.
+
+        Raise `ReplayError` if an independent search contradicts the engine's result.
+        """
+        failed = (cut.element,)
+        if self.context.topology.topics:
+            witness, affected = self.shown(failed, self.pairs(failed))
+            if affected.pairs != cut.pairs or witness != self._witness(failed, cut.source, cut.dest):
+                raise ReplayError(f"{self.words(failed)} cuts {affected.pairs} pairs, and not {cut.pairs}")
+            return witness, affected
+        # Without topics, all pairs are required. There may be a million, so verify only the witness.
+        if self._is_joined(cut):
+            raise ReplayError(f"the replay still finds a path when {self.words(failed)} fails")
+        return self._witness(failed, cut.source, cut.dest), Affected((), cut.pairs)
+
+    def _witness(self, failed: Sequence[int], source: int, dest: int) -> Witness:
+        name = self.context.name
+        return Witness(source=name(source), destination=name(dest), cut=tuple(self.name(element) for element in failed))
+
+    @cached_property
+    def _graph(self) -> Graph:
+        return Graph(self.context.overlay)
+
+    def _is_joined(self, cut: Cut) -> bool:
+        """Return whether the two brokers that an engine reported as disconnected still have a path."""
+        links, brokers = self.elements.kills((cut.element,))
+        transit = self.context.overlay.transit
+        seen = {cut.source, *brokers}
+        stack = [cut.source]
+        while stack:
+            at = stack.pop()
+            if at != cut.source and transit is not None and not transit[at]:
+                continue
+            for to, link in self._graph.out[at]:
+                if to not in seen and link not in links:
+                    seen.add(to)
+                    stack.append(to)
+        return cut.dest in seen

@@ -1,0 +1,206 @@
+"""Look up the names and source locations of a topology's brokers, routes, topics and colours."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Sequence
+from functools import cached_property
+from typing import TYPE_CHECKING
+
+import numpy as np
+
+from momlint.analysers.routed.overlay.elements import Elements
+from momlint.analysers.routed.overlay.form import NO_ROW
+from momlint.base.phrasing import joined
+from momlint.findings import Place
+
+if TYPE_CHECKING:
+    from momlint.analysers.routed.overlay.form import Overlay
+    from momlint.analysers.routed.overlay.super_tables import RecoveryTable
+    from momlint.topology.resolved import RecoveryRow, TableRow, Topology
+
+
+class SourceMap:
+    """Maps the numeric ids of the routing model to names and source locations."""
+
+    def __init__(self, topology: Topology, overlay: Overlay) -> None:
+        self.topology = topology
+        self.overlay = overlay
+
+    def name(self, broker: int) -> str:
+        """Return the broker's id as the user wrote it."""
+        return self.topology.brokers[broker].id
+
+    def names(self, brokers: Iterable[int]) -> tuple[str, ...]:
+        """Return the ids of the brokers as the user wrote them."""
+        return tuple(self.name(broker) for broker in brokers)
+
+    def colour_name(self, colour: int) -> str | None:
+        """Return the colour's name, or None if the colour is not declared (see `Implied`)."""
+        return self.topology.colours[colour].name if colour < self.named_colours else None
+
+    @property
+    def named_colours(self) -> int:
+        """Return the number of declared colours, which come before those that momlint adds."""
+        return len(self.topology.colours) if self.topology.colours_declared else 0
+
+    def failed_names(self, colour: int) -> tuple[str, ...]:
+        """Name the failed links and brokers of a colour that momlint added; empty for a declared colour."""
+        if colour < self.named_colours:
+            return ()
+        o = self.overlay
+        links = np.flatnonzero(o.failed_link[colour]).tolist()
+        return (
+            *(self.topology.links[link].id for link in links),
+            *self.names(np.flatnonzero(o.failed_broker[colour]).tolist()),
+        )
+
+    def when(self, colour: int) -> str:
+        """Describe a colour as a condition, such as ``in colour `x``` or ``when link `1--2` fails``."""
+        if colour < self.named_colours:
+            return f"in colour `{self.colour_name(colour)}`"
+        o = self.overlay
+        links, brokers = (np.flatnonzero(failed[colour]).tolist() for failed in (o.failed_link, o.failed_broker))
+        if not links and not brokers:
+            return "while nothing has failed"
+        return f"when {self.failure_words(links, brokers)} {'fails' if len(links + brokers) == 1 else 'fail'}"
+
+    def unnamed(self, colour: int) -> str:
+        """Describe the failure in a colour that momlint added, with a leading space; empty for other colours."""
+        return f" {self.when(colour)}" if self.failed_names(colour) else ""
+
+    @property
+    def rows_are_recovery(self) -> bool:
+        """Return whether the routes come from ``failures.recovery`` rather than ``routing.tables``."""
+        return self.topology.recovery_rows is not None
+
+    def is_whole(self, *sections: str) -> bool:
+        """Return whether all the given sections were read completely."""
+        return self.topology.incomplete.isdisjoint(sections)
+
+    @property
+    def has_rows(self) -> bool:
+        """Return whether the topology has any configured routes."""
+        return bool(self.topology.recovery_rows) or (not self.rows_are_recovery and bool(self.topology.table_rows))
+
+    def row_place(self, row: int) -> Place:
+        """Return the source location of a configured route. `row` must not be `NO_ROW`."""
+        if self.topology.recovery_rows is not None:
+            return self.topology.recovery_rows[row].place
+        return self.topology.table_rows[row].place
+
+    def row_hop(self, row: int) -> tuple[int, int]:
+        """Return the broker that owns the route, and the route's next hop."""
+        if self.recovery_table is not None:
+            return int(self.recovery_table.broker[row]), int(self.recovery_table.via[row])
+        return self.topology.table_rows[row].location, self.topology.table_rows[row].via
+
+    def tables_place(self, broker: int) -> Place:
+        """Return the source location of the broker's routing table, or of the broker if it has no table."""
+        row = self._first_row.get(broker)
+        if row is None:
+            return self.broker_place(broker)
+        if self.topology.recovery_rows is not None:
+            return self.topology.recovery_rows[row].table_place
+        return self.topology.table_rows[row].table_place
+
+    @cached_property
+    def _first_row(self) -> dict[int, int]:
+        first: dict[int, int] = {}
+        rows: Sequence[TableRow | RecoveryRow] = self.topology.table_rows
+        if self.topology.recovery_rows is not None:
+            # Import lazily, because most topologies have no recovery tables.
+            from momlint.analysers.routed.overlay.super_tables import FileRows
+
+            rows = self.topology.recovery_rows
+            if isinstance(rows, FileRows):
+                return rows.first_of()
+        for index, row in enumerate(rows):
+            first.setdefault(row.location, index)
+        return first
+
+    def broker_place(self, broker: int) -> Place:
+        """Return the source location of the broker's declaration."""
+        declared = self.topology.brokers[broker]
+        return (declared.config_place or declared.place).key
+
+    def topic_place(self, topic: int) -> Place:
+        """Return the source location of the topic's declaration."""
+        return self.topology.topics[topic].place.key
+
+    def subscriber_place(self, topic: int, broker: int) -> Place:
+        """Return the source location of the broker in the topic's ``subscribers`` list."""
+        return self.topology.topics[topic].subscriber_place(broker)
+
+    @property
+    def topology_place(self) -> Place:
+        """Return the source location of the topology's ``momlint:`` key."""
+        return self.topology.place
+
+    @cached_property
+    def recovery_table(self) -> RecoveryTable | None:
+        """Return the routes of ``failures.recovery`` as arrays, or None if there are none."""
+        rows = self.topology.recovery_rows
+        if rows is None:
+            return None
+        from momlint.analysers.routed.overlay.super_tables import table_of_rows
+
+        return table_of_rows(rows, self.overlay.colours)
+
+    def has_row(self, row: int) -> bool:
+        """Return whether `row` refers to a configured route rather than a computed entry."""
+        return row != NO_ROW
+
+    @property
+    def tolerate_place(self) -> Place:
+        """Return the source location of ``failures.tolerate``, or of the topology if that is absent."""
+        promise = self.topology.tolerate
+        return self.topology.place if promise is None or promise.place is None else promise.place
+
+    def failure_words(self, links: Sequence[int], brokers: Sequence[int]) -> str:
+        """Describe a failure, such as ``link `1--2` and broker `4``` or ``no failure``."""
+        parts = [f"link `{self.topology.links[link].id}`" for link in links]
+        parts += [f"broker `{self.name(broker)}`" for broker in brokers]
+        return joined(parts) or "no failure"
+
+    @cached_property
+    def repeated_colours(self) -> dict[int, int]:
+        """Map each duplicate colour to the first colour with the same failed links and brokers."""
+        first: dict[tuple[tuple[int, ...], tuple[int, ...]], int] = {}
+        repeated = {}
+        for index, colour in enumerate(self.topology.colours):
+            if not colour.incomplete:
+                earlier = first.setdefault((colour.failed_links, colour.failed_brokers), index)
+                if earlier != index:
+                    repeated[index] = earlier
+        return repeated
+
+    @cached_property
+    def merged_colours(self) -> list[tuple[int, tuple[str, ...]]]:
+        """Return the colours that merge several tolerated failures, none of which has its own colour.
+
+        A combination is valid if ``tolerate`` covers it, or if its single failures have their own colours.
+        """
+        promise = self.topology.tolerate
+        if promise is None or not self.topology.colours_declared:
+            return []
+        single_links = {
+            c.failed_links[0] for c in self.topology.colours if len(c.failed_links) == 1 and not c.failed_brokers
+        }
+        single_brokers = {
+            c.failed_brokers[0] for c in self.topology.colours if len(c.failed_brokers) == 1 and not c.failed_links
+        }
+        groups = {(group.links, group.brokers) for group in self.topology.groups}
+        elements = Elements.of(self.topology)
+        merged = []
+        for index, colour in enumerate(self.topology.colours):
+            links, brokers = colour.failed_links, colour.failed_brokers
+            if len(links) + len(brokers) < 2 or colour.incomplete or (links, brokers) in groups:
+                continue
+            if elements.promises(promise, links, brokers):
+                continue
+            bare_links = [link for link in links if promise.links and link not in single_links]
+            bare_brokers = [broker for broker in brokers if promise.brokers and broker not in single_brokers]
+            if len(bare_links) + len(bare_brokers) == len(links) + len(brokers):
+                parts = [self.topology.links[link].id for link in bare_links]
+                merged.append((index, (*parts, *self.names(bare_brokers))))
+        return merged

@@ -1,0 +1,343 @@
+"""Find conflicting, missing, failed, suboptimal and unusable routes in recovery tables.
+
+The analysis uses the condensed tables and never expands them to colours × brokers². It supports MOM403 to MOM406 and
+MOM408. Those rules report routes, and list any lost deliveries in `Affected`.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Iterator
+from dataclasses import field
+from functools import cached_property
+from typing import TYPE_CHECKING
+
+import numpy as np
+
+from momlint.analysers.routed.diagnosis.subjects import broker as broker_subject
+from momlint.analysers.routed.diagnosis.subjects import colour as colour_subject
+from momlint.analysers.routed.diagnosis.subjects import hop, missing
+from momlint.analysers.routed.overlay.arcs import separated
+from momlint.analysers.routed.overlay.detours import walks_through
+from momlint.analysers.routed.overlay.following import entry
+from momlint.analysers.routed.overlay.form import NO_ROW
+from momlint.analysers.routed.overlay.keys import Packing
+from momlint.analysers.routed.overlay.ragged import among, distinct
+from momlint.analysers.routed.overlay.towards import Towards
+from momlint.base.records import dataclass
+from momlint.findings import Affected
+
+if TYPE_CHECKING:
+    from numpy.typing import NDArray
+
+    from momlint.analysers.routed.diagnosis.blame import Blamed, TableEntry
+    from momlint.analysers.routed.diagnosis.causes import Causes
+    from momlint.analysers.routed.diagnosis.evidence import Evidence
+    from momlint.analysers.routed.overlay.super_tables import RecoveryTable
+    from momlint.analysers.routed.overlay.uncondensing import Entries
+    from momlint.findings import Subject
+
+#: The maximum number of colours examined to decide which of two conflicting routes is wrong.
+COLOURS_COMPARED = 64
+
+
+@dataclass(frozen=True, slots=True)
+class Ambiguity:
+    """A route that conflicts with other routes (ascending), and the first colour in which it does (MOM404)."""
+
+    row: int
+    others: tuple[int, ...]
+    colour: int
+
+
+@dataclass(slots=True)
+class Gap:
+    """Missing routing entries for required destinations that are reachable (MOM405).
+
+    `row` is the route that should provide them, or `NO_ROW`. `broker` is -1 if the colour has no routes at all. `cells`
+    holds (broker, destination, first colour, number of colours). `lost` holds the int64 keys of the required deliveries
+    that stop at the missing `entries`.
+    """
+
+    row: int
+    broker: int
+    colour: int
+    cells: list[tuple[int, int, int, int]] = field(default_factory=list)
+    entries: list[TableEntry] = field(default_factory=list)
+    lost: list[NDArray[np.int64]] = field(default_factory=list)
+
+
+@dataclass(frozen=True, slots=True)
+class RouteFault:
+    """A faulty recovery route and its faulty routing entries (MOM403, MOM406 and MOM408).
+
+    Each entry is encoded as ``(colour * n + dest) * n + broker``, in a sorted int64 array.
+    """
+
+    row: int
+    keys: NDArray[np.int64]
+
+
+class RecoveryFacts:
+    """The faults in a topology's recovery tables, computed lazily and cached."""
+
+    def __init__(self, context: Evidence, entries: Entries, causes: Causes) -> None:
+        self.context = context
+        self.entries = entries
+        self.causes = causes
+        self.overlay = context.overlay
+        self.towards = Towards(context.overlay)
+
+    @cached_property
+    def table(self) -> RecoveryTable:
+        """Return the recovery routes as arrays."""
+        table = self.context.recovery_table
+        assert table is not None
+        return table
+
+    @cached_property
+    def known(self) -> NDArray[np.bool_]:
+        """Return a mask (bool[C]) of the colours whose failed links and brokers are fully known."""
+        known = np.zeros(self.overlay.colours, np.bool_)
+        known[self.context.all_colours] = True
+        return known
+
+    @cached_property
+    def _rows_of(self) -> dict[int, list[int]]:
+        """Index the recovery routes by broker and destination.
+
+        The result maps ``broker * n + destination`` to ascending route indices.
+        """
+        found: defaultdict[int, list[int]] = defaultdict(list)
+        pairs = self.overlay.keys.pair(self.table.broker, self.table.to)
+        for row, pair in enumerate(pairs.tolist()):
+            found[pair].append(row)
+        return found
+
+    # -- MOM404 -------------------------------------------------------------------------------------------------
+
+    @cached_property
+    def ambiguities(self) -> list[Ambiguity]:
+        """Return the conflicting routes, sorted by index.
+
+        The first test that distinguishes two routes selects the one to report: (1) it is not on a shortest path in this
+        colour; (2) it loses the tie-break; (3) it is not on a shortest path in another of its first `COLOURS_COMPARED`
+        colours; (4) other routes cover all its entries; (5) it is declared later.
+        """
+        clashes = self.entries.clashes
+        others: defaultdict[int, set[int]] = defaultdict(set)
+        first: dict[int, int] = {}
+        for used, unused, colour in zip(
+            clashes.used.tolist(), clashes.unused.tolist(), clashes.colour.tolist(), strict=True
+        ):
+            wrong = self._wrong_of(used, unused, colour)
+            others[wrong].add(used + unused - wrong)
+            first[wrong] = min(colour, first.get(wrong, colour))
+        return [Ambiguity(row, tuple(sorted(others[row])), first[row]) for row in sorted(others)]
+
+    def _wrong_of(self, used: int, unused: int, colour: int) -> int:
+        table = self.table
+        broker, to = int(table.broker[used]), int(table.to[used])
+        column = self.towards.column(colour, to)
+        hops = {row: int(table.via[row]) for row in (used, unused)}
+        candidates = (
+            [row for row, hop in hops.items() if column.is_shortest(broker, hop)],
+            [row for row, hop in hops.items() if hop == column.nearest[broker]],
+        )
+        for right in candidates:
+            if len(right) == 1:
+                return used + unused - right[0]
+        if not np.array_equal(table.colours_of(used), table.colours_of(unused)):
+            sound = [row for row in hops if self._is_sound(row)]
+            alone = [row for row in hops if not self._is_covered(row)]
+            for right in (sound, alone):
+                if len(right) == 1:
+                    return used + unused - right[0]
+        return max(used, unused)
+
+    def _is_sound(self, row: int) -> bool:
+        """Return whether the route is on a shortest path in each of its first `COLOURS_COMPARED` colours."""
+        table = self.table
+        broker, to, via = int(table.broker[row]), int(table.to[row]), int(table.via[row])
+        colours = table.colours_of(row)[:COLOURS_COMPARED].tolist()
+        return all(self.towards.column(colour, to).is_shortest(broker, via) for colour in colours)
+
+    def _is_covered(self, row: int) -> bool:
+        """Return whether other routes for the same broker and destination cover all colours of this route."""
+        table = self.table
+        pair = self.overlay.keys.pair(int(table.broker[row]), int(table.to[row]))
+        given = np.zeros(table.colours, np.bool_)
+        for other in self._rows_of[pair]:
+            if other != row:
+                given[table.colours_of(other)] = True
+        return bool(given[table.colours_of(row)].all())
+
+    # -- MOM405 -------------------------------------------------------------------------------------------------
+
+    @cached_property
+    def _named(self) -> NDArray[np.bool_]:
+        """Return a mask (bool[C]) of the colours that have at least one route."""
+        table = self.table
+        owner = np.repeat(table.inverted, np.diff(table.start))
+        included = np.bincount(table.listed[~owner], minlength=table.colours) > 0
+        left_out = np.bincount(table.listed[owner], minlength=table.colours)
+        named: NDArray[np.bool_] = included | (left_out < int(np.count_nonzero(table.inverted)))
+        return named
+
+    def is_named(self, colour: int) -> bool:
+        """Return whether any route applies in the colour."""
+        return bool(self._named[colour])
+
+    @cached_property
+    def gaps(self) -> list[Gap]:
+        """Return the missing entries that required broker pairs need, grouped by route, table or colour."""
+        nameless: dict[int, Gap] = {}
+        lost_of: defaultdict[tuple[int, int], list[tuple[TableEntry, NDArray[np.int64]]]] = defaultdict(list)
+        for blamed in self.causes.missing.values():
+            for colour, keys in self.parts(blamed):
+                if colour is None:
+                    lost_of[blamed.entry.location, blamed.entry.dest].append((blamed.entry, keys))
+                else:
+                    gap = nameless.setdefault(colour, Gap(NO_ROW, -1, colour))
+                    gap.entries.append(blamed.entry)
+                    gap.lost.append(keys)
+        gaps = [nameless[colour] for colour in sorted(nameless)]
+        by_place: dict[tuple[int, int], Gap] = {}
+        for (broker, to), parts in sorted(lost_of.items()):
+            colours = distinct(np.concatenate([self.overlay.keys.colour_of(keys) for _, keys in parts]))
+            first = int(colours[0])
+            row = self._row_for(broker, to, first)
+            gap = by_place.setdefault((row, broker), Gap(row, broker, first))
+            gap.colour = min(gap.colour, first)
+            gap.cells.append((broker, to, first, colours.size))
+            gap.entries += [entry for entry, _ in parts]
+            gap.lost += [keys for _, keys in parts]
+        return gaps + [by_place[key] for key in sorted(by_place)]
+
+    def parts(self, blamed: Blamed) -> Iterator[tuple[int | None, NDArray[np.int64]]]:
+        """Yield the deliveries that a missing routing entry breaks, grouped by colour.
+
+        Each colour without routes is yielded separately. All other colours are grouped under None.
+        """
+        keys = np.array(blamed.keys, np.int64)
+        colours = self.overlay.keys.colour_of(keys)
+        is_named = self._named[colours]
+        if is_named.any():
+            yield None, keys[is_named]
+        for colour in distinct(colours[~is_named]).tolist():
+            yield colour, keys[colours == colour]
+
+    def _row_for(self, broker: int, to: int, colour: int) -> int:
+        """Return the route that should list the colour, preferring the correct next hop, or `NO_ROW`."""
+        rows = self._rows_of.get(self.overlay.keys.pair(broker, to), [])
+        if len(rows) > 1:
+            nearest = self.towards.column(colour, to).nearest[broker]
+            rows = [row for row in rows if self.table.via[row] == nearest] or rows
+        return rows[0] if rows else NO_ROW
+
+    def affected_by_gap(self, gap: Gap) -> NDArray[np.int64]:
+        """Return the required deliveries that stop at the missing entries.
+
+        Each delivery is encoded as ``(colour * n + dest) * n + source``, in a sorted int64 array.
+        """
+        return np.sort(np.concatenate(gap.lost))
+
+    def subjects_of_gap(self, gap: Gap) -> frozenset[Subject]:
+        """Identify the missing routing entries, for deduplicating findings."""
+        found: set[Subject] = set()
+        for one in gap.entries:
+            names = missing(one)
+            if gap.broker < 0:
+                names = {colour_subject(gap.colour), hop(one.location, one.hop)}
+            found |= names
+            if (broker := self._broker_to_blame.get((one.location, one.dest, one.hop))) is not None:
+                found.add(broker_subject(broker))
+        return frozenset(found)
+
+    @cached_property
+    def _broker_to_blame(self) -> dict[tuple[int, int, int], int]:
+        """Map each missing entry (broker, destination, hop) to the broker identified as its root cause."""
+        return {
+            (entry.location, entry.dest, entry.hop): cause.subject[0]
+            for cause in self.causes.needed
+            if cause.kind == "missing" and cause.scope == "broker"
+            for entry in cause.entries
+        }
+
+    # -- MOM403 -------------------------------------------------------------------------------------------------
+
+    @cached_property
+    def dead(self) -> list[RouteFault]:
+        """Return the routes that use a link or broker that has failed in their own colour."""
+        o = self.overlay
+        parts = self.context.swept("dead", o, "whether MOM403 applies")
+        keys, rows = np.concatenate([part.key for part in parts]), np.concatenate([part.row for part in parts])
+        # An entry at or for a failed broker is never used. MOM408 reports it.
+        colour, dest, loc = o.keys.split(keys)
+        down = o.failed_broker[colour, loc] | o.failed_broker[colour, dest]
+        keep = ~down & self.known[colour] & (rows != NO_ROW)
+        return _by_row(rows[keep], keys[keep])
+
+    # -- MOM406 -------------------------------------------------------------------------------------------------
+
+    @cached_property
+    def longer(self) -> list[RouteFault]:
+        """Return the routes that deliver after a failure, but not by the shortest remaining path."""
+        o, packing = self.overlay, self.overlay.keys
+        parts = self.context.swept("longer", o, "whether MOM406 applies")
+        suspects = np.sort(np.concatenate([part.key for part in parts]))
+        colour = packing.colour_of(suspects)
+        suspects = suspects[~self.context.without_failure[colour] & self.known[colour]]
+        keys: list[int] = []
+        for key in suspects.tolist():
+            colour_, dest, loc = packing.split(key)
+            if not self.towards.column(colour_, dest).is_shortest(loc, self._entry(key)[0]):
+                keys.append(key)
+        rows = np.array([self._entry(key)[1] for key in keys], np.int64)
+        given = rows != NO_ROW
+        return _by_row(rows[given], np.array(keys, np.int64)[given])
+
+    def _entry(self, key: int) -> tuple[int, int]:
+        return entry(self.overlay, *self.overlay.keys.split(key))
+
+    def affected_through(self, fault: RouteFault) -> tuple[Affected, NDArray[np.int64]]:
+        """Return the affected topics and the required deliveries that use the faulty entries.
+
+        Each delivery is encoded as ``(colour * n + dest) * n + source``.
+        """
+        o, n = self.overlay, self.overlay.n
+        found = [np.zeros(0, np.int64)]
+        for colour in distinct(o.keys.colour_of(fault.keys)).tolist():
+            marked = np.zeros((n, n), np.bool_)
+            in_colour = fault.keys[o.keys.colour_of(fault.keys) == colour]
+            marked.reshape(-1)[o.keys.cell_of(in_colour)] = True
+            pair, _ = walks_through(o, colour, marked, o.pair_source, o.pair_dest)
+            pair = distinct(pair)
+            found.append(o.keys.pack(colour, o.pair_dest[pair], o.pair_source[pair]))
+        keys = np.concatenate(found)
+        return self.context.affected(keys), keys
+
+    # -- MOM408 -------------------------------------------------------------------------------------------------
+
+    @cached_property
+    def idle(self) -> list[RouteFault]:
+        """Return the routes whose destination is unreachable in at least one of their colours."""
+        table = self.table
+        in_row = Packing(table.colours)  # packs (route, colour)
+        claims = in_row.pack(np.repeat(np.arange(table.rows), np.diff(table.start)), table.listed)
+        rows, colours = [np.zeros(0, np.int64)], [np.zeros(0, np.int64)]
+        for colour, apart in separated(self.overlay, self.context.all_colours, table.broker, table.to):
+            row = np.flatnonzero(apart)
+            row = row[among(in_row.pack(row, colour), claims) != table.inverted[row]]
+            rows.append(row)
+            colours.append(np.full(row.size, colour, np.int64))
+        row = np.concatenate(rows)
+        return _by_row(row, self.overlay.keys.pack(np.concatenate(colours), table.to[row], table.broker[row]))
+
+
+def _by_row(rows: NDArray[np.int64], keys: NDArray[np.int64]) -> list[RouteFault]:
+    order = np.lexsort((keys, rows))
+    rows, keys = rows[order], keys[order]
+    distinct, starts = np.unique(rows, return_index=True)
+    bounds = [*starts.tolist(), rows.size]
+    return [RouteFault(row, keys[bounds[i] : bounds[i + 1]]) for i, row in enumerate(distinct.tolist())]

@@ -1,0 +1,116 @@
+"""Compute the latency of each subscription for the budget checks and the availability report.
+
+Here a publisher and a subscriber on the same broker also count as a pair, because they depend on that broker's
+processing time and availability.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from fractions import Fraction
+from itertools import pairwise
+from typing import NamedTuple
+
+import numpy as np
+from numpy.typing import NDArray
+
+from momlint.analysers.routed.diagnosis.context import Context
+from momlint.analysers.routed.overlay.following import Walk, live_arc, walk
+from momlint.analysers.routed.overlay.form import Overlay
+from momlint.analysers.routed.overlay.latency import Timings, placed, timings
+from momlint.analysers.routed.overlay.ragged import without
+from momlint.base.decimals import decimal_of, written
+from momlint.base.errors import ReplayError
+
+
+class Subscriptions(NamedTuple):
+    """The publisher and subscriber brokers of each topic, as parallel int64[K] arrays.
+
+    A pair is ``source * n + dest``, and its two brokers may be the same.
+
+    The arrays are sorted by topic. Within a topic, same-broker pairs come last.
+    """
+
+    topic: NDArray[np.int64]
+    pair: NDArray[np.int64]
+
+
+def subscriptions(context: Context, topics: NDArray[np.bool_]) -> Subscriptions:
+    """Return the subscriptions of the topics selected by the boolean mask `topics`."""
+    keys = context.overlay.keys
+    needs = context.needs
+    keep = topics[needs.topic]
+    found = [(needs.topic[keep], needs.pair[keep])]
+    own_topic, own_pair = [], []
+    for index in np.flatnonzero(topics).tolist():
+        topic = context.topology.topics[index]
+        for broker in sorted(set(topic.publishers).intersection(topic.subscribers)):
+            own_topic.append(index)
+            own_pair.append(keys.pair(broker, broker))
+    found.append((np.array(own_topic, np.int64), np.array(own_pair, np.int64)))
+    topic_of = np.concatenate([topic for topic, _ in found])
+    order = np.argsort(topic_of, kind="stable")
+    return Subscriptions(topic_of[order], np.concatenate([pair for _, pair in found])[order])
+
+
+def timed(context: Context, pairs: NDArray[np.int64], overlay: Overlay | None = None) -> Timings:
+    """Return the hop counts and latencies of the distinct `pairs` (``source * n + dest``), allowing for failover.
+
+    Nothing is delivered in a colour whose failures are unknown. Pass `overlay` to use only the first colours of the
+    context.
+    """
+    o = context.overlay if overlay is None else overlay
+    unknown = without(np.arange(o.colours), context.all_colours.astype(np.int64))
+    source, dest = o.keys.split_pair(pairs)
+    processing = [broker.processing_ms for broker in context.topology.brokers]
+    takeover = context.topology.takeover
+    if context.ask.spread is not None:
+        parts = context.ask.spread.timings(o, processing, source, dest, takeover, unknown)
+        if parts is not None:
+            context.ask.undecided += [("how long messages take", reason) for reason in parts.undecided]
+            return parts.timings
+    return timings(o, processing, source, dest, takeover, unknown)
+
+
+class Split(NamedTuple):
+    """The latency of a path in milliseconds, split into link time and broker time."""
+
+    links: Fraction
+    brokers: Fraction
+
+    @property
+    def total(self) -> Fraction:
+        """Return the total latency in milliseconds."""
+        return self.links + self.brokers
+
+
+def replayed(context: Context, colour: int, source: int, dest: int, expected: Fraction) -> tuple[Walk, Split]:
+    """Replay one message and return its path and latency.
+
+    Raises `ReplayError` if it does not arrive in exactly `expected` milliseconds.
+    """
+    found = walk(context.overlay, colour, source, dest)
+    links = Fraction(0)
+    for at, to in pairwise(found.brokers):
+        arc = live_arc(context.overlay, colour, at, to)
+        links += decimal_of(context.overlay.arc_latency[arc]) if arc is not None else 0
+    brokers = sum((decimal_of(context.topology.brokers[at].processing_ms) for at in found.brokers), Fraction(0))
+    split = Split(links, brokers)
+    if found.end != "arrived" or split.total != expected:
+        raise ReplayError(
+            f"the message from {context.name(source)} to {context.name(dest)} takes {written(split.total)} ms "
+            f"when it is replayed, and {written(expected)} ms were expected"
+        )
+    return found, split
+
+
+def serving_broker(context: Context, colour: int, broker: int) -> int:
+    """Return the broker that serves the clients of `broker` in `colour`, or -1 if none is available."""
+    at = placed(context.overlay, np.array([colour]), np.array([broker], np.int32), context.topology.takeover)
+    return int(at[0])
+
+
+def moved(context: Context, colour: int, ends: Iterable[int]) -> list[int]:
+    """Return the distinct brokers in `ends` that have failed in `colour` and have a failover target."""
+    failed = context.overlay.failed_broker[colour]
+    return [broker for broker in dict.fromkeys(ends) if failed[broker] and broker in context.topology.takeover]

@@ -1,0 +1,233 @@
+"""Runs the bounded check of a topology's recovery protocol and records how each query was decided."""
+
+from __future__ import annotations
+
+import time
+from dataclasses import dataclass, field
+from typing import TYPE_CHECKING, Final, NamedTuple
+
+from momlint.analysers.routed.flooding.explore import explore
+from momlint.analysers.routed.flooding.parts import Part, parts
+from momlint.analysers.routed.flooding.replay import FinalState, ReplayedStep, replay
+from momlint.analysers.routed.flooding.world import FAULTS, Bound, Counterexample, Fault, ProtocolOptions, World
+from momlint.base.clock import with_timer_paused
+from momlint.base.errors import ReplayError, UsageError
+from momlint.findings import Place
+from momlint.solving.limits import GaveUp, SolverLimits
+
+if TYPE_CHECKING:
+    from momlint.analysers.interface import Request
+    from momlint.analysers.routed.recovery.colours import Failure
+    from momlint.topology.load import LoadedTopology
+    from momlint.topology.resolved import Topology
+    from momlint.topology.simulation_model import SimulationEntry
+
+#: The default time limit for all queries about one topology. `--timeout` overrides it.
+SECONDS: Final = 60.0
+#: z3 resource units for a query and for a cross-check. A model is cross-checked only if it has at most `FEW` sequences
+#: of failures and recoveries.
+RLIMIT: Final = 1_000_000_000
+CROSS_CHECK_RLIMIT: Final = 20_000_000
+FEW: Final = 20
+#: Cross-checks stop after this fraction of the time limit, so that the main search can finish.
+SPARE: Final = 1 / 3
+EXPLORER: Final = "graph"
+SOLVER: Final = "smt"
+
+
+class OutOfTime(Exception):
+    """The query exceeded its time limit."""
+
+
+class Setting(NamedTuple):
+    """The `wrap` setting of the `simulation` section. `place` is its location if it is `naive`."""
+
+    naive: bool
+    place: Place | None
+
+
+def setting_of(loaded: LoadedTopology) -> Setting:
+    """Read how the topology compares sequence numbers. The default is `serial`."""
+    from momlint.topology import simulation_places
+
+    for document, checked in enumerate(loaded.checked):
+        section: SimulationEntry | None = None if checked.model is None else checked.model.simulation
+        if section is not None and section.pcrt is not None:
+            naive = section.pcrt.wrap == "naive"
+            return Setting(naive, simulation_places.wrap(document) if naive else None)
+    return Setting(False, None)
+
+
+class Violation(NamedTuple):
+    """A violation in a subnetwork, with its counterexample, replayed steps and final state."""
+
+    part: Part
+    trace: Counterexample
+    replayed: tuple[ReplayedStep, ...]
+    ending: FinalState
+
+
+@dataclass(slots=True)
+class ConvergenceCheck:
+    """The check of a topology's recovery protocol. `undecided` and `disagreements` hold (subject, reason)."""
+
+    topology: Topology
+    setting: Setting
+    request: Request
+    undecided: list[tuple[str, str]] = field(default_factory=list)
+    disagreements: list[tuple[str, str]] = field(default_factory=list)
+    engines: set[str] = field(default_factory=set)
+    questions: int = 0
+    decided_twice: int = 0
+    _violations: list[Violation] | None = None
+    _colours: tuple[list[str], list[Failure]] | None = None
+    _deadline: float = 0.0
+    _spare: float = 0.0
+
+    @property
+    def bound(self) -> Bound:
+        """Return the search bound."""
+        return Bound()._replace(**{name: most for name, most in self.request.bound if name in Bound._fields})
+
+    @property
+    def is_whole(self) -> bool:
+        """Return whether the whole network fits the bound and need not be split into subnetworks."""
+        return len(self.topology.brokers) <= self.bound.brokers
+
+    def colours(self) -> tuple[list[str], list[Failure]]:
+        """Return the names and failures of the colours.
+
+        Use the declared colours if there are recovery tables, otherwise the planned ones. Raises `UsageError` if a plan
+        would have too many colours.
+        """
+        if self._colours is None:
+            self._colours = self._read_colours()
+        return self._colours
+
+    def _read_colours(self) -> tuple[list[str], list[Failure]]:
+        from momlint.analysers.routed.recovery.colours import Failure, planned_colours
+
+        topology = self.topology
+        if topology.recovery_rows is not None or topology.recovery_file is not None:
+            failures = [Failure(tuple(one.failed_links), tuple(one.failed_brokers)) for one in topology.colours]
+            return [one.name for one in topology.colours], failures
+        planned = planned_colours(topology, named=True)
+        return [one.name for one in planned], [one.failure for one in planned]
+
+    def skip_reason(self) -> str | None:
+        """Return the reason why the check is skipped, or None if it applies."""
+        if any(link.one_way for link in self.topology.links):
+            return "a link is one-way, so its sender cannot detect that it has failed"
+        if self.topology.incomplete:
+            return "part of the topology could not be read"
+        if not self.topology.colours_declared and self.topology.tolerate is None:
+            return "there are no colours; declare some, or add `tolerate`"
+        try:
+            _, failures = self.colours()
+        except UsageError:
+            return None  # The check itself reports this error as undecided.
+        return None if any(map(any, failures)) else "no colour contains a failure"
+
+    def within(self) -> str:
+        """Describe the search bound."""
+        brokers, failures, losses = self.bound
+        where = "" if self.is_whole else f"in each subnetwork of up to {brokers:,} connected brokers, "
+        several = f"{failures:,} failure{'s' * (failures != 1)} or recover{'y' if failures == 1 else 'ies'}"
+        lost = f"{losses:,} lost message{'s' * (losses != 1)}" if losses else "no lost message"
+        return f"{where}with up to {several} and {lost}"
+
+    def subject(self) -> str:
+        """Describe the query and its bound for MOM901 and MOM902."""
+        return f"whether the recovery protocol converges {self.within()}"
+
+    def violations(self) -> list[Violation]:
+        """Return the violations in the first failing subnetwork. The check runs on the first call."""
+        if self._violations is None:
+            self._violations = []
+            if self.skip_reason() is None:
+                with_timer_paused(self._ask)
+        return self._violations
+
+    def _ask(self) -> None:
+        seconds = self.request.timeout or SECONDS
+        now = time.monotonic()
+        self._deadline, self._spare = now + seconds, now + seconds * SPARE
+        assert self._violations is not None
+        options = ProtocolOptions(wrap="naive" if self.setting.naive else "serial")
+        try:
+            _, failures = self.colours()
+            brokers, links = len(self.topology.brokers), self.topology.links
+            for part in parts(brokers, links, failures, options, self.bound, self._tick):
+                self._violations += self._replay_all(part, self._decide(part.world))
+                if self._violations:
+                    break
+        except OutOfTime:
+            self.undecided.append((self.subject(), f"it takes more than {seconds:g} s"))
+        except (GaveUp, UsageError) as error:
+            self.undecided.append((self.subject(), str(error)))
+
+    def _tick(self) -> None:
+        if time.monotonic() > self._deadline:
+            raise OutOfTime
+
+    def _decide(self, world: World) -> dict[Fault, Counterexample]:
+        """Find counterexamples with the selected engines. The reported traces do not depend on the engine."""
+        self.questions += 1
+        if self.request.engine == SOLVER:
+            self.engines.add(SOLVER)
+            return self._shorten(world, self._solve(world, RLIMIT, self._deadline))
+        self.engines.add(EXPLORER)
+        found = explore(world, FAULTS, self._tick, first=True)
+        if self.request.engine == "auto" and len(world.sequences()) <= FEW:
+            self._cross_check(world, found)
+        return found
+
+    def _shorten(self, world: World, solved: dict[Fault, Counterexample]) -> dict[Fault, Counterexample]:
+        """Replace the solver's counterexamples with the shorter one of the explicit search, if time allows."""
+        if not solved:
+            return {}
+        try:
+            found = explore(world, FAULTS, self._tick, first=True)
+        except OutOfTime:
+            return solved
+        if not found:
+            self.disagreements.append((self.subject(), f"{EXPLORER} finds nothing, {SOLVER} {_listed(solved)}"))
+        return found or solved
+
+    def _solve(self, world: World, rlimit: int, deadline: float) -> dict[Fault, Counterexample]:
+        from momlint.analysers.routed.flooding.smt import decide
+
+        limits = SolverLimits(rlimit, deadline, self.request.timeout or SECONDS)
+        return decide(world, FAULTS, limits, self.request.solver, first=True)
+
+    def _cross_check(self, world: World, found: dict[Fault, Counterexample]) -> None:
+        """Cross-check with the SMT solver whether any fault exists."""
+        try:
+            other = self._solve(world, CROSS_CHECK_RLIMIT, self._spare)
+        except GaveUp:
+            return  # The explicit search has already decided the query.
+        self.engines.add(SOLVER)
+        self.decided_twice += 1
+        if bool(other) != bool(found):
+            here, there = _listed(found), _listed(other)
+            self.disagreements.append((self.subject(), f"{EXPLORER} finds {here}, {SOLVER} {there}"))
+        for trace in other.values():
+            try:
+                replay(world, trace)
+            except ReplayError as error:
+                self.disagreements.append((self.subject(), f"the trace of {SOLVER} does not replay: {error}"))
+
+    def _replay_all(self, part: Part, found: dict[Fault, Counterexample]) -> list[Violation]:
+        violations = []
+        for trace in found.values():
+            try:
+                replayed, ending = replay(part.world, trace)
+            except ReplayError as error:
+                self.disagreements.append((self.subject(), f"the trace does not replay: {error}"))
+                continue
+            violations.append(Violation(part, trace, tuple(replayed), ending))
+        return violations
+
+
+def _listed(found: dict[Fault, Counterexample]) -> str:
+    return " and ".join(sorted(found)) or "nothing"

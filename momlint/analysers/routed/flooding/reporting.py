@@ -1,0 +1,172 @@
+"""Turns a counterexample of the recovery protocol into a MOM410 finding with a trace."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from momlint.analysers.routed.flooding.queries import ConvergenceCheck, Violation
+from momlint.analysers.routed.flooding.replay import Notice, ReplayedStep
+from momlint.analysers.routed.flooding.world import LARGEST
+from momlint.base.phrasing import counted, listed
+from momlint.findings import Draft, Place, RelatedDraft, Witness
+
+CODE = "MOM410"
+
+
+def drafts(case: ConvergenceCheck) -> Iterator[Draft]:
+    """Yield a finding for the topology's first violation, if any."""
+    for violation in case.violations()[:1]:
+        yield _FindingBuilder(case, violation).draft()
+
+
+class _FindingBuilder:
+    def __init__(self, case: ConvergenceCheck, violation: Violation) -> None:
+        self.case, self.violation, self.part = case, violation, violation.part
+        self.world = violation.part.world
+        self.colours, _ = case.colours()
+
+    def draft(self) -> Draft:
+        """Build the finding, located at `wrap: naive` if present and otherwise at the colours."""
+        case = self.case
+        places = case.topology.section_places
+        where = next(
+            (places[name] for name in ("failures.recovery", "failures.colours", "failures.tolerate") if name in places),
+            case.topology.place,
+        )
+        naive = case.setting.place
+        trace = (*self._lines(), self._end())
+        message = f"the recovery protocol does not converge: {self._summary()}"
+        return Draft(
+            CODE,
+            naive or where,
+            message,
+            help="use `wrap: serial`, which compares sequence numbers correctly after they wrap around"
+            if naive
+            else "add a colour for each failure in the trace, and one for their combination (`momlint plan`)",
+            witness=Witness(trace=trace),
+            label=case.within(),
+            related=self._related(where) if naive else [],
+            data={
+                "fault": self.violation.trace.fault,
+                "concerned": tuple(self.broker(one) for one in self._concerned()),
+                "holds": tuple(self._colour(self.violation.ending.colours[one]) for one in self._concerned()),
+                **case.bound._asdict(),
+            },
+        )
+
+    def _related(self, place: Place) -> list[RelatedDraft]:
+        return [RelatedDraft(place, "brokers select their routing table by these colours")]
+
+    # -- names --------------------------------------------------------------------------------------------------------
+
+    def broker(self, number: int) -> str:
+        """Return the name of a broker in the subnetwork."""
+        return self.case.topology.brokers[self.part.brokers[number]].id
+
+    def link(self, number: int) -> str:
+        """Return the name of a link in the subnetwork."""
+        return self.case.topology.links[self.part.links[number]].id
+
+    def _colour(self, number: int | None) -> str:
+        return "" if number is None else self.colours[self.part.colours[number]]
+
+    def _port(self, port: int) -> tuple[str, str]:
+        """Return the names of the brokers at the near and far ends of a port's link."""
+        return self.broker(self.world.end(port)), self.broker(self.world.end(port ^ 1))
+
+    def _notice(self, notice: Notice) -> str:
+        return f"notice {notice.number} of {self.broker(notice.origin)}"
+
+    # -- sentences ----------------------------------------------------------------------------------------------------
+
+    def _concerned(self) -> list[int]:
+        """Return the brokers that the finding names."""
+        ending = self.violation.ending
+        if self.violation.trace.fault == "waiting":
+            port = ending.waiting[0][0]
+            return [self.world.end(port), self.world.end(port ^ 1)]
+        for part in ending.parts:
+            first = {ending.colours[broker]: broker for broker in reversed(part)}
+            if len(first) > 1:
+                return sorted(first.values())
+        violation = zip(ending.right, ending.colours, strict=True)
+        return [broker for broker, (want, held) in enumerate(violation) if want not in (None, held)][:1]
+
+    def _summary(self) -> str:
+        ending, who = self.violation.ending, self._concerned()
+        if self.violation.trace.fault == "waiting":
+            return f"`{self.broker(who[0])}` waits forever for an acknowledgement from `{self.broker(who[1])}`"
+        held = [f"`{self.broker(one)}` in colour `{self._colour(ending.colours[one])}`" for one in who[:2]]
+        if len(who) > 1:
+            return f"{held[0]} and {held[1].replace('in colour ', 'in ')} never agree"
+        return f"{held[0]} never switches to `{self._colour(ending.right[who[0]])}`"
+
+    def _end(self) -> str:
+        ending = self.violation.ending
+        if self.violation.trace.fault == "waiting":
+            port, notice = ending.waiting[0]
+            here, there = self._port(port)
+            return f"final state: {here} waits for {there} to acknowledge {self._notice(notice)}"
+        held = [
+            f"{self.broker(broker)} in colour {self._colour(colour)}"
+            for broker, colour in enumerate(ending.colours)
+            if colour is not None
+        ]
+        return f"final state: {listed(held, plain=True)}"
+
+    def _lines(self) -> Iterator[str]:
+        replayed = self.violation.replayed
+        down: set[object] = set()
+        numbers = self.violation.trace.numbers
+        origins = dict.fromkeys(one.notice.origin for one in replayed if one.step.kind == "notice" and one.notice)
+        for origin in origins:
+            if (
+                numbers[origin] + sum(one.step.kind == "notice" and one.step.origin == origin for one in replayed)
+                > LARGEST
+            ):
+                yield f"the last notice of {self.broker(origin)} had number {numbers[origin]}; the largest is {LARGEST}"
+        for number, one in enumerate(replayed):
+            step = one.step
+            if step.kind == "strike":
+                assert step.element is not None
+                down ^= {step.element}
+                name = self.link(step.element.number) if step.element.is_link else self.broker(step.element.number)
+                yield f"{name} {'fails' if step.element in down else 'works again'}"
+                continue
+            assert one.notice is not None
+            here, there = self._port(step.port)
+            what = self._notice(one.notice)
+            if step.kind == "notice":
+                yield self._noticed(one, here)
+            elif step.kind == "send":
+                after = replayed[number + 1].step if number + 1 < len(replayed) else step
+                # An immediate arrival needs no separate line for the send.
+                if after != step._replace(kind="arrive"):
+                    yield f"{here} sends {what} to {there}; the notice is delayed"
+            elif step.kind == "arrive":
+                old = (
+                    "" if one.news else ", its own" if there == self.broker(one.notice.origin) else ", ignored as stale"
+                )
+                yield f"{here} → {there}: {what}{old}"
+            elif step.kind == "lose":
+                yield f"{here} → {there}: {what} is lost"
+            else:
+                lost = " is lost" if step.kind == "unanswered" else ""
+                yield f"{there} → {here}: acknowledgement of {what}{lost}"
+
+    def _noticed(self, one: ReplayedStep, here: str) -> str:
+        assert one.notice is not None
+        link = self.link(one.step.port // 2)
+        dead = sorted(self.link(link) for link in one.notice.dead)
+        shuts = self._shuts(one)
+        says = f"{counted(len(dead), 'dead link')}, {listed(dead, plain=True)}" if dead else "no dead link"
+        return f"{here} marks {link} as {'dead' if shuts else 'alive again'}, notice {one.notice.number}: {says}"
+
+    def _shuts(self, one: ReplayedStep) -> bool:
+        """Return whether a broker marks its link as down in this step, rather than as up again."""
+        before = 0
+        for other in self.violation.replayed:
+            if other is one:
+                break
+            before += other.step.kind == "notice" and other.step.port == one.step.port
+        return before % 2 == 0

@@ -1,0 +1,347 @@
+"""Find failed deliveries in all colours without expanding the tables to colours × brokers².
+
+Pointer doubling gives the hop count of every path in the base tables. A colour differs from the base only at its
+*turns*: entries that have a delta or whose base hop has failed.
+
+First, all turns are followed along base hops until they arrive, stop, loop or reach another turn of the same colour.
+Pointer doubling resolves chains of turns.
+
+Second, each source inherits the result of the first turn on its base path, plus the hops to that turn. Sources upstream
+of a turn are visited only if the turn's result differs from the base.
+
+The running time is proportional to the number of entries, deltas and failing pairs.
+"""
+
+from __future__ import annotations
+
+import numpy as np
+from numpy.typing import NDArray
+
+from momlint.analysers.routed.overlay.arcs import Hops
+from momlint.analysers.routed.overlay.columns import Block, blocks, towards
+from momlint.analysers.routed.overlay.form import NO_HOP, Overlay
+from momlint.analysers.routed.overlay.keys import Packing
+from momlint.analysers.routed.overlay.ragged import distinct, ramp
+from momlint.analysers.routed.overlay.tables import NEVER, count_hops, only_along
+from momlint.analysers.routed.questions.question import Question
+from momlint.base.records import dataclass
+
+#: The hop count of an undelivered message. Twice this value still fits in int32.
+_NEVER = np.int32(1 << 29)
+#: The number of colours per batch.
+_COLOURS = 1024
+#: The size of the lookup table from (colour, destination, broker) to a turn.
+_TABLE = 1 << 22
+#: The approximate number of base entries and deltas per block of destinations.
+_ENTRIES = 1 << 23
+
+
+def failing_walks(overlay: Overlay, question: Question, bound: int) -> NDArray[np.int64]:
+    """Return the deliveries that do not arrive within the hop limit.
+
+    The result holds the sorted keys ``(colour * n + dest) * n + source``.
+    """
+    apart = question.sources != question.dests
+    if not apart.any() or not question.colours.size:
+        return np.zeros(0, np.int64)
+    sources, dests = question.sources[apart], question.dests[apart]
+    colours = np.sort(question.colours).astype(np.int64)
+    parts = list(blocks(overlay, _ENTRIES))
+    if len(parts) == 1:
+        return _failing_towards(overlay, sources, dests, colours, bound)
+    found = []
+    for block in parts:
+        inside = (dests >= block.first) & (dests < block.last)
+        if inside.any():
+            some = dests[inside]
+            asked = towards(overlay, Block(int(some.min()), int(some.max()) + 1))
+            found.append(_failing_towards(asked, sources[inside], some, colours, bound))
+    return np.sort(np.concatenate(found))
+
+
+def _failing_towards(
+    overlay: Overlay,
+    sources: NDArray[np.int32],
+    dests: NDArray[np.int32],
+    colours: NDArray[np.int64],
+    bound: int,
+) -> NDArray[np.int64]:
+    base = _Base(overlay, sources, dests, bound)
+    found = []
+    for first in range(0, colours.size, _COLOURS):
+        block = colours[first : first + _COLOURS]
+        gained, lost = _changes(base, block)
+        found.append(_failing(base, block, gained, lost))
+    return np.concatenate(found)
+
+
+class _Base:
+    """The base routing tables for the queried destinations. Array row i belongs to ``dests[i]``."""
+
+    def __init__(self, overlay: Overlay, sources: NDArray[np.int32], dests: NDArray[np.int32], bound: int) -> None:
+        n = self.n = overlay.n
+        self.overlay = overlay
+        self.bound = bound
+        self.dests = distinct(dests)
+        self.row_of = np.full(n, -1, np.int32)
+        self.row_of[self.dests] = np.arange(self.dests.size, dtype=np.int32)
+        self.asked = np.zeros((self.dests.size, n), bool)
+        self.asked[self.row_of[dests], sources] = True
+        self.hop = only_along(overlay.base[self.dests], self.dests, overlay.arc_tail, overlay.arc_head)
+        count = count_hops(self.hop, self.dests)
+        self.hops = np.where(count == NEVER, _NEVER, count)
+        row, loc = np.nonzero(self.asked & (self.hops > bound))
+        #: The queried pairs that fail in the base, as sorted ``dest * n + source``.
+        self.failing = overlay.keys.cell(self.dests[row], loc)
+        #: Packs (array row, broker) into a flat index.
+        self.place = Packing(n)
+        self._upstream: tuple[NDArray[np.intp], NDArray[np.intp]] | None = None
+        self._below: NDArray[np.int32] | None = None
+        self._users: tuple[NDArray[np.intp], NDArray[np.intp]] | None = None
+        self._network: Hops | None = None
+
+    @property
+    def network(self) -> Hops:
+        """Return the hops of the routing model, computed on first use."""
+        if self._network is None:
+            self._network = Hops.of(self.overlay)
+        return self._network
+
+    @property
+    def users(self) -> tuple[NDArray[np.intp], NDArray[np.intp]]:
+        """Return an index from each hop to the routing entries that use it.
+
+        The result is ``(start, places)``, and hop h has the entries ``places[start[h]:start[h + 1]]``.
+        """
+        if self._users is None:
+            row, loc = np.nonzero(self.hop != NO_HOP)
+            hop = self.network.index[loc, self.hop[row, loc]]
+            order = np.argsort(hop, kind="stable")
+            start = np.searchsorted(hop[order], np.arange(self.network.tail.size + 1))
+            self._users = start, self.place.pack(row, loc)[order]
+        return self._users
+
+    @property
+    def upstream(self) -> tuple[NDArray[np.intp], NDArray[np.intp]]:
+        """Return an index from each routing entry to the brokers that forward messages to it.
+
+        The result is ``(start, locs)``, and entry p has the brokers ``locs[start[p]:start[p + 1]]``.
+        """
+        if self._upstream is None:
+            row, loc = np.nonzero(self.hop != NO_HOP)
+            to = self.place.pack(row, self.hop[row, loc])
+            order = np.argsort(to, kind="stable")
+            self._upstream = np.searchsorted(to[order], np.arange(self.hop.size + 1)), loc[order]
+        return self._upstream
+
+    @property
+    def below(self) -> NDArray[np.int32]:
+        """Return the length of the longest path into each broker, per destination (int32[rows, N])."""
+        if self._below is None:
+            below = np.zeros(self.hop.size, np.int32)
+            hops = self.hops.ravel()
+            order = np.argsort(hops, kind="stable")
+            order = order[: np.searchsorted(hops[order], _NEVER)]
+            levels = np.searchsorted(hops[order], np.arange(int(hops[order[-1]]) + 2))
+            for level in range(levels.size - 2, 0, -1):
+                place = order[levels[level] : levels[level + 1]]
+                parent = place - self.place.second(place) + self.hop.ravel()[place]
+                np.maximum.at(below, parent, below[place] + 1)
+            self._below = below.reshape(self.hop.shape)
+        return self._below
+
+
+@dataclass(frozen=True, slots=True)
+class _Turns:
+    """The routing entries that a batch of failure scenarios changes, sorted by (colour, row, loc).
+
+    `case` numbers the (colour, row) pairs from 0. `hop` is the next hop, or `NO_HOP` if the message is dropped.
+    """
+
+    colour: NDArray[np.int64]
+    row: NDArray[np.int64]
+    loc: NDArray[np.int64]
+    hop: NDArray[np.int32]
+    case: NDArray[np.int64]
+
+    def part(self, chosen: slice) -> _Turns:
+        """Return a range of the changed routing entries.
+
+        `case` is renumbered from 0. The range must not separate entries with the same `case`.
+        """
+        case = self.case[chosen]
+        return _Turns(self.colour[chosen], self.row[chosen], self.loc[chosen], self.hop[chosen], case - case[0])
+
+
+def _changes(base: _Base, colours: NDArray[np.int64]) -> tuple[NDArray[np.int64], NDArray[np.int64]]:
+    """Return the deliveries that each colour breaks, and those that it restores, compared with the base tables."""
+    none = np.zeros(0, np.int64)
+    if not base.overlay.changes:
+        return none, none
+    turns = _turns(base, colours)
+    gained, lost = [], []
+    if turns.case.size:
+        room = max(1, _TABLE // base.n)
+        # Allocate the table once, and reset only the written positions after each use.
+        cases = int(turns.case[-1]) + 1
+        table = np.full(min(room, cases) * base.n, -1, np.int32)
+        edges = np.searchsorted(turns.case, np.arange(0, cases + room, room))
+        for begin, end in zip(edges[:-1].tolist(), edges[1:].tolist(), strict=True):
+            part = turns.part(slice(begin, end))
+            places = base.place.pack(part.case, part.loc)
+            table[places] = np.arange(places.size, dtype=np.int32)
+            hops = _follow(base, part, table)
+            more, less = _visit_upstream(base, part, hops, table)
+            gained.append(more)
+            lost.append(less)
+            table[places] = -1
+    return np.concatenate([none, *gained]), np.concatenate([none, *lost])
+
+
+def _turns(base: _Base, colours: NDArray[np.int64]) -> _Turns:
+    """Return the routing entries that the given colours (sorted) change for the queried destinations."""
+    overlay, keys = base.overlay, base.overlay.keys
+    begin = np.searchsorted(overlay.delta_key, keys.in_colour(colours, 0))
+    end = np.searchsorted(overlay.delta_key, keys.in_colour(colours + 1, 0))
+    chosen = np.repeat(begin, end - begin) + ramp(end - begin)
+    which = np.repeat(np.arange(colours.size), end - begin)  # the colour, as an index into the block
+    _, dest, loc = keys.split(overlay.delta_key[chosen])
+    row = base.row_of[dest].astype(np.int64)
+    wanted = (row >= 0) & (loc != dest)
+    if not wanted.all():
+        chosen, which, row, loc = chosen[wanted], which[wanted], row[wanted], loc[wanted]
+    hop = overlay.delta_next[chosen]
+    case_of = Packing(base.dests.size)  # packs (colour index, array row)
+    key = base.place.pack(case_of.pack(which, row), loc)
+
+    harmed = overlay.failed_link[colours].any() or overlay.failed_broker[colours].any()
+    if hop.size or harmed:
+        dead = base.network.dead(overlay, colours)
+        index = base.network.index[loc, hop]  # NO_HOP reads the last column; masked below
+        usable = (hop != NO_HOP) & (hop != loc) & (index >= 0)
+        usable &= ~dead[which, index] if dead.shape[1] else usable
+        hop = np.where(usable, hop, np.int32(NO_HOP))
+        if harmed:
+            # Base hops that failed and that no delta replaces.
+            start, entries = base.users
+            which_hit, hop_hit = np.nonzero(dead)
+            times = start[hop_hit + 1] - start[hop_hit]
+            place = entries[np.repeat(start[hop_hit], times) + ramp(times)]
+            cut = base.place.pack(case_of.pack(np.repeat(which_hit, times), 0), place)
+            if key.size:
+                at = np.minimum(np.searchsorted(key, cut), key.size - 1)
+                cut = cut[key[at] != cut]
+            if cut.size:
+                key = np.concatenate((key, cut))
+                hop = np.concatenate((hop, np.full(cut.size, NO_HOP, np.int32)))
+                order = np.argsort(key, kind="stable")
+                key, hop = key[order], hop[order]
+                case, loc = base.place.split(key)
+                which, row = case_of.split(case)
+    case = base.place.first(key)
+    number = np.cumsum(np.concatenate(([0], case[1:] != case[:-1]))) if case.size else case
+    return _Turns(colours[which], row, loc, hop, number)
+
+
+def _follow(base: _Base, turns: _Turns, table: NDArray[np.int32]) -> NDArray[np.int32]:
+    """Return the hop count from each changed routing entry to its destination (int32), or `_NEVER` if undelivered."""
+    n = base.n
+    size = turns.loc.size
+    stopped, arrived = size, size + 1
+    onward = np.full(size + 2, stopped)  # the next turn, or one of the two ends
+    onward[arrived] = arrived
+    hops = np.zeros(size + 2, np.int32)  # the hops to `onward`
+    hop, base_hop = turns.hop, base.hop.ravel()
+    going = np.flatnonzero(hop != NO_HOP)
+    here = hop[going].astype(np.int64)
+    row = turns.row[going]
+    dest = base.dests[row]
+    column, start = base.place.pack(row, 0), base.place.pack(turns.case[going], 0)
+    mark = np.full(going.size, -1, np.int64)  # Brent's cycle detection: a loop revisits its mark
+    step = 1
+    while going.size:
+        turn = table[start + here]
+        home = here == dest
+        ended = home | (turn >= 0)
+        if ended.any():
+            hops[going[ended]] = step
+            onward[going[ended]] = np.where(home[ended], arrived, turn[ended])
+        after = base_hop[column + here].astype(np.int64)
+        keep = np.flatnonzero(~ended & (after != NO_HOP) & (after != mark))
+        if step & (step - 1) == 0:
+            mark = here
+        going, here, mark = going[keep], after[keep], mark[keep]
+        dest, column, start = dest[keep], column[keep], start[keep]
+        step += 1
+    span = 1
+    while span < n:  # a walk that arrives passes fewer than n turns
+        further = onward[onward]
+        if np.array_equal(further, onward):
+            break
+        hops += hops[onward]
+        onward = further
+        span *= 2
+    return np.where(onward[:size] == arrived, hops[:size], _NEVER)
+
+
+def _visit_upstream(
+    base: _Base, turns: _Turns, hops: NDArray[np.int32], table: NDArray[np.int32]
+) -> tuple[NDArray[np.int64], NDArray[np.int64]]:
+    """Return the deliveries that the changed routing entries break, and those that they restore.
+
+    Each delivery is encoded as ``(colour * n + dest) * n + source``.
+    """
+    n, bound = base.n, base.bound
+    before = base.hops[turns.row, turns.loc]
+    if bound >= n - 1:
+        differs = (before == _NEVER) != (hops == _NEVER)
+    else:
+        differs = (before != hops) & ((before <= bound) | (hops <= bound))
+        if differs.any():
+            # Skip turns whose upstream sources all meet the bound in both the base and the colour.
+            furthest = base.below[turns.row, turns.loc]
+            differs &= np.maximum(before, hops) + furthest > bound
+    turn = np.flatnonzero(differs)
+    gained, lost = [], []
+    loc = turns.loc[turn]
+    depth = 0
+    while turn.size:
+        row = turns.row[turn]
+        now = hops[turn] + depth > bound
+        then = base.hops[row, loc] > bound
+        key = base.overlay.keys.pack(turns.colour[turn], base.dests[row], loc)
+        asked = base.asked[row, loc]
+        gained.append(key[now & ~then & asked])
+        lost.append(key[then & ~now & asked])
+        start, locs = base.upstream
+        place = base.place.pack(row, loc)
+        times = start[place + 1] - start[place]
+        turn = np.repeat(turn, times)
+        loc = locs[np.repeat(start[place], times) + ramp(times)]
+        keep = np.flatnonzero(table[base.place.pack(turns.case[turn], loc)] < 0)
+        turn, loc = turn[keep], loc[keep]
+        depth += 1
+    none = np.zeros(0, np.int64)
+    return np.concatenate([none, *gained]), np.concatenate([none, *lost])
+
+
+def _failing(
+    base: _Base, colours: NDArray[np.int64], gained: NDArray[np.int64], lost: NDArray[np.int64]
+) -> NDArray[np.int64]:
+    """Return the failed deliveries in every colour, omitting those from or to a failed broker.
+
+    Each delivery is encoded as ``(colour * n + dest) * n + source``, in a sorted int64 array.
+    """
+    keys, failed = base.overlay.keys, base.overlay.failed_broker
+    key = gained
+    if base.failing.size:
+        every = keys.in_colour(colours[:, None], base.failing).ravel()
+        if lost.size:
+            lost = np.sort(lost)
+            at = np.minimum(np.searchsorted(lost, every), lost.size - 1)
+            every = every[lost[at] != every]
+        key = np.concatenate((every, gained))
+    if key.size and failed[colours].any():
+        colour, dest, source = keys.split(key)
+        key = key[~(failed[colour, dest] | failed[colour, source])]
+    return np.sort(key)

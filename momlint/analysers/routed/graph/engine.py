@@ -1,0 +1,68 @@
+"""Answer delivery and connectivity queries by following next hops and searching the graph."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import TYPE_CHECKING
+
+import numpy as np
+from numpy.typing import NDArray
+
+from momlint.analysers.routed.graph import cutsets, stubs
+from momlint.analysers.routed.graph.arrivals import failing_walks
+from momlint.analysers.routed.overlay.arcs import separated
+from momlint.analysers.routed.overlay.form import Overlay
+from momlint.analysers.routed.questions.question import Proved, Question, Refuted, Undecided, Verdict
+
+if TYPE_CHECKING:
+    from momlint.analysers.routed.overlay.elements import Elements
+    from momlint.analysers.routed.questions.failures import Smallest, Survey, Tolerated
+    from momlint.topology.resolved import Tolerate
+
+
+class GraphEngine:
+    """An exact engine based on graph search. It gives up only if there are too many failure combinations.
+
+    ``arrive`` and ``arrive-within`` cost time in the number of base entries and deltas, not in colours ×
+    brokers².
+    """
+
+    name = "graph"
+
+    def decide(self, overlay: Overlay, question: Question) -> Verdict:
+        """Decide the query. Raise ValueError for ``arrive-within`` without a bound."""
+        if question.kind == "connected":
+            failing = _unconnected_pairs(overlay, question)
+        elif question.kind == "arrive":
+            # A delivered message visits each broker at most once.
+            failing = failing_walks(overlay, question, max(overlay.n - 1, 0))
+        elif question.bound is None:
+            raise ValueError("arrive-within needs a bound")
+        else:
+            failing = failing_walks(overlay, question, question.bound)
+        return Refuted(failing) if failing.size else Proved()
+
+    def survey(self, overlay: Overlay, elements: Elements, asked: Sequence[int]) -> Survey | Undecided:
+        """Return the single points of failure among the given links, brokers and groups."""
+        if overlay.transit is not None:
+            return stubs.survey(overlay, elements, asked)
+        return cutsets.survey(overlay, elements, asked)
+
+    def smallest(
+        self, overlay: Overlay, elements: Elements, promise: Tolerate, at_least: int = 1
+    ) -> Smallest | Tolerated | Undecided:
+        """Return the smallest tolerated failure that disconnects a required broker pair, within the work limit."""
+        if overlay.transit is not None:
+            return stubs.smallest(overlay, elements, promise, at_least)
+        return cutsets.smallest(overlay, elements, promise, at_least)
+
+
+def _unconnected_pairs(overlay: Overlay, question: Question) -> NDArray[np.int64]:
+    asked = question.sources != question.dests
+    sources, dests = question.sources[asked], question.dests[asked]
+    found = []
+    for colour, apart in separated(overlay, question.colours, sources, dests):
+        failed = overlay.failed_broker[colour]
+        which = np.flatnonzero(apart & ~failed[sources] & ~failed[dests])
+        found.append(overlay.keys.pack(colour, dests[which], sources[which]))
+    return np.sort(np.concatenate(found)) if found else np.zeros(0, np.int64)

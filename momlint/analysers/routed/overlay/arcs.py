@@ -1,0 +1,280 @@
+"""Compute the working directed links and the connectivity of brokers in each colour."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+import numpy as np
+from numpy.typing import NDArray
+
+from momlint.analysers.routed.overlay.form import Overlay
+from momlint.analysers.routed.overlay.ragged import segment_starts
+from momlint.base.records import dataclass
+
+#: The maximum number of elements in a temporary array.
+_BLOCK = 1 << 21
+#: The maximum number of spanning trees to find.
+_TREES = 4
+#: Up to this many arcs across all colours, plain searches are faster than numpy.
+_FEW_ARCS = 1 << 11
+
+
+def live_arcs(overlay: Overlay, colour: int) -> NDArray[np.bool_]:
+    """Return a mask (bool[A]) of the directed links that work in a colour, with both brokers up."""
+    live: NDArray[np.bool_] = ~dead_arcs(overlay, np.array([colour]))[0]
+    return live
+
+
+def dead_arcs(overlay: Overlay, colours: NDArray[np.integer]) -> NDArray[np.bool_]:
+    """Mark the directed links that are down or have a failed broker, for each colour (bool[K, A])."""
+    dead: NDArray[np.bool_] = overlay.failed_link[np.ix_(colours, overlay.arc_link)]
+    brokers = overlay.failed_broker[colours]
+    if brokers.any():
+        dead |= brokers[:, overlay.arc_tail]
+        dead |= brokers[:, overlay.arc_head]
+    return dead
+
+
+@dataclass(frozen=True, slots=True)
+class Hops:
+    """The pairs of directly linked brokers, in each direction. Parallel links count as one hop.
+
+    `tail`, `head`: int32[H], sorted by (tail, head). `start`: intp[H + 1], the arcs of hop h are
+    ``start[h]:start[h + 1]``, cheapest first. `index`: int32[N, N], ``index[u, v]`` is the hop or -1.
+    """
+
+    tail: NDArray[np.int32]
+    head: NDArray[np.int32]
+    start: NDArray[np.intp]
+    index: NDArray[np.int32]
+
+    @classmethod
+    def of(cls, overlay: Overlay) -> Hops:
+        """Return the distinct hops of the routing model, ignoring failures."""
+        n = overlay.n
+        pair = overlay.keys.pair(overlay.arc_tail, overlay.arc_head)
+        starts = segment_starts(pair)
+        tail, head = overlay.arc_tail[starts], overlay.arc_head[starts]
+        index = np.full((n, n), -1, np.int32)
+        index[tail, head] = np.arange(tail.size, dtype=np.int32)
+        return cls(tail, head, np.append(starts, pair.size), index)
+
+    def dead(self, overlay: Overlay, colours: NDArray[np.integer]) -> NDArray[np.bool_]:
+        """Return a mask (bool[K, H]) of the hops that have no working link, for each colour."""
+        arcs = dead_arcs(overlay, colours)
+        if arcs.shape[1] == self.tail.size:
+            return arcs
+        return np.logical_and.reduceat(arcs, self.start[:-1], axis=1)
+
+
+def reach(overlay: Overlay, colour: int) -> NDArray[np.bool_]:
+    """Return the reachability matrix bool[dest, source] over the working links of `colour`.
+
+    A broker reaches itself, even a failed one.
+    """
+    n = overlay.n
+    bits = _closure(n, overlay.arc_tail, overlay.arc_head, live_arcs(overlay, colour), overlay.transit)
+    return np.ascontiguousarray(np.unpackbits(bits.view(np.uint8), axis=1, count=n, bitorder="little").astype(bool).T)
+
+
+def _closure(
+    n: int,
+    tail: NDArray[np.int32],
+    head: NDArray[np.int32],
+    live: NDArray[np.bool_],
+    transit: NDArray[np.bool_] | None,
+) -> NDArray[np.uint64]:
+    """Return the brokers that each broker can reach, as bit sets (uint64[N, words]).
+
+    The directed links must be sorted by sending broker.
+    """
+    words = -(-n // 64)
+    own = np.zeros((n, words * 8), np.uint8)
+    ids = np.arange(n)
+    own[ids, ids >> 3] = 1 << (ids & 7)
+    bits = own.view(np.uint64)
+    itself = bits.copy()
+    tail, head = tail[live], head[live]
+    stubs = np.flatnonzero(~transit[head]) if transit is not None else np.zeros(0, np.intp)
+    starts = segment_starts(tail)
+    if not starts.size:
+        return bits
+    movers = tail[starts]
+    while True:
+        before = bits[movers]
+        onward = bits[head]
+        onward[stubs] = itself[head[stubs]]  # non-transit brokers do not extend paths
+        after = before | np.bitwise_or.reduceat(onward, starts, axis=0)
+        if np.array_equal(before, after):
+            return bits
+        bits[movers] = after
+
+
+def components(overlay: Overlay, colours: NDArray[np.integer]) -> NDArray[np.int32]:
+    """Label each broker with the lowest id in its weakly connected component, per colour (int32[K, N]).
+
+    If all links are two-way, equal labels mean reachability. A failed broker is its own component.
+    """
+    n = overlay.n
+    if colours.size * overlay.arc_tail.size <= _FEW_ARCS:
+        return _searched(overlay, colours)
+    labels = np.tile(np.arange(n, dtype=np.int32), (colours.size, 1))
+    ends = np.concatenate((overlay.arc_tail, overlay.arc_head))
+    order = np.argsort(ends, kind="stable")
+    ends = ends[order]
+    others = np.concatenate((overlay.arc_head, overlay.arc_tail))[order]
+    starts = segment_starts(ends)
+    if not starts.size:
+        return labels
+    movers = ends[starts]
+    step = max(1, _BLOCK // ends.size)
+    for first in range(0, colours.size, step):
+        block = slice(first, first + step)
+        dead = np.concatenate([dead_arcs(overlay, colours[block])] * 2, axis=1)[:, order]
+        part = labels[block]
+        while True:
+            # Every broker takes its neighbours' smallest label, then its label's label (pointer jumping).
+            near = np.minimum.reduceat(np.where(dead, np.int32(n), part[:, others]), starts, axis=1)
+            after = part.copy()
+            after[:, movers] = np.minimum(part[:, movers], near)
+            after = np.take_along_axis(after, after, axis=1)
+            if np.array_equal(part, after):
+                break
+            part = after
+        labels[block] = part
+    return labels
+
+
+def _searched(overlay: Overlay, colours: NDArray[np.integer]) -> NDArray[np.int32]:
+    """Compute the component labels by depth-first search, which is faster for small inputs."""
+    n = overlay.n
+    beside: list[list[tuple[int, int]]] = [[] for _ in range(n)]
+    for arc, (tail, head) in enumerate(zip(overlay.arc_tail.tolist(), overlay.arc_head.tolist(), strict=True)):
+        beside[tail].append((head, arc))
+        beside[head].append((tail, arc))
+    found = []
+    for dead in dead_arcs(overlay, colours).tolist():
+        labels = [-1] * n
+        for start in range(n):
+            if labels[start] >= 0:
+                continue
+            labels[start] = start
+            stack = [start]
+            while stack:
+                for to, arc in beside[stack.pop()]:
+                    if labels[to] < 0 and not dead[arc]:
+                        labels[to] = start
+                        stack.append(to)
+        found.append(labels)
+    return np.array(found, np.int32).reshape(colours.size, n)
+
+
+def is_two_way(overlay: Overlay) -> bool:
+    """Return whether all links are two-way and all brokers are transit brokers."""
+    if overlay.transit is not None:
+        return False
+    keys, link = overlay.keys, overlay.arc_link.astype(np.int64)
+    forth = keys.pack(link, overlay.arc_tail, overlay.arc_head)
+    back = keys.pack(link, overlay.arc_head, overlay.arc_tail)
+    return bool((np.sort(forth) == np.sort(back)).all())
+
+
+def known_connected(overlay: Overlay, colours: NDArray[np.integer]) -> NDArray[np.bool_]:
+    """Return a mask (bool[K]) of the colours known to leave all brokers connected. False means unknown.
+
+    A colour qualifies if no broker fails and a spanning tree stays intact. A few link failures rarely hit all of
+    several disjoint trees. The overlay must satisfy `is_two_way`.
+    """
+    whole = np.zeros(colours.size, np.bool_)
+    trees = _spanning_trees(overlay)
+    step = max(1, _BLOCK // max(overlay.links, 1))
+    for first in range(0, colours.size, step):
+        block = colours[first : first + step]
+        failed = overlay.failed_link[block]
+        for links in trees:
+            whole[first : first + step] |= ~failed[:, links].any(axis=1)
+        whole[first : first + step] &= ~overlay.failed_broker[block].any(axis=1)
+    return whole
+
+
+def _spanning_trees(overlay: Overlay) -> list[list[int]]:
+    """Return the links of up to `_TREES` link-disjoint spanning trees, found greedily.
+
+    Depth-first trees resemble long paths, so they leave each broker spare links for the next tree.
+    """
+    near: list[list[tuple[int, int]]] = [[] for _ in range(overlay.n)]
+    for tail, head, link in zip(
+        overlay.arc_tail.tolist(), overlay.arc_head.tolist(), overlay.arc_link.tolist(), strict=True
+    ):
+        near[tail].append((head, link))
+    used: set[int] = set()
+    trees: list[list[int]] = []
+    while overlay.n and len(trees) < _TREES:
+        tree: list[int] = []
+        seen = {0}
+        ways = [iter(near[0])]
+        while ways:
+            for head, link in ways[-1]:
+                if head not in seen and link not in used:
+                    seen.add(head)
+                    tree.append(link)
+                    ways.append(iter(near[head]))
+                    break
+            else:
+                ways.pop()
+        if len(seen) < overlay.n:
+            break
+        used.update(tree)
+        trees.append(tree)
+    return trees
+
+
+def separated(
+    overlay: Overlay,
+    colours: NDArray[np.integer],
+    sources: NDArray[np.integer],
+    dests: NDArray[np.integer],
+) -> Iterator[tuple[int, NDArray[np.bool_]]]:
+    """Yield (colour, mask of disconnected pairs) for the colours that disconnect at least one pair.
+
+    Most failures leave the overlay connected. Testing that first avoids scanning millions of pairs per colour.
+    """
+    if not is_two_way(overlay):
+        yield from ((colour, apart) for colour, apart in unconnected(overlay, colours, sources, dests) if apart.any())
+        return
+    if colours.size * overlay.arc_tail.size > _BLOCK:
+        colours = colours[~known_connected(overlay, colours)]
+    step = max(1, _BLOCK // max(overlay.n, 1))
+    for first in range(0, colours.size, step):
+        block = colours[first : first + step]
+        labels = components(overlay, block)
+        for place in np.flatnonzero(labels.any(axis=1)).tolist():
+            apart = labels[place][sources] != labels[place][dests]
+            if apart.any():
+                yield int(block[place]), apart
+
+
+def unconnected(
+    overlay: Overlay,
+    colours: NDArray[np.integer],
+    sources: NDArray[np.integer],
+    dests: NDArray[np.integer],
+) -> Iterator[tuple[int, NDArray[np.bool_]]]:
+    """Yield (colour, mask of disconnected pairs) for every colour in `colours`.
+
+    Pairs with a failed end count as unconnected (unless source and dest are the same broker).
+    """
+    if is_two_way(overlay):
+        for colour, labels in zip(colours.tolist(), components(overlay, colours), strict=True):
+            # Most colours leave the overlay connected, so no pair needs testing.
+            whole = not labels.any()
+            yield (
+                colour,
+                np.zeros(sources.size, bool) if whole else labels[sources] != labels[dests],
+            )
+        return
+    place = dests.astype(np.int64) >> 6
+    shift = (dests.astype(np.uint64)) & np.uint64(63)
+    for colour in colours.tolist():
+        bits = _closure(overlay.n, overlay.arc_tail, overlay.arc_head, live_arcs(overlay, colour), overlay.transit)
+        yield colour, (bits[sources, place] >> shift) & np.uint64(1) == 0

@@ -1,0 +1,114 @@
+"""Split an overlay into blocks of destinations that can be analysed independently.
+
+A message uses only the entries for its own destination. Blocks can therefore be sized to fit the CPU cache or
+distributed to workers (`momlint.workers`).
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from dataclasses import replace
+from functools import cached_property
+from typing import TYPE_CHECKING, NamedTuple
+
+import numpy as np
+
+from momlint.analysers.routed.overlay.arcs import Hops, dead_arcs
+from momlint.analysers.routed.overlay.costs import ExactCosts, exact_costs
+from momlint.analysers.routed.overlay.keys import Packing
+from momlint.analysers.routed.overlay.ragged import Finder, ramp
+from momlint.base.records import dataclass
+
+if TYPE_CHECKING:
+    from numpy.typing import NDArray
+
+    from momlint.analysers.routed.overlay.form import Overlay
+
+#: The approximate number of base entries and deltas per block of destinations.
+_BLOCK = 1 << 20
+#: The number of colours per batch.
+_COLOURS = 256
+
+
+class Block(NamedTuple):
+    """The half-open range of destinations from `first` to `last`."""
+
+    first: int
+    last: int
+
+
+def towards(overlay: Overlay, block: Block) -> Overlay:
+    """Return a shallow copy of the routing model that keeps failure routes only for a block of destinations."""
+    if block == (0, overlay.n):
+        return overlay
+    keys = overlay.keys
+    colours = np.arange(overlay.colours)
+    begin = np.searchsorted(overlay.delta_key, keys.in_colour(colours, keys.cell(block.first, 0)))
+    times = np.searchsorted(overlay.delta_key, keys.in_colour(colours, keys.cell(block.last, 0))) - begin
+    chosen = np.repeat(begin, times) + ramp(times)
+    return replace(
+        overlay,
+        delta_key=overlay.delta_key[chosen],
+        delta_next=overlay.delta_next[chosen],
+        delta_row=overlay.delta_row[chosen],
+    )
+
+
+def blocks(overlay: Overlay, size: int | None = None) -> Iterator[Block]:
+    """Split the destinations into blocks of about `size` entries. The default size suits the CPU cache."""
+    number = max(1, -(-(overlay.base.size + overlay.delta_key.size) // (size or _BLOCK)))
+    step = max(1, -(-overlay.n // number))
+    for first in range(0, overlay.n, step):
+        yield Block(first, min(first + step, overlay.n))
+
+
+class DeadHops(NamedTuple):
+    """Failed hops and their colours, as sorted parallel int64[K] arrays."""
+
+    colour: NDArray[np.int64]
+    hop: NDArray[np.int64]
+
+
+@dataclass(frozen=True)
+class Network:
+    """Link data shared by all blocks of destinations, computed lazily."""
+
+    overlay: Overlay
+
+    @cached_property
+    def hops(self) -> Hops:
+        """Return the distinct hops of the routing model, ignoring failures."""
+        return Hops.of(self.overlay)
+
+    @cached_property
+    def costs(self) -> ExactCosts:
+        """Return the costs of all directed links."""
+        return exact_costs(self.overlay.n, self.overlay.arc_cost)
+
+    @cached_property
+    def dead(self) -> DeadHops:
+        """Return the hops that have no working link, for each colour."""
+        return self._marked(cheapest=False)
+
+    @cached_property
+    def _dead_finder(self) -> Finder:
+        return Finder(Packing(self.hops.tail.size).pack(*self.dead))
+
+    def is_dead(self, colour: NDArray[np.int64], hop: NDArray[np.integer]) -> NDArray[np.bool_]:
+        """Return whether each hop has failed in the corresponding colour. The arrays must have equal length."""
+        return self._dead_finder.has(Packing(self.hops.tail.size).pack(colour, hop))
+
+    @cached_property
+    def degraded(self) -> DeadHops:
+        """Return the hops whose cheapest directed link has failed. A parallel directed link may still be live."""
+        return self._marked(cheapest=True)
+
+    def _marked(self, *, cheapest: bool) -> DeadHops:
+        overlay, hops = self.overlay, self.hops
+        found = [(np.zeros(0, np.int64), np.zeros(0, np.int64))]
+        for start in range(0, overlay.colours, _COLOURS):
+            block = np.arange(start, min(start + _COLOURS, overlay.colours))
+            dead = dead_arcs(overlay, block)[:, hops.start[:-1]] if cheapest else hops.dead(overlay, block)
+            colour, hop = np.nonzero(dead)
+            found.append((block[colour], hop))
+        return DeadHops(*(np.concatenate(parts) for parts in zip(*found, strict=True)))

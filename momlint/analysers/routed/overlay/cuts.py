@@ -1,0 +1,287 @@
+"""Find the links and brokers whose failure splits a network with two-way or one-way links.
+
+The functions take adjacency lists and sets of failed links and brokers, so they can be called repeatedly for different
+failures.
+
+Bridges and articulation points use lowpoints (R. Tarjan, Depth-first search and linear graph algorithms, 1972).
+Dominators use the iterative algorithm of Cooper, Harvey and Kennedy (2001). Strong bridges and strong articulation
+points come from forward and backward dominators (G. Italiano, L. Laura, F. Santaroni, 2012).
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Sequence
+from typing import TYPE_CHECKING
+
+from momlint.analysers.routed.overlay.arcs import is_two_way
+from momlint.base.records import dataclass
+
+if TYPE_CHECKING:
+    from momlint.analysers.routed.overlay.form import Overlay
+
+
+class Graph:
+    """The outgoing and incoming links of each broker.
+
+    ``out[u]`` holds (head, link), and ``into[v]`` holds (tail, link).
+
+    `two_way`: every link has an arc in each direction; in that case `out` is sufficient.
+    """
+
+    __slots__ = ("arcs", "into", "links", "n", "out", "two_way")
+
+    def __init__(self, overlay: Overlay) -> None:
+        self.n = overlay.n
+        self.links = overlay.links
+        self.arcs = len(overlay.arc_tail)
+        self.two_way = is_two_way(overlay)
+        self.out: list[list[tuple[int, int]]] = [[] for _ in range(self.n)]
+        self.into: list[list[tuple[int, int]]] = [[] for _ in range(self.n)]
+        arcs = zip(overlay.arc_tail.tolist(), overlay.arc_head.tolist(), overlay.arc_link.tolist(), strict=True)
+        for tail, head, link in arcs:
+            self.out[tail].append((head, link))
+            self.into[head].append((tail, link))
+
+
+@dataclass(slots=True)
+class Forest:
+    """A depth-first search forest of a two-way network, with its single points of failure.
+
+    `order` lists the live brokers in preorder, and ``order[first[u]:last[u]]`` is the subtree of u. `parent` and
+    `parent_link` are -1 for a root. All per-broker values are -1 for a failed broker. `bridges` lists the brokers whose
+    parent link is a bridge. `parts` maps each articulation point to the children whose subtrees it separates.
+    """
+
+    order: list[int]
+    first: list[int]
+    last: list[int]
+    root: list[int]
+    parent: list[int]
+    parent_link: list[int]
+    bridges: list[int]
+    parts: dict[int, list[int]]
+
+
+def forest(graph: Graph, down_links: Iterable[int] = (), down_brokers: Iterable[int] = ()) -> Forest:
+    """Build the depth-first forest of a two-way graph without the failed links and brokers, in linear time."""
+    n, out = graph.n, graph.out
+    dead = bytearray(graph.links)
+    for link in down_links:
+        dead[link] = 1
+    first = [-1] * n
+    last = [-1] * n
+    low = [0] * n
+    root = [-1] * n
+    parent = [-1] * n
+    parent_link = [-1] * n
+    for broker in down_brokers:
+        first[broker] = n  # counts as visited, and exceeds every lowpoint
+    order: list[int] = []
+    bridges: list[int] = []
+    parts: dict[int, list[int]] = {}
+    for start in range(n):
+        if first[start] != -1:
+            continue
+        first[start] = low[start] = len(order)
+        root[start] = start
+        order.append(start)
+        stack = [(start, iter(out[start]))]
+        while stack:
+            at, arcs = stack[-1]
+            above = parent_link[at]
+            here = low[at]
+            for to, link in arcs:
+                number = first[to]
+                if number == -1:
+                    if dead[link]:
+                        continue
+                    low[at] = here
+                    first[to] = low[to] = len(order)
+                    root[to], parent[to], parent_link[to] = start, at, link
+                    order.append(to)
+                    stack.append((to, iter(out[to])))
+                    break
+                # A parallel link to the parent is a back edge, but the tree link is not.
+                if number < here and link != above and not dead[link]:
+                    here = number
+            else:
+                low[at] = here
+                stack.pop()
+                last[at] = len(order)
+                up = parent[at]
+                if up == -1:
+                    continue
+                if here > first[up]:
+                    bridges.append(at)
+                if here >= first[up]:
+                    parts.setdefault(up, []).append(at)
+                low[up] = min(low[up], here)
+        if len(parts.get(start, ())) < 2:
+            parts.pop(start, None)  # a root with one child is not an articulation point
+    for broker in down_brokers:
+        first[broker] = -1
+    bridges.sort(key=first.__getitem__)
+    return Forest(order, first, last, root, parent, parent_link, bridges, parts)
+
+
+def strong_parts(
+    graph: Graph, down_links: Iterable[int] = (), down_brokers: Iterable[int] = ()
+) -> tuple[list[int], list[list[int]]]:
+    """Return each broker's strongly connected component (-1 if failed), and the members of each component.
+
+    Tarjan's algorithm numbers the components so that arcs between them lead to lower numbers.
+    """
+    n, out = graph.n, graph.out
+    dead = set(down_links)
+    part = [-1] * n
+    number = [-1] * n
+    low = [0] * n
+    down = set(down_brokers)
+    parts: list[list[int]] = []
+    held: list[int] = []
+    count = 0
+    for start in range(n):
+        if number[start] != -1 or start in down:
+            continue
+        number[start] = low[start] = count
+        count += 1
+        held.append(start)
+        stack = [(start, iter(out[start]))]
+        while stack:
+            at, arcs = stack[-1]
+            for to, link in arcs:
+                if link in dead or to in down:
+                    continue
+                if number[to] == -1:
+                    number[to] = low[to] = count
+                    count += 1
+                    held.append(to)
+                    stack.append((to, iter(out[to])))
+                    break
+                if part[to] == -1 and number[to] < low[at]:
+                    low[at] = number[to]
+            else:
+                stack.pop()
+                if stack:
+                    up = stack[-1][0]
+                    low[up] = min(low[up], low[at])
+                if low[at] == number[at]:
+                    members = []
+                    while True:
+                        member = held.pop()
+                        part[member] = len(parts)
+                        members.append(member)
+                        if member == at:
+                            break
+                    parts.append(members)
+    return part, parts
+
+
+def suspects(
+    graph: Graph, down_links: Iterable[int] = (), down_brokers: Iterable[int] = ()
+) -> tuple[list[int], list[int]]:
+    """Return the sorted links and brokers whose failure may disconnect a graph with one-way links.
+
+    No disconnecting element is missed. Within a strongly connected component, the candidates are a root and its forward
+    and backward dominators. Every link between components is a candidate, as are both its ends. The caller must test
+    whether a candidate separates a particular pair.
+    """
+    dead, down = set(down_links), set(down_brokers)
+    part, parts = strong_parts(graph, dead, down)
+    links: set[int] = set()
+    brokers: set[int] = set()
+    for tail in range(graph.n):
+        for head, link in graph.out[tail]:
+            if link not in dead and part[tail] != -1 and part[head] not in (-1, part[tail]):
+                links.add(link)
+                brokers.update((tail, head))
+    for number, members in enumerate(parts):
+        if len(members) < 2:
+            continue
+        root = min(members)
+        brokers.add(root)
+        for arcs in (graph.out, graph.into):
+            inside = {
+                at: [(to, link) for to, link in arcs[at] if link not in dead and part[to] == number] for at in members
+            }
+            found_links, found_brokers = _dominating(root, inside)
+            links |= found_links
+            brokers |= found_brokers
+    return sorted(links), sorted(brokers)
+
+
+def _dominating(root: int, out: dict[int, list[tuple[int, int]]]) -> tuple[set[int], set[int]]:
+    """Return the links and brokers that lie on every path from `root` to some other broker."""
+    # Turn each arc into a vertex, numbered after the brokers, so that it can be a dominator. Parallel arcs become
+    # separate vertices, and neither dominates.
+    names = list(out)
+    index = {name: i for i, name in enumerate(names)}
+    after: list[list[int]] = [[] for _ in names]
+    link_of: list[int] = []
+    for at, arcs in out.items():
+        for to, link in arcs:
+            vertex = len(after)
+            after[index[at]].append(vertex)
+            after.append([index[to]])
+            link_of.append(link)
+    dominator = immediate_dominators(index[root], after)
+    links: set[int] = set()
+    brokers: set[int] = set()
+    for vertex in range(len(names)):
+        above = dominator[vertex]
+        if above >= len(names):
+            links.add(link_of[above - len(names)])
+            above = dominator[above]  # the arc's tail dominates everything that the arc dominates
+        if above not in (-1, index[root]):
+            brokers.add(names[above])
+    return links, brokers
+
+
+def immediate_dominators(root: int, after: Sequence[Sequence[int]]) -> list[int]:
+    """Return the last node that every path from the root must pass before each node (its immediate dominator).
+
+    The root maps to itself, and unreachable nodes to -1.
+    """
+    count = len(after)
+    number = [-1] * count
+    order: list[int] = []  # postorder
+    number[root] = 0
+    stack = [(root, iter(after[root]))]
+    while stack:
+        at, arcs = stack[-1]
+        for to in arcs:
+            if number[to] == -1:
+                number[to] = 0
+                stack.append((to, iter(after[to])))
+                break
+        else:
+            stack.pop()
+            number[at] = len(order)
+            order.append(at)
+    before: list[list[int]] = [[] for _ in range(count)]
+    for at in order:
+        for to in after[at]:
+            before[to].append(at)
+    dominator = [-1] * count
+    dominator[root] = root
+    changed = True
+    while changed:
+        changed = False
+        for at in reversed(order):
+            if at == root:
+                continue
+            found = -1
+            for other in before[at]:
+                if dominator[other] == -1:
+                    continue
+                meet = other if found == -1 else found
+                found = other
+                while found != meet:
+                    while number[found] < number[meet]:
+                        found = dominator[found]
+                    while number[meet] < number[found]:
+                        meet = dominator[meet]
+            if dominator[at] != found:
+                dominator[at] = found
+                changed = True
+    return dominator

@@ -1,0 +1,176 @@
+"""Follow messages through the routing tables, singly to replay a counterexample or in bulk to measure paths."""
+
+from __future__ import annotations
+
+from bisect import bisect_left
+from typing import Literal, NamedTuple
+
+import numpy as np
+from numpy.typing import NDArray
+
+from momlint.analysers.routed.overlay.arcs import Hops
+from momlint.analysers.routed.overlay.costs import exact_costs
+from momlint.analysers.routed.overlay.form import NO_HOP, Overlay
+from momlint.analysers.routed.overlay.tables import NEVER
+from momlint.base.records import dataclass
+
+End = Literal["arrived", "stopped", "looped"]
+
+
+@dataclass(frozen=True, slots=True)
+class Walk:
+    """The path that one message takes.
+
+    `brokers` lists the visited brokers from the source. A loop ends with the first repeated broker: ``(1, 3, 1)``.
+    `rows` holds the route used for each hop, plus one if the message was dropped; `NO_ROW` marks a computed or missing
+    entry. `refused` is the unusable next hop that stopped the message, or `NO_HOP`.
+    """
+
+    brokers: tuple[int, ...]
+    rows: tuple[int, ...]
+    end: End
+    refused: int = NO_HOP
+
+
+def entry(overlay: Overlay, colour: int, dest: int, loc: int) -> tuple[int, int]:
+    """Return a broker's next hop and route index for a destination and colour, even if the hop is unusable."""
+    key = overlay.keys.pack(colour, dest, loc)
+    at = bisect_left(overlay.delta_key, key)
+    if at < overlay.delta_key.size and overlay.delta_key[at] == key:
+        return int(overlay.delta_next[at]), int(overlay.delta_row[at])
+    return int(overlay.base[dest, loc]), int(overlay.base_row[dest, loc])
+
+
+def live_arc(overlay: Overlay, colour: int, tail: int, head: int) -> int | None:
+    """Return the cheapest working link from one broker to another in a colour, or None."""
+    if overlay.failed_broker[colour, tail] or overlay.failed_broker[colour, head]:
+        return None
+    first = bisect_left(overlay.arc_tail, tail)
+    first = bisect_left(overlay.arc_head, head, first, bisect_left(overlay.arc_tail, tail + 1))
+    for arc in range(first, overlay.arc_tail.size):
+        if (overlay.arc_tail[arc], overlay.arc_head[arc]) != (tail, head):
+            break
+        if not overlay.failed_link[colour, overlay.arc_link[arc]]:
+            return arc
+    return None
+
+
+def walk(overlay: Overlay, colour: int, source: int, dest: int) -> Walk:
+    """Follow one message hop by hop through the routing tables and return its path."""
+    brokers, rows = [source], []
+    visited = {source}
+    while (loc := brokers[-1]) != dest:
+        hop, row = entry(overlay, colour, dest, loc)
+        rows.append(row)
+        if hop != loc and (hop == NO_HOP or live_arc(overlay, colour, loc, hop) is None):
+            return Walk(tuple(brokers), tuple(rows), "stopped", hop)
+        brokers.append(hop)
+        if hop in visited:
+            return Walk(tuple(brokers), tuple(rows), "looped")
+        visited.add(hop)
+    return Walk(tuple(brokers), tuple(rows), "arrived")
+
+
+def reached_from(overlay: Overlay, colour: int, source: int) -> set[int]:
+    """Return the brokers reachable from `source` in `colour`, using a plain search independent of the engines."""
+    found, waiting = {source}, [source]
+    while waiting:
+        loc = waiting.pop()
+        if loc != source and overlay.transit is not None and not overlay.transit[loc]:
+            continue
+        first, last = bisect_left(overlay.arc_tail, loc), bisect_left(overlay.arc_tail, loc + 1)
+        for head in set(overlay.arc_head[first:last].tolist()) - found:
+            if live_arc(overlay, colour, loc, head) is not None:
+                found.add(head)
+                waiting.append(head)
+    return found
+
+
+class Measures(NamedTuple):
+    """The hop count, cost and latency of each path. Undelivered messages have `NEVER`, inf and inf.
+
+    `cost` is in the user's unit. It is rounded once from an exact sum, so a shortest path matches `shortest_paths`
+    exactly. `latency` is in milliseconds and excludes broker processing time.
+    """
+
+    hops: NDArray[np.int32]
+    cost: NDArray[np.float64]
+    latency: NDArray[np.float64]
+
+
+def measure(
+    overlay: Overlay,
+    colours: NDArray[np.integer] | int,
+    sources: NDArray[np.integer],
+    dests: NDArray[np.integer],
+) -> Measures:
+    """Measure the path of one message per (colour, source, dest). `colours` may be a single colour.
+
+    A message takes the cheapest live parallel arc. Ties go to the first link.
+    """
+    n, size = overlay.n, sources.size
+    colour = np.broadcast_to(np.asarray(colours, np.int64), (size,))
+    dest = dests.astype(np.int64)
+    costs = exact_costs(n, overlay.arc_cost)
+    hops = np.full(size, NEVER, np.int32)
+    whole = np.zeros(size, costs.whole.dtype)
+    latency = np.zeros(size)
+    network = Hops.of(overlay)
+    going = np.arange(size)
+    loc = sources.astype(np.int64)
+    for step in range(max(n, 1)):  # a delivered message takes fewer than n hops
+        home = loc == dest[going]
+        hops[going[home]] = step
+        going, loc = going[~home], loc[~home]
+        if not going.size:
+            break
+        hop = entries(overlay, colour[going], dest[going], loc)
+        arc = cheapest_live_arcs(overlay, network, colour[going], loc, hop)
+        moves = arc >= 0
+        going, loc, arc = going[moves], hop[moves].astype(np.int64), arc[moves]
+        whole[going] += costs.whole[arc]
+        latency[going] += overlay.arc_latency[arc]
+    lost = hops == NEVER
+    whole[lost] = costs.infinite
+    latency[lost] = np.inf
+    return Measures(hops, costs.as_float(whole), latency)
+
+
+def entries(
+    overlay: Overlay, colour: NDArray[np.int64], dest: NDArray[np.int64], loc: NDArray[np.int64]
+) -> NDArray[np.int32]:
+    """Return the next hop for each (colour, dest, loc), even if unusable. The arrays must have equal length."""
+    hop = overlay.base[dest, loc]
+    if overlay.delta_key.size:
+        key = overlay.keys.pack(colour, dest, loc)
+        at = np.minimum(np.searchsorted(overlay.delta_key, key), overlay.delta_key.size - 1)
+        hop = np.where(overlay.delta_key[at] == key, overlay.delta_next[at], hop)
+    return hop
+
+
+def cheapest_live_arcs(
+    overlay: Overlay,
+    network: Hops,
+    colour: NDArray[np.int64],
+    tail: NDArray[np.int64],
+    head: NDArray[np.int32],
+) -> NDArray[np.intp]:
+    """Return the cheapest working directed link for each hop, or -1 if there is none.
+
+    The result is also -1 if `head` is `NO_HOP` or equals `tail`.
+    """
+    index = np.where(head == NO_HOP, np.int32(-1), network.index[tail, np.maximum(head, 0)])
+    index[head == tail] = -1
+    arc = np.where(index < 0, -1, network.start[index])
+    unsure = np.flatnonzero(index >= 0)
+    while unsure.size:
+        here = arc[unsure]
+        dead = overlay.failed_link[colour[unsure], overlay.arc_link[here]]
+        dead |= overlay.failed_broker[colour[unsure], tail[unsure]]
+        dead |= overlay.failed_broker[colour[unsure], head[unsure]]
+        unsure = unsure[dead]
+        arc[unsure] += 1
+        over = arc[unsure] == network.start[index[unsure] + 1]
+        arc[unsure[over]] = -1
+        unsure = unsure[~over]
+    return arc

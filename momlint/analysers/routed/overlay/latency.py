@@ -1,0 +1,396 @@
+"""Compute exact message latencies for many pairs in all colours.
+
+The latency of a path is the sum of ``latency_ms`` over its links and ``processing_ms`` over its brokers, including both
+ends. A message takes the cheapest live parallel link, and ties go to the first.
+
+Values are integer multiples of a common unit, so links of 0.1 and 0.2 ms meet a budget of 0.3 ms (see
+`momlint.analysers.routed.overlay.costs`).
+
+Each pair is followed once in the base tables. It is followed again only in colours that change an entry on its path, or
+fail one of its links or endpoints.
+"""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Iterator, Mapping, Sequence
+from fractions import Fraction
+from functools import cached_property
+from typing import Any
+
+import numpy as np
+from numpy.typing import NDArray
+
+from momlint.analysers.routed.overlay.arcs import Hops, dead_arcs
+from momlint.analysers.routed.overlay.costs import INT64_SAFE
+from momlint.analysers.routed.overlay.following import cheapest_live_arcs, entries
+from momlint.analysers.routed.overlay.form import NO_HOP, Overlay
+from momlint.analysers.routed.overlay.keys import Packing
+from momlint.analysers.routed.overlay.ragged import distinct, ramp
+from momlint.analysers.routed.overlay.tables import NEVER
+from momlint.base.decimals import decimal_of
+from momlint.base.records import dataclass
+
+#: The maximum number of elements in a temporary array.
+_BLOCK = 1 << 21
+
+
+@dataclass(frozen=True, slots=True)
+class Delays:
+    """Exact link and broker delays: ``arc[i] * unit`` and ``broker[i] * unit`` milliseconds.
+
+    `arc` has shape [A] and `broker` [N]. They hold int64, or Python integers if a path's sum might overflow.
+    """
+
+    arc: NDArray[Any]
+    broker: NDArray[Any]
+    unit: Fraction
+
+    @classmethod
+    def of(cls, overlay: Overlay, processing: Sequence[float]) -> Delays:
+        """Convert the routing model's link latencies and the per-broker `processing` times (ms) to exact units."""
+        values, inverse = np.unique(
+            np.concatenate((overlay.arc_latency, np.asarray(processing, np.float64))), return_inverse=True
+        )
+        fractions = [decimal_of(value) for value in values.tolist()]
+        down = math.lcm(*(f.denominator for f in fractions))
+        scaled = [int(f * down) for f in fractions]
+        common = math.gcd(*scaled) or 1
+        whole = [value // common for value in scaled]
+        # A path has at most n brokers and n arcs.
+        kind = np.int64 if 2 * max(overlay.n, 1) * max(whole, default=0) < INT64_SAFE else np.object_
+        delays = np.array(whole, kind)[inverse]
+        arcs = overlay.arc_latency.size
+        return cls(delays[:arcs], delays[arcs:], Fraction(common, down))
+
+    def within(self, milliseconds: float) -> int:
+        """Convert `milliseconds` to integer units, rounding down."""
+        return int(decimal_of(milliseconds) // self.unit)
+
+
+@dataclass(frozen=True)
+class Timings:
+    """The hop counts and latencies of broker pairs in normal operation, and their changes after failures.
+
+    There are P pairs and E exceptions.
+
+    ``source`` and ``dest`` (int32[P]) are the clients' original brokers and may be equal. ``hops`` is int32[P], and
+    ``latency`` [P] is in units of ``delays.unit``. An undelivered message has `NEVER` hops and latency 0.
+
+    ``pair`` (int64[E]) and ``colour`` (int32[E]) identify the exceptions, sorted and unique. ``colour_source`` and
+    ``colour_dest`` are the clients' brokers after failover, or -1 if none is available. ``colour_hops`` and
+    ``colour_latency`` are the results in that colour.
+    """
+
+    colours: int
+    delays: Delays
+    source: NDArray[np.int32]
+    dest: NDArray[np.int32]
+    hops: NDArray[np.int32]
+    latency: NDArray[Any]
+    pair: NDArray[np.int64]
+    colour: NDArray[np.int32]
+    colour_source: NDArray[np.int32]
+    colour_dest: NDArray[np.int32]
+    colour_hops: NDArray[np.int32]
+    colour_latency: NDArray[Any]
+
+    @cached_property
+    def start(self) -> NDArray[np.intp]:
+        """Return the offsets at which each broker pair's colour-specific latencies start (intp[P + 1])."""
+        return np.searchsorted(self.pair, np.arange(self.source.size + 1))
+
+    @cached_property
+    def first_as_base(self) -> NDArray[np.int64]:
+        """Return the first colour in which each pair takes its normal path, or ``colours`` if none (int64[P])."""
+        # Exceptions are sorted, so exception i has colour i up to the first colour that uses the base path.
+        rank = np.arange(self.pair.size) - self.start[self.pair]
+        leading = np.zeros(self.source.size, np.int64)
+        np.add.at(leading, self.pair[self.colour == rank], 1)
+        return leading
+
+
+def timings(
+    overlay: Overlay,
+    processing: Sequence[float],
+    sources: NDArray[np.integer],
+    dests: NDArray[np.integer],
+    takeover: Mapping[int, tuple[int, ...]] | None = None,
+    unknown: NDArray[np.integer] | None = None,
+) -> Timings:
+    """Return the hop count and latency of each (source, dest) in every colour.
+
+    `processing` gives each broker's delay in milliseconds. `takeover` maps a broker to its failover targets; failed
+    targets are skipped. Colours in `unknown` are listed as exceptions in which no client has a broker.
+    """
+    delays = Delays.of(overlay, processing)
+    network = Hops.of(overlay)
+    source, dest = sources.astype(np.int32), dests.astype(np.int32)
+    column, first_arc = _base(overlay, network)
+    hops, latency, visited = _walk_base(overlay, column, first_arc, delays, source, dest)
+
+    left_out = np.zeros(overlay.colours, np.bool_)
+    left_out[unknown if unknown is not None else []] = True
+    if not overlay.changes and not left_out.any():
+        none, few = np.zeros(0, np.int64), np.zeros(0, np.int32)
+        return Timings(overlay.colours, delays, source, dest, hops, latency, none, few, few, few, few, latency[:0])
+    parts = []
+    touches = _Touches(overlay, network, column, first_arc, visited)
+    for first, last in _blocks(touches.counted(source, dest)):
+        pairs = slice(first, last)
+        parts.append(touches.met(source[pairs], dest[pairs], first))
+    every = np.repeat(np.arange(source.size), int(left_out.sum()))
+    parts.append((every, np.tile(np.flatnonzero(left_out), source.size)))
+    pair, colour = _merged(overlay, [*parts, with_failed_end(overlay, source, dest)])
+    at = np.where(left_out[colour], np.int32(-1), placed(overlay, colour, source[pair], takeover))
+    to = np.where(left_out[colour], np.int32(-1), placed(overlay, colour, dest[pair], takeover))
+    colour_hops = np.full(pair.size, NEVER, np.int32)
+    colour_latency = np.zeros(pair.size, latency.dtype)
+    # Sort in delta order for cache-friendly lookups.
+    order = np.argsort(overlay.keys.column(colour, to), kind="stable")
+    for begin in range(0, pair.size, _BLOCK):
+        block = order[begin : begin + _BLOCK]
+        colour_hops[block], colour_latency[block] = _walk_in_colour(
+            overlay, network, delays, colour[block], at[block], to[block]
+        )
+    return Timings(
+        overlay.colours,
+        delays,
+        source,
+        dest,
+        hops,
+        latency,
+        pair,
+        colour.astype(np.int32),
+        at,
+        to,
+        colour_hops,
+        colour_latency,
+    )
+
+
+def _base(overlay: Overlay, network: Hops) -> tuple[NDArray[np.int32], NDArray[np.intp]]:
+    """Return the normal next hop and directed link for each destination and broker.
+
+    The arrays are indexed [dest, loc], and hold `NO_HOP` and -1 if there is no link.
+    """
+    n = overlay.n
+    at = np.arange(n)[None, :]
+    hop = overlay.base
+    index = np.where(hop == NO_HOP, np.int32(-1), network.index[at, np.maximum(hop, 0)])
+    index[hop == at] = -1
+    np.fill_diagonal(index, -1)
+    column = np.where(index >= 0, hop, np.int32(NO_HOP))
+    return column, np.where(index >= 0, network.start[index], -1)
+
+
+def _walk_base(
+    overlay: Overlay,
+    column: NDArray[np.int32],
+    first_arc: NDArray[np.intp],
+    delays: Delays,
+    source: NDArray[np.int32],
+    dest: NDArray[np.int32],
+) -> tuple[NDArray[np.int32], NDArray[Any], NDArray[np.bool_]]:
+    """Return the hop counts and latencies in the base tables, and a bool[dest, loc] mask of the entries used."""
+    n = overlay.n
+    hops = np.full(source.size, NEVER, np.int32)
+    total = delays.broker[source]
+    visited = np.zeros((n, n), np.bool_)
+    going, loc = np.arange(source.size), source.astype(np.int64)
+    for step in range(max(n, 1)):
+        home = loc == dest[going]
+        hops[going[home]] = step
+        going, loc = going[~home], loc[~home]
+        if not going.size:
+            break
+        to = dest[going]
+        visited[to, loc] = True
+        arc = first_arc[to, loc]
+        moves = arc >= 0
+        going, loc, arc = going[moves], column[to, loc][moves].astype(np.int64), arc[moves]
+        total[going] += delays.arc[arc] + delays.broker[loc]
+    total[hops == NEVER] = 0
+    return hops, total, visited
+
+
+class _Touches:
+    """An index from each routing entry in use to the colours in which its next hop changes or fails."""
+
+    def __init__(
+        self,
+        overlay: Overlay,
+        network: Hops,
+        column: NDArray[np.int32],
+        first_arc: NDArray[np.intp],
+        visited: NDArray[np.bool_],
+    ) -> None:
+        self.n, self.keys = overlay.n, overlay.keys
+        self.column = column
+        colour, cell = self.keys.colour_and_cell(overlay.delta_key)
+        seen = visited.ravel()
+        keep = seen[cell]
+        more_colour, more_cell = _over_failed_arcs(overlay, first_arc, seen)
+        # Sort by cell and colour. An entry that both changes and fails counts once.
+        touch = Packing(overlay.colours)  # packs (cell, colour)
+        touches = np.concatenate((touch.pack(cell[keep], colour[keep]), touch.pack(more_cell, more_colour)))
+        cell, self.colour = touch.split(distinct(touches))
+        self.start = np.searchsorted(cell, np.arange(self.keys.cells + 1))
+
+    def counted(self, source: NDArray[np.int32], dest: NDArray[np.int32]) -> NDArray[np.int64]:
+        """Count the changed or failed entries on each pair's path, summed over all colours (int64[P])."""
+        number = np.diff(self.start)
+        found = np.zeros(source.size, np.int64)
+        for going, cell in self._steps(source, dest):
+            found[going] += number[cell]
+        return found
+
+    def met(
+        self, source: NDArray[np.int32], dest: NDArray[np.int32], offset: int
+    ) -> tuple[NDArray[np.int64], NDArray[np.int64]]:
+        """Return the failure scenarios that affect each broker pair's path.
+
+        The result is an array of pairs (numbered from `offset`) and an array of colours. It may contain duplicates.
+        """
+        pairs: list[NDArray[np.int64]] = [np.zeros(0, np.int64)]
+        colours: list[NDArray[np.int64]] = [np.zeros(0, np.int64)]
+        for going, cell in self._steps(source, dest):
+            times = self.start[cell + 1] - self.start[cell]
+            pairs.append(np.repeat(going + offset, times))
+            colours.append(self.colour[np.repeat(self.start[cell], times) + ramp(times)])
+        return np.concatenate(pairs), np.concatenate(colours)
+
+    def _steps(
+        self, source: NDArray[np.int32], dest: NDArray[np.int32]
+    ) -> Iterator[tuple[NDArray[np.intp], NDArray[np.int64]]]:
+        """Follow messages hop by hop, and yield those still in transit with the routing entries that they use.
+
+        A message is a pair index, and an entry is ``dest * n + loc``.
+        """
+        going, loc = np.arange(source.size), source.astype(np.int64)
+        for _ in range(max(self.n, 1)):
+            away = loc != dest[going]
+            going, loc = going[away], loc[away]
+            if not going.size:
+                return
+            to = dest[going].astype(np.int64)
+            yield going, self.keys.cell(to, loc)
+            loc = self.column[to, loc].astype(np.int64)
+            moves = loc != NO_HOP
+            going, loc = going[moves], loc[moves]
+
+
+def _over_failed_arcs(
+    overlay: Overlay, first_arc: NDArray[np.intp], seen: NDArray[np.bool_]
+) -> tuple[NDArray[np.int64], NDArray[np.int64]]:
+    """Return the routing entries in use whose normal link fails, as arrays of colours and ``dest * n + loc``."""
+    used = np.flatnonzero(seen & (first_arc.ravel() >= 0))
+    arc_of = first_arc.ravel()[used]
+    order = np.argsort(arc_of, kind="stable")
+    used, arc_of = used[order], arc_of[order]
+    start = np.searchsorted(arc_of, np.arange(overlay.arc_tail.size + 1))
+    number = np.diff(start)
+    colours: list[NDArray[np.int64]] = [np.zeros(0, np.int64)]
+    cells: list[NDArray[np.int64]] = [np.zeros(0, np.int64)]
+    step = max(1, _BLOCK // max(overlay.arc_tail.size, 1))
+    for first in range(0, overlay.colours if overlay.arc_tail.size else 0, step):
+        block = np.arange(first, min(first + step, overlay.colours))
+        which, arc = np.nonzero(dead_arcs(overlay, block))
+        times = number[arc]
+        colours.append(np.repeat(block[which], times).astype(np.int64))
+        cells.append(used[np.repeat(start[arc], times) + ramp(times)].astype(np.int64))
+    return np.concatenate(colours), np.concatenate(cells)
+
+
+def with_failed_end(
+    overlay: Overlay, source: NDArray[np.int32], dest: NDArray[np.int32]
+) -> tuple[NDArray[np.int64], NDArray[np.int64]]:
+    """Return the failure scenarios in which each pair's source or destination broker is down.
+
+    The result is (pair index, colour) as int64 arrays. A pair appears twice if both brokers fail.
+    """
+    failed_colour, failed = np.nonzero(overlay.failed_broker)
+    pairs, colours = [], []
+    for end in (source, dest):
+        order = np.argsort(end, kind="stable")
+        start = np.searchsorted(end[order], np.arange(overlay.n + 1))
+        times = start[failed + 1] - start[failed]
+        pairs.append(order[np.repeat(start[failed], times) + ramp(times)].astype(np.int64))
+        colours.append(np.repeat(failed_colour, times).astype(np.int64))
+    return np.concatenate(pairs), np.concatenate(colours)
+
+
+def _merged(
+    overlay: Overlay, parts: Sequence[tuple[NDArray[np.int64], NDArray[np.int64]]]
+) -> tuple[NDArray[np.int64], NDArray[np.int64]]:
+    """Return the sorted distinct (pair, colour) values. Each part is deduplicated first to save memory."""
+    in_colour = Packing(overlay.colours)  # packs (pair, colour)
+    packed = [distinct(in_colour.pack(pair, colour)) for pair, colour in parts]
+    return in_colour.split(distinct(np.concatenate(packed)))
+
+
+def placed(
+    overlay: Overlay,
+    colour: NDArray[np.int64],
+    broker: NDArray[np.int32],
+    takeover: Mapping[int, tuple[int, ...]] | None,
+) -> NDArray[np.int32]:
+    """Return the broker that serves the clients of each `broker` in the corresponding `colour`, or -1 (int32).
+
+    Clients use their own broker if it is up, and otherwise its first live failover target. Failover is not transitive.
+    The result depends only on the colour, so clients return as soon as their broker recovers.
+    """
+    at = broker.astype(np.int32)
+    displaced = np.flatnonzero(overlay.failed_broker[colour, broker])
+    most = max(map(len, (takeover or {}).values()), default=0)
+    targets = np.full((overlay.n, most), -1, np.int32)
+    for failed, candidates in (takeover or {}).items():
+        targets[failed, : len(candidates)] = candidates
+    at[displaced] = -1
+    for turn in range(most):
+        waiting = displaced[at[displaced] < 0]
+        offered = targets[broker[waiting], turn]
+        alive = (offered >= 0) & ~overlay.failed_broker[colour[waiting], np.maximum(offered, 0)]
+        at[waiting[alive]] = offered[alive]
+    return at
+
+
+def _walk_in_colour(
+    overlay: Overlay,
+    network: Hops,
+    delays: Delays,
+    colour: NDArray[np.int64],
+    source: NDArray[np.int32],
+    dest: NDArray[np.int32],
+) -> tuple[NDArray[np.int32], NDArray[Any]]:
+    hops = np.full(source.size, NEVER, np.int32)
+    total = np.zeros(source.size, delays.broker.dtype)
+    going = np.flatnonzero((source >= 0) & (dest >= 0))
+    loc = source[going].astype(np.int64)
+    total[going] = delays.broker[loc]
+    for step in range(max(overlay.n, 1)):
+        home = loc == dest[going]
+        hops[going[home]] = step
+        going, loc = going[~home], loc[~home]
+        if not going.size:
+            break
+        hop = entries(overlay, colour[going], dest[going].astype(np.int64), loc)
+        arc = cheapest_live_arcs(overlay, network, colour[going], loc, hop)
+        moves = arc >= 0
+        going, loc, arc = going[moves], hop[moves].astype(np.int64), arc[moves]
+        total[going] += delays.arc[arc] + delays.broker[loc]
+    total[hops == NEVER] = 0
+    return hops, total
+
+
+def _blocks(size: NDArray[np.int64]) -> Iterator[tuple[int, int]]:
+    """Split the broker pairs into batches that fit the size limit. An oversized pair gets its own batch."""
+    upto = np.cumsum(size)
+    first, held = 0, 0
+    while first < size.size:
+        last = max(int(np.searchsorted(upto, held + _BLOCK, "right")), first + 1)
+        yield first, last
+        first, held = last, int(upto[last - 1])
+
+
+__all__ = ["Delays", "Timings", "placed", "timings", "with_failed_end"]

@@ -1,0 +1,88 @@
+"""Map topics to the (publisher broker, subscriber broker) pairs that they require."""
+
+from __future__ import annotations
+
+from functools import cached_property
+from itertools import chain
+from operator import attrgetter
+from typing import TYPE_CHECKING
+
+import numpy as np
+from numpy.typing import NDArray
+
+from momlint.analysers.routed.overlay.keys import Keys
+from momlint.analysers.routed.overlay.ragged import ramp
+from momlint.base.records import dataclass
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+    from momlint.topology.resolved import Topic
+
+
+@dataclass(frozen=True)
+class Needs:
+    """The broker pairs that topics require, as int64[K] arrays with one item per (topic, publisher, subscriber).
+
+    `pair` is packed by `Keys.pair` and excludes same-broker pairs. Items are in topic order and are sorted by pair only
+    on demand, because there may be hundreds of thousands of topics. `publishers` and `subscribers` hold the counts per
+    topic.
+    """
+
+    n: int
+    pair: NDArray[np.int64]
+    topic: NDArray[np.int64]
+    publishers: NDArray[np.int64]
+    subscribers: NDArray[np.int64]
+
+    @classmethod
+    def of(cls, n: int, topics: Sequence[Topic]) -> Needs:
+        """Compute the pairs that `topics` require in an overlay of `n` brokers."""
+        count = len(topics)
+        fans, subscribers = _flat(list(map(attrgetter("subscribers"), topics)))
+        sources, publishers = _flat(list(map(attrgetter("publishers"), topics)))
+        # Pair each publisher of topic t with its fans[t] subscribers.
+        owner = np.repeat(np.arange(count), sources)
+        width = fans[owner]
+        topic = np.repeat(owner, width)
+        within = np.arange(topic.size) - np.repeat(np.cumsum(width) - width, width)
+        dest = subscribers[np.repeat((np.cumsum(fans) - fans)[owner], width) + within]
+        source = np.repeat(publishers, width)
+        apart = source != dest
+        return cls(n, Keys(n).pair(source[apart], dest[apart]), topic[apart], sources, fans)
+
+    @cached_property
+    def pairs(self) -> NDArray[np.int64]:
+        """Return the distinct pairs, sorted (int64[P])."""
+        seen = np.zeros(Keys(self.n).cells, np.bool_)
+        seen[self.pair] = True
+        return np.flatnonzero(seen).astype(np.int64)
+
+    @cached_property
+    def _by_pair(self) -> tuple[NDArray[np.int64], NDArray[np.int64]]:
+        # numpy radix-sorts 16-bit integers, about ten times faster than wider ones.
+        small = self.pair.astype(np.uint16) if self.n < 1 << 8 else self.pair
+        order = np.argsort(small, kind="stable")
+        return self.pair[order], self.topic[order]
+
+    def topics_of(self, pairs: NDArray[np.int64]) -> NDArray[np.int64]:
+        """Return the topics (ascending, distinct) that need any of `pairs` (``source * n + dest``)."""
+        ordered, topics = self._by_pair
+        first = np.searchsorted(ordered, pairs)
+        times = np.searchsorted(ordered, pairs, "right") - first
+        # Marking is quicker than sorting.
+        found = np.zeros(self.publishers.size, np.bool_)
+        found[topics[np.repeat(first, times) + ramp(times)]] = True
+        return np.flatnonzero(found).astype(np.int64)
+
+    def topics_of_pair(self, pair: int) -> NDArray[np.int64]:
+        """Return the sorted topics that require this pair. Repeated calls are fast."""
+        pairs, topics = self._by_pair
+        first, last = np.searchsorted(pairs, (pair, pair + 1))
+        return topics[first:last]
+
+
+def _flat(lists: list[tuple[int, ...]]) -> tuple[NDArray[np.int64], NDArray[np.int64]]:
+    """Return the length of each tuple, and all their items concatenated."""
+    lengths = np.array(list(map(len, lists)), np.int64)
+    return lengths, np.array(list(chain.from_iterable(lists)), np.int64)

@@ -1,0 +1,192 @@
+"""Store the condensed recovery tables of all brokers as arrays."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from itertools import chain
+from typing import NamedTuple, overload
+
+import numpy as np
+from numpy.typing import NDArray
+
+from momlint.analysers.routed.overlay.colour_sets import compact, starts_of
+from momlint.base.records import dataclass
+from momlint.source.rows import row_place
+from momlint.topology.resolved import RecoveryRow
+
+
+@dataclass(frozen=True, slots=True)
+class RecoveryTable:
+    """The recovery routes of all brokers. Each row has a destination, a next hop and a set of colours.
+
+    With R rows, C colours and K listed ids:
+
+    ============  =========  ============================================================================
+    field         shape      meaning
+    ============  =========  ============================================================================
+    ``broker``    int32[R]   the broker that owns the route
+    ``to``        int32[R]   the destination
+    ``via``       int32[R]   the next hop
+    ``inverted``  bool[R]    the row's run lists the colours in which it does *not* apply
+    ``start``     int64[R+1] run r is ``listed[start[r]:start[r + 1]]``
+    ``listed``    int32[K]   dense colour ids, strictly ascending in each run
+    ``position``  int32[R]   where the row was read: a line of CSV, a row of Parquet (both from 1), an index of
+                             ``Topology.recovery_rows``; 0, 1, 2 … where the table was computed
+    ============  =========  ============================================================================
+
+    A row is inverted exactly when it applies in more than half of the colours: most rows apply in all colours but
+    a few, and so the arrays stay as short as the differences between colours.
+    """
+
+    colours: int
+    broker: NDArray[np.int32]
+    to: NDArray[np.int32]
+    via: NDArray[np.int32]
+    inverted: NDArray[np.bool_]
+    start: NDArray[np.int64]
+    listed: NDArray[np.int32]
+    position: NDArray[np.int32]
+
+    @property
+    def rows(self) -> int:
+        """Return the number of routes."""
+        return int(self.broker.size)
+
+    @property
+    def set_sizes(self) -> NDArray[np.int64]:
+        """Return the number of colours in which each route applies (int64[R])."""
+        lengths = np.diff(self.start)
+        return np.where(self.inverted, self.colours - lengths, lengths)
+
+    def colours_of(self, row: int) -> NDArray[np.int32]:
+        """Return the sorted colours in which the route applies (int32)."""
+        run = self.listed[self.start[row] : self.start[row + 1]]
+        if not self.inverted[row]:
+            return run
+        inside = np.ones(self.colours, bool)
+        inside[run] = False
+        return np.flatnonzero(inside).astype(np.int32)
+
+
+class FileRows(Sequence[RecoveryRow]):
+    """A lazy sequence of `RecoveryRow` objects backed by the arrays of a recovery table file."""
+
+    def __init__(self, table: RecoveryTable, document: int) -> None:
+        self.table = table
+        self.document = document
+
+    def __len__(self) -> int:
+        return self.table.rows
+
+    @overload
+    def __getitem__(self, index: int) -> RecoveryRow: ...
+    @overload
+    def __getitem__(self, index: slice) -> Sequence[RecoveryRow]: ...
+    def __getitem__(self, index: int | slice) -> RecoveryRow | Sequence[RecoveryRow]:
+        if isinstance(index, slice):
+            return [self[one] for one in range(*index.indices(len(self)))]
+        row = range(len(self))[index]
+        table = self.table
+        return RecoveryRow(
+            row_place(self.document, int(table.position[row])),
+            int(table.broker[row]),
+            int(table.to[row]),
+            int(table.via[row]),
+            tuple(table.listed[table.start[row] : table.start[row + 1]].tolist()),
+            bool(table.inverted[row]),
+        )
+
+    def first_of(self) -> dict[int, int]:
+        """Map each broker that has routes to the index of its first route."""
+        brokers, rows = np.unique(self.table.broker, return_index=True)
+        return dict(zip(brokers.tolist(), rows.tolist(), strict=True))
+
+
+class Rows(NamedTuple):
+    """A batch of routes in the `RecoveryTable` layout. `repeated` marks routes that list a colour twice."""
+
+    broker: NDArray[np.int32]
+    to: NDArray[np.int32]
+    via: NDArray[np.int32]
+    inverted: NDArray[np.bool_]
+    start: NDArray[np.int64]
+    listed: NDArray[np.int32]
+    position: NDArray[np.int32]
+    repeated: NDArray[np.bool_]
+
+
+def table_of_rows(rows: Sequence[RecoveryRow], colours: int) -> RecoveryTable:
+    """Convert recovery routes to arrays. The position of an inline route is its index in `rows`."""
+    if isinstance(rows, FileRows):
+        return rows.table
+    lengths = np.fromiter((len(row.colours) for row in rows), np.int64, len(rows))
+    listed = np.fromiter(chain.from_iterable(row.colours for row in rows), np.int32, int(lengths.sum()))
+    part = tidy(
+        colours,
+        np.array([row.location for row in rows], np.int32),
+        np.array([row.destination for row in rows], np.int32),
+        np.array([row.via for row in rows], np.int32),
+        np.array([row.inverted for row in rows], bool),
+        lengths,
+        listed,
+        np.arange(len(rows), dtype=np.int32),
+    )
+    return join([part], colours)[0]
+
+
+def tidy(
+    colours: int,
+    broker: NDArray[np.int32],
+    to: NDArray[np.int32],
+    via: NDArray[np.int32],
+    inverted: NDArray[np.bool_],
+    lengths: NDArray[np.int64],
+    listed: NDArray[np.int32],
+    position: NDArray[np.int32],
+) -> Rows:
+    """Drop routes and colours with unknown (negative) ids, then sort and compact each route's colours."""
+    keep = (broker >= 0) & (to >= 0) & (via >= 0)
+    row = np.repeat(np.arange(lengths.size), lengths)
+    named = listed >= 0
+    if not (keep.all() and named.all()):
+        # Drop a route if all the colours that it lists are unknown.
+        known = np.bincount(row[named], minlength=lengths.size)
+        keep &= (known > 0) | (lengths == 0) | inverted
+        inside = named & keep[row]
+        row, listed = (np.cumsum(keep) - 1)[row[inside]], listed[inside]
+        broker, to, via, position = (column[keep] for column in (broker, to, via, position))
+        inverted = inverted[keep]
+        lengths = np.bincount(row, minlength=broker.size)
+    repeated = np.zeros(broker.size, bool)
+    if listed.size:
+        same_row = row[1:] == row[:-1]
+        if (same_row & (listed[1:] <= listed[:-1])).any():
+            order = np.lexsort((listed, row))
+            row, listed = row[order], listed[order]
+            fresh = np.append(True, (row[1:] != row[:-1]) | (listed[1:] != listed[:-1]))
+            repeated[row[~fresh]] = True
+            row, listed = row[fresh], listed[fresh]
+            lengths = np.bincount(row, minlength=broker.size)
+    start, listed, inverted = compact(starts_of(lengths), listed, inverted, colours)
+    return Rows(broker, to, via, inverted, start, listed, position, repeated)
+
+
+def join(parts: Sequence[Rows], colours: int) -> tuple[RecoveryTable, NDArray[np.int32]]:
+    """Concatenate batches of routes. Return the table and the indices of the routes that list a colour twice."""
+    none = np.zeros(0, np.int32)
+    if not parts:
+        empty = RecoveryTable(colours, none, none, none, none.astype(bool), np.zeros(1, np.int64), none, none)
+        return empty, none
+    lengths = np.concatenate([np.diff(part.start) for part in parts])
+    table = RecoveryTable(
+        colours,
+        np.concatenate([part.broker for part in parts]),
+        np.concatenate([part.to for part in parts]),
+        np.concatenate([part.via for part in parts]),
+        np.concatenate([part.inverted for part in parts]),
+        starts_of(lengths),
+        np.concatenate([part.listed for part in parts]),
+        np.concatenate([part.position for part in parts]),
+    )
+    repeated = np.flatnonzero(np.concatenate([part.repeated for part in parts]))
+    return table, repeated.astype(np.int32)

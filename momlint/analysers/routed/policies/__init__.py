@@ -1,0 +1,29 @@
+"""Evaluate custom rules (policies) on routed topologies, with one module per check type."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+
+    from momlint.analysers.custom_rules.form import Policy
+    from momlint.analysers.routed.diagnosis.context import Context
+    from momlint.findings import Draft
+
+
+def find(policy: Policy, context: Context) -> Iterator[Draft]:
+    """Return the violations of a custom rule in the topology."""
+    match policy.check:
+        case "stays-within":
+            from momlint.analysers.routed.policies import stays_within
+
+            return stays_within.find(policy, context)
+        case "survives":
+            from momlint.analysers.routed.policies import survives
+
+            return survives.find(policy, context)
+        case "hops-within":
+            from momlint.analysers.routed.policies import hops_within
+
+            return hops_within.find(policy, context)

@@ -1,0 +1,73 @@
+"""Restrict a topology to the topics and fault-tolerance requirement of a custom rule."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from typing import TYPE_CHECKING
+
+from momlint.analysers.routed.diagnosis.context import Context
+from momlint.analysers.routed.overlay.build import build
+from momlint.analysers.routed.overlay.needs import Needs
+from momlint.analysers.routed.recovery.implied import implied_failures
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Sequence
+
+    from momlint.analysers.custom_rules.form import Policy
+    from momlint.findings import Place
+    from momlint.topology.resolved import Tolerate, Topic
+
+
+def chosen(policy: Policy, context: Context) -> Sequence[Topic] | None:
+    """Return the topics that the policy selects, or None if the policy does not apply.
+
+    The result is empty if the topology has no topics and the policy has no topic filter. All pairs are then checked.
+    """
+    topics = context.topology.topics
+    if not policy.speaks_of(topics) or not (topics or context.is_whole("topics")):
+        return None
+    return [topic for topic in topics if policy.topics.fits(topic.name, topic.tags)]
+
+
+def derived(
+    policy: Policy,
+    context: Context,
+    topics: Sequence[Topic],
+    *,
+    promise: Tolerate | None = None,
+    walks: bool = False,
+    needed: Callable[[Needs], Needs] | None = None,
+) -> Context:
+    """Return a context restricted to `topics` that shares the original context's engines and statistics.
+
+    `promise` replaces the topology's ``tolerate``. `walks` requests the routed paths under every tolerated failure.
+    `needed` filters the required pairs.
+    """
+    topology = replace(context.topology, topics=topics)
+    if promise is not None:
+        places = {**topology.section_places, "failures.tolerate": topology.place}
+        # The policy's requirement is complete even if the topology's own `tolerate` is unreadable.
+        incomplete = topology.incomplete - {"failures.tolerate"}
+        topology = replace(topology, tolerate=promise, section_places=places, incomplete=incomplete)
+    needs = Needs.of(len(topology.brokers), topics)
+    if needed is not None:
+        needs = needed(needs)
+    implied, beyond = implied_failures(topology, walks=walks)
+    overlay, entries = build(topology, needs, implied)
+    if beyond:
+        reason = f"there are {beyond:,} failures to look at, which is too many"
+        context.ask.undecided.append((subject(policy), reason))
+    return Context(topology, overlay, context.ask, entries, needs)
+
+
+def subject(policy: Policy) -> str:
+    """Describe the policy's query for an "undecided" finding."""
+    return f"whether {policy.code} ({policy.rule.id}) holds"
+
+
+def place_of(context: Context, name: str | None) -> Place:
+    """Return the source location of the named topic, or of the topology if there is no such topic."""
+    for topic in context.topology.topics if name is not None else ():
+        if topic.name == name:
+            return topic.place.key
+    return context.topology.place

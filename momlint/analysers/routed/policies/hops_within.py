@@ -1,0 +1,70 @@
+"""Check ``hops-within`` policies, which limit hop counts in every colour and tolerated failure."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator
+from dataclasses import replace
+from typing import TYPE_CHECKING
+
+import numpy as np
+
+from momlint.analysers.routed.checks import find_hop_budget_exceeded
+from momlint.analysers.routed.overlay.needs import Needs
+from momlint.analysers.routed.policies.deriving import chosen, derived, place_of
+from momlint.base.phrasing import counted
+from momlint.findings import Affected, Draft
+from momlint.topology.resolved import Topic
+
+if TYPE_CHECKING:
+    from momlint.analysers.custom_rules.form import Policy
+    from momlint.analysers.routed.diagnosis.context import Context
+
+
+def find(policy: Policy, context: Context) -> Iterator[Draft]:
+    """Yield one finding per topic over the hop limit, with its longest path. Without topics, check all pairs."""
+    topics = chosen(policy, context)
+    if topics is None:
+        return
+    topology = context.topology
+    if not topics:
+        every = tuple(range(len(topology.brokers)))
+        topics = [Topic("", topology.place, every, every)]
+    bounded = [replace(topic, max_hops=policy.at_most) for topic in topics]
+    needed = _between_sites(context) if policy.between_sites else None
+    own = derived(policy, context, bounded, walks=True, needed=needed)
+    for draft in find_hop_budget_exceeded.find(own):
+        assert draft.witness is not None
+        assert draft.affected is not None
+        name = str(draft.data["topic"])
+        source, dest = draft.witness.source, draft.witness.destination
+        of = f"topic `{name}` takes" if name else "a message takes"
+        yield replace(
+            draft,
+            code=policy.code,
+            place=place_of(own, name) if name else topology.place,
+            message=f"{of} {draft.data['takes_hops']} hops from `{source}` to `{dest}`; {policy.rule.id} allows "
+            f"{policy.at_most}",
+            label=draft.label.replace("exceeded", f"at most {counted(policy.at_most, 'hop')}", 1),
+            help=policy.rule.remedy or "shorten the path",
+            data={key: value for key, value in draft.data.items() if key != "topic" or name},
+            affected=draft.affected if name else Affected((), draft.affected.pairs),
+        )
+
+
+def _between_sites(context: Context) -> Callable[[Needs], Needs]:
+    """Return a filter that keeps only pairs in different sites. A broker without a site counts as its own site."""
+    names = {site: index for index, site in enumerate({broker.site for broker in context.topology.brokers} - {None})}
+    site = np.array(
+        [
+            names[broker.site] if broker.site is not None else len(names) + index
+            for index, broker in enumerate(context.topology.brokers)
+        ],
+        np.int64,
+    )
+
+    def of(needs: Needs) -> Needs:
+        source, dest = context.overlay.keys.split_pair(needs.pair)
+        apart = site[source] != site[dest]
+        return Needs(needs.n, needs.pair[apart], needs.topic[apart], needs.publishers, needs.subscribers)
+
+    return of

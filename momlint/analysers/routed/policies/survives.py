@@ -1,0 +1,136 @@
+"""Check ``survives`` policies, which require delivery despite a number of link, broker and group failures."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import TYPE_CHECKING
+
+import numpy as np
+
+from momlint.analysers.routed.checks import find_failure_without_colour, find_promise_broken
+from momlint.analysers.routed.overlay.ragged import among, distinct, without
+from momlint.analysers.routed.policies.deriving import chosen, derived, place_of
+from momlint.base.phrasing import counted
+from momlint.findings import Affected, Draft
+from momlint.topology.resolved import Tolerate
+
+if TYPE_CHECKING:
+    from numpy.typing import NDArray
+
+    from momlint.analysers.custom_rules.form import Policy
+    from momlint.analysers.routed.diagnosis.context import Context
+
+
+def find(policy: Policy, context: Context) -> Iterator[Draft]:
+    """Report disconnecting failures, static routes that fail, failures without a colour, and lost messages.
+
+    A topic that several failures disconnect is reported once, with the first of the smallest failures.
+    """
+    if not context.is_whole("brokers", "links", *(("groups",) if policy.groups_fail else ())):
+        return
+    topics = chosen(policy, context)
+    if topics is None:
+        return
+    promise = Tolerate(policy.links_fail, policy.brokers_fail, policy.groups_fail)
+    own = derived(policy, context, topics, promise=promise)
+    if not own.cutting.input_complete:
+        return
+    words = find_promise_broken.promised(promise)
+    yield from _cut(policy, own, promise, words)
+    for draft in find_promise_broken.static_route_failures(own, promise, beyond_promise=False):
+        yield _at_first_topic(policy, own, draft, words)
+    if own.topology.recovery_rows is not None or own.topology.recovery_file is not None:
+        for draft in find_failure_without_colour.find(own):
+            yield _at_first_topic(policy, own, draft, words)
+    yield from _lost(policy, own, promise, words)
+
+
+def _cut(policy: Policy, own: Context, promise: Tolerate, words: str) -> Iterator[Draft]:
+    """Report the tolerated failures that leave a topic without any path."""
+    cutting, overlay = own.cutting, own.overlay
+    within = frozenset(cutting.elements.within(promise))
+    alone = [(cut.element,) for cut in cutting.survey if cut.element in within]
+    together = find_promise_broken.sets_together(own, promise)
+    every = overlay.keys.pair(overlay.pair_source, overlay.pair_dest)
+    reported = np.zeros(len(every), np.bool_)
+    for failed in (*alone, *together):
+        cut = cutting.pairs(failed)
+        new = find_promise_broken.pairs_of_unreported_topics(own, every, reported) & cut
+        reported |= cut
+        if not new.any():
+            continue
+        witness, affected = cutting.shown(failed, new)
+        fail = "fails" if len(failed) == 1 else "fail together"
+        yield Draft(
+            policy.code,
+            place_of(own, affected.topics[0] if affected.topics else None),
+            f"if {cutting.words(failed)} {fail}, no path leads from `{witness.source}` to `{witness.destination}`",
+            label=f"must survive the failure of {words}",
+            help=policy.rule.remedy or "add a redundant path, or relax the rule",
+            data={"promised": words, "elements": witness.cut},
+            witness=witness,
+            affected=affected,
+            related=cutting.declared(failed),
+        )
+
+
+def _at_first_topic(policy: Policy, own: Context, draft: Draft, words: str) -> Draft:
+    """Convert a built-in finding to a finding of this policy, located at the first affected topic."""
+    topics = draft.affected.topics if draft.affected is not None else ()
+    first = topics[0] if topics else (own.topology.topics[0].name if own.topology.topics else None)
+    return Draft(
+        policy.code,
+        place_of(own, first),
+        draft.message,
+        label=f"must survive the failure of {words}",
+        help=policy.rule.remedy or draft.help,
+        data=draft.data,
+        witness=draft.witness,
+        affected=draft.affected,
+        related=draft.related,
+    )
+
+
+def _lost(policy: Policy, own: Context, promise: Tolerate, words: str) -> Iterator[Draft]:
+    """Report messages lost to faulty routes under a tolerated failure, or to missing links in normal operation."""
+    keys = own.overlay.keys
+    covered = _covered(own, promise)
+    missing = own.cut_without_failure
+    lost = distinct(np.concatenate((without(own.broken, own.cut), missing)))
+    lost = lost[covered[keys.colour_of(lost)]]
+    if not lost.size:
+        return
+    witness, _ = own.walk_of(lost)
+    affected: Affected = own.affected(lost)
+    colour, dest, source = keys.split(lost)
+    first = lost[np.lexsort((dest, source, colour))[0]]
+    if among(np.array([first]), missing)[0]:
+        own.confirm_cut(int(first))
+        message = f"no path leads from `{witness.source}` to `{witness.destination}`, even without failures"
+    else:
+        witness, _ = own.witness(lost)
+        when = own.when(int(colour.min()))
+        message = f"a message from `{witness.source}` to `{witness.destination}` does not arrive {when}"
+    yield Draft(
+        policy.code,
+        place_of(own, affected.topics[0] if affected.topics else None),
+        message,
+        label=f"must survive the failure of {words}",
+        help=policy.rule.remedy or f"see the other findings for the {counted(affected.pairs, 'affected pair')}",
+        data={"promised": words},
+        witness=witness,
+        affected=affected,
+        related=own.colour_defined(witness),
+    )
+
+
+def _covered(own: Context, promise: Tolerate) -> NDArray[np.bool_]:
+    """Return a mask (bool[C]) of the colours that the requirement covers, including normal operation."""
+    elements, overlay = own.cutting.elements, own.overlay
+    return np.array(
+        [
+            elements.promises(promise, np.flatnonzero(links).tolist(), np.flatnonzero(brokers).tolist())
+            for links, brokers in zip(overlay.failed_link, overlay.failed_broker, strict=True)
+        ],
+        np.bool_,
+    )

@@ -1,0 +1,254 @@
+"""Dispatch queries to the graph and SMT engines, and cross-check their answers."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Callable, Sequence
+from dataclasses import field
+from functools import partial
+from typing import TYPE_CHECKING, Any, NamedTuple, Protocol, TypeVar
+
+from momlint.analysers.interface import EngineChoice
+from momlint.analysers.routed.questions.failures import Smallest, Survey
+from momlint.analysers.routed.questions.question import Proved, Question, Undecided, Verdict
+from momlint.analysers.routed.requests import (
+    Answer,
+    Decide,
+    Decider,
+    Request,
+    SmallestOf,
+    Specification,
+    SurveyOf,
+    joined,
+)
+from momlint.base.clock import limited
+from momlint.base.records import dataclass
+
+if TYPE_CHECKING:
+    from momlint.analysers.routed.graph import GraphEngine
+    from momlint.analysers.routed.overlay.elements import Elements
+    from momlint.analysers.routed.overlay.form import Overlay
+    from momlint.analysers.routed.overlay.moves import Moves
+    from momlint.analysers.routed.questions.spread import Distributor
+    from momlint.analysers.routed.smt import SmtEngine
+    from momlint.analysers.routed.smv import SmvEngine
+    from momlint.analysers.routed.specs import Names, SpecResult
+    from momlint.topology.resolved import Spec
+
+T = TypeVar("T")
+
+#: ``auto`` cross-checks a query if the SMT engine is expected to take less than this many seconds.
+BOTH_BELOW_SECONDS = 0.25
+
+#: The default time limit per query, in seconds.
+QUESTION_SECONDS = 60.0
+
+#: Solvers give better messages when their own timeouts expire, so our fallback timeout is longer by this factor.
+_GRACE = 1.5
+
+#: ``auto`` silently abandons a cross-check after this many counterexamples to one query.
+CROSS_CHECK_COUNTEREXAMPLES = 500
+
+
+@dataclass(frozen=True, slots=True)
+class Disagreement:
+    """Conflicting answers from two engines to one query. This is a momlint bug, reported as MOM902."""
+
+    subject: str
+    details: str
+
+
+class Named(Protocol):
+    """An engine with a name that appears in the report."""
+
+    @property
+    def name(self) -> str: ...
+
+
+@dataclass(frozen=True, slots=True)
+class Ctl:
+    """The engine that checks temporal specifications (`momlint.analysers.routed.specs`)."""
+
+    name: str = "ctl"
+
+
+class _PendingCheck(NamedTuple):
+    """An answer queued for cross-checking, with its time limit in seconds."""
+
+    request: Request[Any]
+    found: Any
+    seconds: float
+
+
+@dataclass(slots=True)
+class QueryRunner:
+    """Runs queries and records the engines used, the undecided queries and any disagreements.
+
+    `engine`: ``graph`` or ``smt`` runs only that engine. ``auto`` runs the graph engine and cross-checks cheap queries
+    with SMT. ``nusmv`` uses NuSMV for delivery queries and the graph engine for the rest. Specifications always use the
+    CTL engine.
+
+    `timeout`: seconds per query; all engines together take at most twice as long. None selects `QUESTION_SECONDS` and
+    the engines' default resource limits. `nusmv`: the executable, or None to search for it. `solver`: the SMT solver.
+    `spread`: distributes graph and SMT queries to workers; None runs them locally.
+    """
+
+    engine: EngineChoice = "auto"
+    timeout: float | None = None
+    nusmv: str | None = None
+    solver: str = "z3"
+    engines_used: set[str] = field(default_factory=set)
+    questions: int = 0
+    decided_twice: int = 0
+    specifications: int = 0
+    false_specifications: int = 0
+    undecided: list[tuple[str, str]] = field(default_factory=list)
+    disagreements: list[Disagreement] = field(default_factory=list)
+    spread: Distributor | None = None
+    _waiting: list[_PendingCheck] = field(default_factory=list)
+    _graph_gave_up: bool = False
+
+    def __call__(self, overlay: Overlay, question: Question, subject: str) -> Verdict:
+        """Decide a delivery or connectivity query. `subject` describes the query in reports."""
+        return self.decide(Decide(overlay, question, subject))
+
+    def survey(self, overlay: Overlay, elements: Elements, asked: Sequence[int], subject: str) -> Survey:
+        """Return the single points of failure among the given links, brokers and groups; empty if undecided."""
+        if not asked or not len(overlay.pair_source):
+            return ()
+        return self.decide(SurveyOf(overlay, elements, asked, subject))
+
+    def smallest(self, request: SmallestOf, passed: float = 0.0) -> Smallest | None:
+        """Return the smallest tolerated failure that disconnects a pair, or None if none exists or it is undecided.
+
+        With ``auto``, the SMT engine takes over searches that are too large for the graph engine. `passed` is the
+        number of seconds that earlier searches for this query have used.
+        """
+        found = self.decide(request, passed)
+        return found if isinstance(found, Smallest) else None
+
+    def specification(
+        self, overlay: Overlay, names: Names, spec: Spec, subject: str, moves: Moves | None = None
+    ) -> SpecResult:
+        """Check a temporal specification. Pass `moves` to reuse the transition function across specifications."""
+        from momlint.analysers.routed.specs import SpecError, SpecFalse, SpecUndecided
+
+        found = self.decide(Specification(overlay, names, spec, moves, self.timeout or QUESTION_SECONDS, subject))
+        if not isinstance(found, SpecError | SpecUndecided):
+            self.specifications += 1
+            self.false_specifications += isinstance(found, SpecFalse)
+        return found
+
+    def decide(self, request: Request[Answer], passed: float = 0.0) -> Answer:
+        """Choose an engine, run the request locally or on workers, and record the outcome.
+
+        With ``auto``, a complete answer from the graph engine is queued for `settle` if the SMT cross-check is cheap.
+        `passed` is the number of seconds already used.
+        """
+        limit, began = self.timeout or QUESTION_SECONDS, time.monotonic()
+        seconds = max(limit - passed, 0)
+        # If the graph engine gave up once, it will give up on the remaining pairs too, so go straight to SMT.
+        to_smt = self._graph_gave_up and request.falls_to_smt
+        engine = self._smt(seconds, cross_check=False) if to_smt else self._engine(request.decider(self.engine))
+        parts = None if self.spread is None else request.spread_over(self.spread, engine.name, self.timeout)
+        found: Answer | Undecided = (
+            in_time(engine.name, seconds, partial(request.decided_by, engine), limit) if parts is None else parts.answer
+        )
+        if not isinstance(found, Undecided) and not request.is_decidable(found):
+            return found
+        self.questions += 1
+        self.engines_used.add(engine.name)
+        if parts is not None and parts.undecided:
+            self.undecided += [(request.subject, reason) for reason in parts.undecided]
+            return found if not isinstance(found, Undecided) else request.unanswered(found)
+        if self.engine == "auto" and engine.name == "graph":
+            passed = time.monotonic() - began
+            left = max(seconds - passed, seconds / 2)
+            if not isinstance(found, Undecided):
+                if request.cross_check_seconds(found) < BOTH_BELOW_SECONDS:
+                    self._waiting.append(_PendingCheck(request, found, left))
+            elif request.falls_to_smt and passed < seconds:
+                self._graph_gave_up = True
+                engine = self._smt(left, cross_check=False)
+                self.engines_used.add(engine.name)
+                found = in_time(engine.name, left, partial(request.decided_by, engine))
+        if isinstance(found, Undecided):
+            self.undecided.append((request.subject, found.reason))
+            return request.unanswered(found)
+        return found
+
+    def settle(self) -> None:
+        """Run the queued cross-checks. The original answer stands if the SMT engine gives up.
+
+        Delivery queries about disjoint pairs are merged, because solver start-up dominates small queries. Delivery
+        implies connectivity, so the connectivity query is skipped when both engines prove delivery.
+        """
+        waiting, self._waiting = self._waiting, []
+        joint, rest = joined([one.request for one in waiting])
+        of = {id(one.request): one for one in waiting}
+        arriving: list[Decide] = []
+        for whole, parts in joint:
+            found = whole.of_parts([of[id(part)].found for part in parts])
+            second = self._cross_check(whole, found, min(of[id(part)].seconds for part in parts))
+            if isinstance(second, Undecided) or whole.difference(found, second) is not None:
+                # Rerun the merged queries separately to find the one at fault.
+                rest = [*parts, *rest]
+                continue
+            self.decided_twice += len(parts)
+            if isinstance(second, Proved):
+                arriving.append(whole)
+        for request in rest:
+            _, found, seconds = of[id(request)]
+            follows = any(request.follows_from(whole) for whole in arriving)
+            second = Proved() if follows else self._cross_check(request, found, seconds)
+            if isinstance(second, Undecided):
+                continue
+            self.decided_twice += 1
+            difference = request.difference(found, second)
+            if difference is not None:
+                self.disagreements.append(Disagreement(request.subject, difference))
+
+    def _cross_check(self, request: Request[Answer], found: Answer, seconds: float) -> Answer | Undecided:
+        engine = self._smt(seconds)
+        self.engines_used.add(engine.name)
+        return in_time(engine.name, seconds, lambda: request.decided_by(engine, found))
+
+    def _engine(self, decider: Decider) -> Named:
+        if decider == "graph":
+            return self._graph()
+        if decider == "smt":
+            return self._smt(self.timeout or QUESTION_SECONDS)
+        return Ctl() if decider == "ctl" else self._smv()
+
+    def _graph(self) -> GraphEngine:
+        from momlint.analysers.routed.graph import GraphEngine
+
+        return GraphEngine()
+
+    def _smv(self) -> SmvEngine:
+        from momlint.analysers.routed.smv import SmvEngine
+
+        return SmvEngine(self.nusmv, self.timeout or QUESTION_SECONDS)
+
+    def _smt(self, seconds: float, *, cross_check: bool = True) -> SmtEngine:
+        from momlint.analysers.routed.smt import SmtEngine
+        from momlint.analysers.routed.smt.engine import DEFAULT_RLIMIT, rlimit_of
+
+        # The number of faults is unknown in advance, so cap the counterexamples to keep a cross-check cheap.
+        traps = CROSS_CHECK_COUNTEREXAMPLES if self.engine == "auto" and cross_check else None
+        return SmtEngine(
+            timeout=seconds,
+            # The default resource limit gives the same result on all but very slow machines.
+            rlimit=DEFAULT_RLIMIT if self.timeout is None else rlimit_of(self.timeout),
+            traps=traps,
+            solver=self.solver,
+        )
+
+
+def in_time(engine: str, seconds: float, ask: Callable[[], T | Undecided], limit: float | None = None) -> T | Undecided:
+    """Call `ask` with a time limit, and return its result or `Undecided`.
+
+    `limit` is the time allowed for the whole query, of which `seconds` remain. `ask` is skipped if no time remains.
+    """
+    found = limited(seconds if engine == "graph" else _GRACE * seconds, ask) if seconds else None
+    return Undecided(f"{engine} found no answer within {limit or seconds:g} s") if found is None else found

@@ -1,0 +1,86 @@
+"""Add the rows of ``recovery: {file: …}`` to a loaded topology."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import TYPE_CHECKING
+
+from momlint.analysers.routed.overlay.super_tables import FileRows
+from momlint.analysers.routed.recovery.parquet import Fetched, PieceReader
+from momlint.analysers.routed.recovery.read import Recovery, read_fetched, read_recovery
+from momlint.base.access import read_regular
+from momlint.findings import Draft, Problem
+from momlint.source import Source
+from momlint.source.decoding import decode
+from momlint.source.rows import RowsDocument
+from momlint.topology.files import is_address
+
+if TYPE_CHECKING:
+    from momlint.topology import LoadedTopology
+
+#: Findings in a file with more bytes than this have no source snippet.
+_MAX_SHOWN = 1 << 25
+
+
+def attach_recovery(
+    loaded: LoadedTopology, fetched: Mapping[str, Fetched] | None = None, read_pieces: PieceReader | None = None
+) -> Recovery | None:
+    """Read the file that the topology's ``recovery`` names, if any, and update `loaded` in place.
+
+    `fetched` maps remote addresses to the data that Spark read. `read_pieces` can read local Parquet in parallel.
+
+    ``topology.recovery_rows`` becomes `FileRows`, which is empty if the file is unreadable. The file is added to
+    ``loaded.sources`` and ``loaded.documents``, and its problems to ``loaded.problems``. ``topology.incomplete``
+    records whether anything was dropped.
+    """
+    topology = loaded.topology
+    if topology is None or topology.recovery_file is None or topology.recovery_rows is not None:
+        return None
+    path = topology.recovery_file
+    if not topology.colours_declared:
+        place = topology.section_places["failures.recovery"]
+        message = "`recovery` names colours, but the topology declares none"
+        help_ = "list each colour and its failures under `failures.colours`; `momlint plan` prints them"
+        loaded.problems.append(loaded.problem(Draft("MOM102", place, message, help_)))
+        topology.incomplete |= {"failures.recovery"}
+        return None
+    brokers, colours = [one.id for one in topology.brokers], [one.name for one in topology.colours]
+    if is_address(path):
+        found = read_fetched(path, (fetched or {}).get(path), brokers, colours)
+    else:
+        found = read_recovery(path, brokers, colours, read_pieces, loaded.access)
+    # Never show the content of a file that access rules deny.
+    source = (
+        _source(path, found, loaded.access.content_instead(path))
+        if found.readable
+        else Source(path, decode(b"")[0], [], [], [], 0)
+    )
+    document = RowsDocument(source.lines)
+    number = len(loaded.documents)
+    loaded.sources.append(source)
+    loaded.documents.append((source, document))
+    topology.recovery_rows = FileRows(found.table, number)
+    if not found.complete:
+        topology.incomplete |= {"failures.recovery"}
+    for problem in found.problems:
+        message = problem.message
+        if problem.places > 1:
+            message += f" (in {problem.places} {found.unit}s)"
+        if problem.position is None:
+            place = topology.section_places["failures.recovery.file"]
+            loaded.problems.append(loaded.problem(Draft(problem.code, place, message, problem.help)))
+        else:
+            span = document.locate((problem.position,)).span
+            loaded.problems.append(Problem(problem.code, span, message, problem.help, file=path))
+    return found
+
+
+def _source(path: str, found: Recovery, instead: bytes | None) -> Source:
+    data = b"" if instead is None else instead
+    if found.unit == "line" and instead is None:
+        try:
+            data = read_regular(path, _MAX_SHOWN)
+        except (OSError, ValueError):
+            data = b""  # the file is too large, or `read_recovery` has reported the error
+    text, _, _ = decode(data)
+    return Source(path, text, [], [], [], 0)

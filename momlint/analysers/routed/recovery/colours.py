@@ -1,0 +1,139 @@
+"""List, order and name the colours for the failures that a topology must tolerate.
+
+Each colour represents exactly one combination of failures. Colours are numbered without gaps.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from itertools import combinations, count, product
+from math import comb
+from typing import NamedTuple, TypeAlias
+
+from momlint.analysers.routed.overlay.elements import Elements
+from momlint.base.errors import UsageError
+from momlint.base.records import dataclass
+from momlint.findings import Place
+from momlint.topology.resolved import Tolerate, Topology
+
+#: The maximum number of planned colours. Their number grows exponentially with the tolerated failures.
+MAX_COLOURS = 65_536
+
+
+class Failure(NamedTuple):
+    """The indices of the failed links and the failed brokers, each ascending."""
+
+    links: tuple[int, ...] = ()
+    brokers: tuple[int, ...] = ()
+
+
+@dataclass(frozen=True, slots=True)
+class PlannedColour:
+    """A colour in a plan. `place` is the location of its declaration, or None if the planner added it."""
+
+    name: str
+    failure: Failure
+    place: Place | None = None
+
+
+#: A shared-risk group: its links and its brokers.
+GroupMembers: TypeAlias = "tuple[tuple[int, ...], tuple[int, ...]]"
+
+
+def count_tolerated(links: int, brokers: int, tolerate: Tolerate, groups: int = 0) -> int:
+    """Count the colours that `tolerate` requires, including the colour without failures.
+
+    Single link failures need ``links + 1`` colours. With groups the result is an upper bound, because combinations that
+    fail the same links and brokers share a colour.
+    """
+    ways = 1
+    for number, most in ((links, tolerate.links), (brokers, tolerate.brokers), (groups, tolerate.groups)):
+        ways *= sum(comb(number, size) for size in range(min(most, number) + 1))
+    return ways
+
+
+def tolerated(links: int, brokers: int, tolerate: Tolerate, groups: Sequence[GroupMembers] = ()) -> Iterator[Failure]:
+    """Yield each failure that `tolerate` covers once, in colour order.
+
+    The no-failure state comes first, then single links, single brokers and single groups. Combinations follow by size.
+    Within one size, those with more links come first, then those with more brokers, in the order of
+    ``itertools.combinations``. A broker together with one of its own links also counts as a combination.
+    """
+    elements = Elements(links, brokers, tuple(groups))
+    seen: set[Failure] = set()
+    for size in range(elements.largest(tolerate) + 1):
+        for split in elements.splits(tolerate, size):
+            for chosen, failed, some in product(
+                combinations(range(links), split[0]),
+                combinations(range(brokers), split[1]),
+                combinations(groups, split[2]),
+            ):
+                if not tolerate.groups:
+                    yield Failure(chosen, failed)
+                    continue
+                failure = Failure(
+                    tuple(sorted({*chosen, *(link for group in some for link in group[0])})),
+                    tuple(sorted({*failed, *(broker for group in some for broker in group[1])})),
+                )
+                if failure not in seen:
+                    seen.add(failure)
+                    yield failure
+
+
+def groups_of(topology: Topology) -> list[GroupMembers]:
+    """Return the members of each shared-risk group."""
+    return [(tuple(group.links), tuple(group.brokers)) for group in topology.groups]
+
+
+def planned_colours(topology: Topology, most: int = MAX_COLOURS, *, named: bool = False) -> list[PlannedColour]:
+    """Return the declared colours, followed by a new colour for each tolerated failure that has none.
+
+    New colours take the smallest free positive integers as names. With `named`, they are named after the failure:
+    ``none``, ``1--2``, ``1--2+4``. The no-failure state always has a colour. Raise `UsageError` if the topology has
+    neither colours nor ``tolerate``, or needs more than `most` colours.
+    """
+    colours = [
+        PlannedColour(colour.name, Failure(tuple(colour.failed_links), tuple(colour.failed_brokers)), colour.place)
+        for colour in (topology.colours if topology.colours_declared else ())
+    ]
+    tolerate = topology.tolerate
+    if tolerate is None:
+        if not colours:
+            raise UsageError(
+                "there is nothing to plan for: the topology has no colours and no `tolerate`; "
+                "add, for example, `failures: {tolerate: single-link}`"
+            )
+        tolerate = Tolerate()
+    links, brokers = len(topology.links), len(topology.brokers)
+    groups = groups_of(topology)
+    asked = count_tolerated(links, brokers, tolerate, len(groups))
+    if asked > most:
+        these = f" and {tolerate.groups} groups" if tolerate.groups else ""
+        of_groups = f" and {len(groups)}" if tolerate.groups else ""
+        raise UsageError(
+            f"`tolerate` of {tolerate.links} links and {tolerate.brokers} brokers{these} at once, out of {links} and "
+            f"{brokers}{of_groups}, needs {asked:,} colours, but momlint plans at most {most:,}; tolerate fewer "
+            "failures at once, or list the combinations that matter under `failures.colours`"
+        )
+    known = {colour.failure for colour in colours}
+    taken = {colour.name for colour in colours}
+    numbers = _free_names(frozenset(taken))
+    for failure in tolerated(links, brokers, tolerate, groups):
+        if failure not in known:
+            name = _name_of(topology, failure, taken) if named else next(numbers)
+            taken.add(name)
+            colours.append(PlannedColour(name, failure))
+    return colours
+
+
+def _name_of(topology: Topology, failure: Failure, taken: set[str]) -> str:
+    """Name a colour after its failed links and brokers. Append a number if the name is taken."""
+    parts = [topology.links[link].id for link in failure.links] + [topology.brokers[one].id for one in failure.brokers]
+    name = "+".join(parts) or "none"
+    if name not in taken:
+        return name
+    return next(other for other in (f"{name} ({number})" for number in count(2)) if other not in taken)
+
+
+def _free_names(taken: frozenset[str]) -> Iterator[str]:
+    return (name for name in map(str, count(1)) if name not in taken)

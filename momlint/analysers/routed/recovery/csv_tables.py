@@ -1,0 +1,179 @@
+"""Read recovery tables from CSV, including files that a spreadsheet has saved.
+
+The reader accepts UTF-8, and UTF-16 with a byte order mark. It detects the delimiter and ignores the case of column
+names. It skips empty rows, and title lines above the header.
+"""
+
+from __future__ import annotations
+
+import codecs
+import csv
+import gc
+import io
+import os
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from itertools import chain, islice
+from typing import BinaryIO
+
+import numpy as np
+from numpy.typing import NDArray
+
+from momlint.analysers.routed.overlay.super_tables import Rows, tidy
+from momlint.analysers.routed.recovery.parts import (
+    COLUMNS,
+    EXCEPT,
+    Names,
+    Unreadable,
+    both_given,
+    check_columns,
+)
+from momlint.analysers.routed.recovery.quoting import cell_name, split_names
+from momlint.base.access import Access, open_regular, too_large
+
+#: The header must be within this many lines of the top.
+_HEADER_LINES = 20
+_DELIMITERS = ",;\t|"
+#: The maximum number of CSV rows, and of characters, in one batch.
+_CSV_ROWS = 1 << 16
+_CSV_TEXT = 1 << 23
+
+
+def read_csv(path: str, names: Names, access: Access) -> Iterator[Rows]:
+    """Yield the rows of a CSV file in batches. Raise `Unreadable` or `OSError` if reading cannot continue."""
+    instead = access.content_instead(path)
+
+    limit = csv.field_size_limit(2**31 - 1)
+    collecting = gc.isenabled()
+    gc.disable()  # the reader creates many small lists and no reference cycles
+    try:
+        with (
+            open_regular(path) if instead is None else io.BytesIO(instead) as data,
+            io.TextIOWrapper(data, encoding=_encoding(data), newline="") as stream,
+        ):
+            if (os.fstat(data.fileno()).st_size if instead is None else len(instead)) > access.most:
+                raise too_large(access.most)
+            yield from _csv_parts(stream, names)
+    except UnicodeDecodeError as error:
+        raise Unreadable(f"`{path}` is not UTF-8", "save it as UTF-8") from error
+    finally:
+        csv.field_size_limit(limit)
+        if collecting:
+            gc.enable()
+
+
+def column_names(header: Iterable[str]) -> list[str]:
+    """Normalise header cells. A known column may have any case, unless its lower-case name is also present."""
+    cells = [cell.strip() for cell in header]
+    missing = {*COLUMNS, EXCEPT}.difference(cells)
+    return [cell.lower() if cell.lower() in missing else cell for cell in cells]
+
+
+def find_header(lines: Sequence[str]) -> tuple[int, str]:
+    """Return the index of the header line, and the delimiter. Default to the first line.
+
+    A line above the header may have only one filled cell, so that a data row is never skipped.
+    """
+    for delimiter in _DELIMITERS:
+        for index, line in enumerate(lines[:_HEADER_LINES]):
+            cells = [cell for cell in column_names(next(csv.reader([line], delimiter=delimiter))) if cell]
+            if len(cells) > 1:
+                if "broker" in cells:
+                    return index, delimiter
+                break
+    return 0, next((mark for mark in _DELIMITERS if lines and mark in lines[0]), ",")
+
+
+def _encoding(data: BinaryIO) -> str:
+    start = data.read(2)
+    data.seek(0)
+    return "utf-16" if start in (codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE) else "utf-8-sig"
+
+
+def _csv_parts(stream: Iterable[str], names: Names) -> Iterator[Rows]:
+    lines = iter(stream)
+    top = list(islice(lines, _HEADER_LINES))
+    skipped, delimiter = find_header(top)
+    reader = csv.reader(chain(top[skipped:], lines), delimiter=delimiter, strict=True)
+    batch: list[tuple[int, list[str]]] = []
+    held = 0
+    stopped: Unreadable | None = None
+    at: dict[str, int] = {}
+    try:
+        columns = column_names(next(reader, []))
+        check_columns(columns, skipped + 1)
+        at = {name: columns.index(name) for name in (*COLUMNS, EXCEPT) if name in columns}
+        before = skipped + reader.line_num
+        for record in reader:
+            line, before = before + 1, skipped + reader.line_num
+            if not any(map(str.strip, record)):
+                continue
+            if len(record) != len(columns):
+                stopped = Unreadable(
+                    f"this line has {len(record)} fields, but the header has {len(columns)}",
+                    "put double quotes around any field that contains a comma",
+                    line,
+                )
+                break
+            batch.append((line, record))
+            held += sum(map(len, record))
+            if len(batch) == _CSV_ROWS or held >= _CSV_TEXT:
+                yield _csv_part(batch, at, names)
+                batch, held = [], 0
+    except csv.Error as error:
+        stopped = Unreadable(f"this is not CSV: {error}", "", skipped + reader.line_num)
+    if batch:
+        yield _csv_part(batch, at, names)
+    if stopped is not None:
+        raise stopped
+
+
+def _csv_part(batch: Sequence[tuple[int, list[str]]], at: Mapping[str, int], names: Names) -> Rows:
+    lines = [line for line, _ in batch]
+    columns = list(zip(*(record for _, record in batch), strict=True))
+
+    # A broker may be quoted like a colour. An exact name wins over a quoted one.
+    brokers = {**{cell_name(name): index for name, index in names.broker_ids.items()}, **names.broker_ids}
+
+    def ids(column: str) -> NDArray[np.int32]:
+        texts, known = columns[at[column]], brokers
+        found = [known.get(text, -1) for text in texts]
+        if -1 in found:
+            for index, text in enumerate(texts):
+                if found[index] < 0:
+                    name = text.strip()
+                    found[index] = known.get(name, -1)
+                    if found[index] < 0:
+                        names.miss("broker" if name else "field", name or column, lines[index])
+        return np.array(found, np.int32)
+
+    cells = columns[at["colours"]] if "colours" in at else ("",) * len(batch)
+    inverted = np.zeros(len(batch), bool)
+    if EXCEPT in at:
+        left_out = columns[at[EXCEPT]]
+        blank = [not cell.strip() for cell in cells]
+        for index, cell in enumerate(left_out):
+            if cell and not blank[index] and cell.strip():
+                names.problems.append(both_given(lines[index]))
+                names.complete = False
+        cells = tuple(left_out[index] if empty else cells[index] for index, empty in enumerate(blank))
+        inverted[:] = blank
+    sets = [split_names(cell) for cell in cells]
+    lengths = np.fromiter(map(len, sets), np.int64, len(sets))
+    known = names.colour_ids
+    listed = np.array([known.get(name, -1) for found in sets for name in found], np.int32)
+    bad = np.flatnonzero(listed < 0)
+    if bad.size:
+        flat = [name for found in sets for name in found]
+        row = np.repeat(np.arange(len(sets)), lengths)
+        for index in bad.tolist():
+            names.miss("colour", flat[index], lines[int(row[index])])
+    return tidy(
+        len(names.colours),
+        ids("broker"),
+        ids("to"),
+        ids("via"),
+        inverted,
+        lengths,
+        listed,
+        np.array(lines, np.int32),
+    )

@@ -1,0 +1,88 @@
+"""List the states that are checked although they have no colour: normal operation and tolerated failures.
+
+A failure must get the same verdict whether a colour declares it or ``tolerate`` covers it. Without recovery tables,
+tolerated failures are therefore checked as unnamed colours.
+"""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, NamedTuple
+
+from momlint.analysers.routed.recovery.colours import Failure, count_tolerated, groups_of, tolerated
+
+if TYPE_CHECKING:
+    from momlint.topology.resolved import Topology
+
+#: The maximum number of tolerated failures to check individually.
+MAX_IMPLIED = 20_000
+
+
+class Implied(NamedTuple):
+    """The failure scenarios that are checked without a declared colour, starting with normal operation.
+
+    `beyond` is their number if it exceeds the limit.
+    """
+
+    failures: tuple[Failure, ...] = ()
+    beyond: int = 0
+
+
+def implied_failures(topology: Topology, most: int = MAX_IMPLIED, *, walks: bool = False) -> Implied:
+    """Return the failures to check in addition to the declared colours. Set `walks` if the message paths matter.
+
+    A topology with recovery tables has none; MOM402 reports its missing colours. Separate checks find disconnected
+    pairs and broken static routes. Tolerated failures are listed only if something else can go wrong:
+
+    * A topic has a budget, static routes override computed next hops, or clients fail over.
+    * Static routes are withdrawn while the other next hops stay fixed.
+    * Next hops stay fixed, a topic has a latency budget, and traffic can move to a slower parallel link.
+    """
+    if topology.recovery_rows is not None or topology.recovery_file is not None:
+        return Implied()
+    declared = {
+        Failure(tuple(colour.failed_links), tuple(colour.failed_brokers))
+        for colour in topology.colours
+        if not colour.incomplete
+    }
+    intact = (Failure(),) if topology.colours_declared and Failure() not in declared else ()
+    promise = topology.tolerate
+    if promise is None or not topology.incomplete.isdisjoint(("brokers", "links", "groups", "failures.tolerate")):
+        return Implied(intact)
+    moves = bool(topology.takeover)
+    timed = any(topic.max_latency_ms is not None for topic in topology.topics)
+    static = topology.protocol == "shortest-path" and bool(topology.table_rows)
+    links, brokers = list(range(len(topology.links))), len(topology.brokers)
+    slower: frozenset[int] = frozenset()
+    if topology.heals:
+        every = walks or moves or timed or static or any(topic.max_hops is not None for topic in topology.topics)
+    else:
+        every = static and topology.withdraws_rows
+        slower = _with_a_slower_twin(topology) if timed else frozenset()
+    if not (every or moves or slower):
+        return Implied(intact)
+    groups = groups_of(topology)
+    if not (every or moves or promise.groups):
+        # Other simultaneous failures cannot slow down a message that still arrives.
+        links, brokers = sorted(slower), 0
+    number = count_tolerated(len(links), brokers, promise, len(groups))
+    if number > most:
+        return Implied(intact, number)
+    found = []
+    for chosen in tolerated(len(links), brokers, promise, groups):
+        failure = Failure(tuple(links[link] for link in chosen.links), chosen.brokers)
+        if not any(failure) or failure in declared:
+            continue
+        if every or (moves and failure.brokers) or not slower.isdisjoint(failure.links):
+            found.append(failure)
+    return Implied((*intact, *found))
+
+
+def _with_a_slower_twin(topology: Topology) -> frozenset[int]:
+    """Return the links that have a parallel link with a different latency."""
+    hops: dict[tuple[int, int], dict[int, float]] = {}
+    for index, link in enumerate(topology.links):
+        back = link.latency_ms if link.latency_ms_back is None else link.latency_ms_back
+        hops.setdefault((link.tail, link.head), {})[index] = link.latency_ms
+        if not link.one_way:
+            hops.setdefault((link.head, link.tail), {})[index] = back
+    return frozenset(index for links in hops.values() if len(set(links.values())) > 1 for index in links)

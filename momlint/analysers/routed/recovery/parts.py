@@ -1,0 +1,125 @@
+"""Provide name resolution, column checks and problem records for the CSV and Parquet readers."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from dataclasses import field
+
+from momlint.base.access import Refused
+from momlint.base.records import dataclass
+from momlint.topology.nearest import did_you_mean
+
+#: The required columns.
+COLUMNS = ("broker", "to", "via", "colours")
+#: The optional column that lists the colours in which a row does not apply.
+EXCEPT = "except"
+
+#: The maximum number of spelling suggestions, which are slow to compute.
+_MAX_HINTS = 20
+
+
+@dataclass(frozen=True, slots=True)
+class RecoveryProblem:
+    """A problem in a recovery table file.
+
+    `position` is the first affected CSV line or Parquet row (1-based), or None for the whole file. `places` counts the
+    affected lines or rows.
+    """
+
+    code: str
+    message: str
+    help: str = ""
+    position: int | None = None
+    places: int = 1
+
+
+class Unreadable(Exception):
+    """The rest of the file cannot be read."""
+
+    def __init__(self, message: str, help_: str = "", position: int | None = None) -> None:
+        super().__init__(message)
+        self.message, self.help, self.position = message, help_, position
+
+
+def problem_of(error: Unreadable | OSError | ValueError, path: str) -> RecoveryProblem:
+    """Convert an error from reading `path` to a problem."""
+    if isinstance(error, Unreadable):
+        return RecoveryProblem("MOM102", error.message, error.help, error.position)
+    if isinstance(error, Refused):
+        return RecoveryProblem("MOM102", f"`{path}` cannot be read: {error.strerror}", error.help)
+    if not isinstance(error, OSError):
+        return RecoveryProblem("MOM102", f"`{path}` is not a path", "the path is relative to the file that names it")
+    return RecoveryProblem(
+        "MOM102",
+        f"`{path}` cannot be read: {(error.strerror or str(error) or type(error).__name__).lower()}",
+        "the path is relative to the file that names it",
+    )
+
+
+@dataclass(slots=True)
+class Names:
+    """Maps broker and colour names to indices, and collects unknown names."""
+
+    brokers: Sequence[str]
+    colours: Sequence[str]
+    problems: list[RecoveryProblem] = field(default_factory=list)
+    complete: bool = True
+    #: (kind, name) → the first position and the number of occurrences.
+    unknown: dict[tuple[str, str], list[int]] = field(default_factory=dict)
+    broker_ids: Mapping[str, int] = field(init=False)
+    colour_ids: Mapping[str, int] = field(init=False)
+
+    def __post_init__(self) -> None:
+        self.broker_ids = {name: index for index, name in enumerate(self.brokers)}
+        self.colour_ids = {name: index for index, name in enumerate(self.colours)}
+
+    def miss(self, what: str, name: str, position: int, times: int = 1) -> None:
+        """Record an unknown broker or colour, or an empty cell if `what` is ``field``."""
+        self.complete = False
+        seen = self.unknown.setdefault((what, name), [position, 0])
+        seen[1] += times
+
+    def found(self, unit: str) -> list[RecoveryProblem]:
+        """Return all problems, sorted by position."""
+        hints = 0
+        for (what, name), (position, places) in self.unknown.items():
+            hint = ""
+            if what in ("broker", "colour") and hints < _MAX_HINTS:
+                hint = did_you_mean(name, self.broker_ids if what == "broker" else self.colour_ids)
+                hints += 1
+            if what == "broker":
+                code, message, help_ = "MOM104", f"broker `{name}` is not declared{hint}", "declare it under `brokers:`"
+            elif what == "colour":
+                code, message = "MOM102", f"colour `{name}` is not declared{hint}"
+                help_ = "declare it under `failures.colours`"
+            else:
+                code, message, help_ = "MOM102", f"this {unit} has nothing under `{name}`", "fill in the value"
+            self.problems.append(RecoveryProblem(code, message, help_, position, places))
+        return sorted(self.problems, key=lambda problem: (problem.position or 0, problem.code, problem.message))
+
+
+def both_given(position: int) -> RecoveryProblem:
+    return RecoveryProblem(
+        "MOM102",
+        "a row must have `colours` or `except`, not both",
+        "keep one: the colours in which the row is used, or those in which it is not",
+        position,
+    )
+
+
+def check_columns(found: Sequence[str], position: int | None) -> None:
+    lacking = [name for name in COLUMNS if name not in found]
+    # A file that uses `except` in every row needs no `colours` column.
+    if lacking == ["colours"] and EXCEPT in found:
+        lacking = []
+    if lacking:
+        have = ", ".join(f"`{name}`" for name in found) or "none"
+        lacks = ", ".join(f"`{name}`" for name in lacking)
+        raise Unreadable(
+            f"recovery rows lack {lacks}; the columns here are {have}",
+            "the columns are broker, to, via, colours and, optionally, except",
+            position,
+        )
+    for name in (*COLUMNS, EXCEPT):
+        if found.count(name) > 1:
+            raise Unreadable(f"there are two columns `{name}`", "keep one of them", position)

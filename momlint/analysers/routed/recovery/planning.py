@@ -1,0 +1,68 @@
+"""Compute the next hops for every failure that a topology must tolerate."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+
+from momlint.analysers.routed.overlay import Overlay, build_overlay
+from momlint.analysers.routed.overlay.super_tables import RecoveryTable
+from momlint.analysers.routed.recovery.colours import MAX_COLOURS, PlannedColour, planned_colours
+from momlint.analysers.routed.recovery.condensing import condense
+from momlint.analysers.routed.recovery.sizes import Sizes, neighbour_counts, sizes
+from momlint.base.records import dataclass
+from momlint.topology.resolved import Colour, Topology
+
+
+@dataclass(frozen=True, slots=True)
+class Plan:
+    """The planned colours and the shortest paths in each.
+
+    `colours` has the same order as the overlay. `home` is the first colour without failures. `overlay` holds the arcs,
+    the failed elements, the next hops without failures (``base``) and the changes per colour (``delta_key``,
+    ``delta_next``).
+    """
+
+    colours: tuple[PlannedColour, ...]
+    home: int
+    overlay: Overlay
+
+    def table(self) -> RecoveryTable:
+        """Return the condensed recovery tables of all brokers."""
+        o = self.overlay
+        return condense(o.n, o.colours, o.base, o.delta_key, o.delta_next)
+
+    def sizes(self, table: RecoveryTable) -> Sizes:
+        """Return the sizes of this plan's tables before and after condensing them into `table`."""
+        o = self.overlay
+        return sizes(table, o.n, neighbour_counts(o.n, o.arc_tail, o.arc_head))
+
+
+def plan(topology: Topology, most: int = MAX_COLOURS, *, named: bool = False) -> Plan:
+    """Plan the recovery tables of a topology: the shortest remaining paths in each of `planned_colours`.
+
+    Ties go to the next hop that is listed first in ``brokers``. For each failure, only the affected part of a
+    destination's shortest-path tree is recomputed. ``routing.tables`` is ignored, because recovery tables replace it.
+
+    See `planned_colours` for `most`, `named` and the errors.
+    """
+    colours = tuple(planned_colours(topology, most, named=named))
+    healing = replace(
+        topology,
+        topics=(),
+        protocol="shortest-path",
+        table_rows=(),
+        recovery_rows=None,
+        recovery_file=None,
+        colours_declared=True,
+        colours=[
+            Colour(
+                colour.name,
+                colour.place or topology.place,
+                colour.failure.links,
+                colour.failure.brokers,
+            )
+            for colour in colours
+        ],
+    )
+    home = next(index for index, colour in enumerate(colours) if not any(colour.failure))
+    return Plan(colours, home, build_overlay(healing))

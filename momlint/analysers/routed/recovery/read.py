@@ -1,0 +1,94 @@
+"""Read recovery tables from CSV and Parquet, with the position of each row and any problems.
+
+The columns are ``broker``, ``to``, ``via``, ``colours`` and optionally ``except``, in any order. Files are read in
+batches and each colour set is compacted at once, so a file does not have to fit into memory.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from typing import Literal
+
+import numpy as np
+from numpy.typing import NDArray
+
+from momlint.analysers.routed.overlay.super_tables import RecoveryTable, Rows, join
+from momlint.analysers.routed.recovery.arrow import is_parquet
+from momlint.analysers.routed.recovery.csv_tables import read_csv
+from momlint.analysers.routed.recovery.parquet import Fetched, PieceReader, read_parquet, read_stream
+from momlint.analysers.routed.recovery.parts import (
+    Names,
+    RecoveryProblem,
+    Unreadable,
+    problem_of,
+)
+from momlint.base.access import Access
+from momlint.base.records import dataclass
+
+
+@dataclass(frozen=True, slots=True)
+class Recovery:
+    """The rows and problems of a recovery table file. `unit` states whether positions count lines or rows.
+
+    `repeated` (int32) indexes the rows that name a colour twice. A row with an unknown broker, destination or next hop
+    is dropped, and so is an unknown colour. `complete` is true if nothing was dropped. `readable` is false if access to
+    the file was denied.
+    """
+
+    table: RecoveryTable
+    problems: list[RecoveryProblem]
+    unit: Literal["line", "row"]
+    repeated: NDArray[np.int32]
+    complete: bool
+    readable: bool = True
+
+
+def read_recovery(
+    path: str,
+    brokers: Sequence[str],
+    colours: Sequence[str],
+    read_pieces: PieceReader | None = None,
+    access: Access | None = None,
+) -> Recovery:
+    """Read a ``.csv`` or ``.parquet`` file, and convert its names to indices into `brokers` and `colours`.
+
+    `read_pieces` can read Parquet row groups in parallel. `access` restricts the readable files.
+
+    A missing or invalid file raises nothing. It appears in `Recovery.problems`, as MOM104 for an undeclared broker and
+    as MOM102 otherwise.
+    """
+    ending = path.rpartition(".")[2].lower()
+    names = Names(brokers, colours)
+    access = access or Access(None)
+    try:
+        access.check_table(path)
+    except (OSError, ValueError) as error:
+        names.problems.append(problem_of(error, path))
+        return Recovery(join([], len(colours))[0], names.problems, "line", np.zeros(0, np.int32), False, False)
+    if ending == "csv":
+        return _recovery(path, read_csv(path, names, access), "line", names)
+    if is_parquet(path):
+        return _recovery(path, read_parquet(path, names, read_pieces), "row", names)
+    return _recovery(path, _read_nothing(path), "line", names)
+
+
+def read_fetched(address: str, fetched: Fetched | None, brokers: Sequence[str], colours: Sequence[str]) -> Recovery:
+    """Read the recovery table that Spark fetched from `address`. `fetched` is None if Spark is not in use."""
+    names = Names(brokers, colours)
+    return _recovery(address, read_stream(address, fetched, names), "row", names)
+
+
+def _recovery(path: str, reader: Iterator[Rows], unit: Literal["line", "row"], names: Names) -> Recovery:
+    parts: list[Rows] = []
+    try:
+        parts.extend(reader)
+    except (Unreadable, OSError, ValueError) as error:
+        names.problems.append(problem_of(error, path))
+        names.complete = False
+    table, repeated = join(parts, len(names.colours))
+    return Recovery(table, names.found(unit), unit, repeated, names.complete)
+
+
+def _read_nothing(path: str) -> Iterator[Rows]:
+    raise Unreadable(f"`{path}` is neither .csv nor .parquet", "`momlint plan --output` writes both")
+    yield  # makes this function a generator

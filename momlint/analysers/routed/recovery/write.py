@@ -1,0 +1,330 @@
+"""Write recovery tables and colours as YAML, CSV or Parquet. The output is deterministic."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from typing import TYPE_CHECKING, Literal
+
+import numpy as np
+from numpy.typing import NDArray
+
+from momlint.analysers.routed.overlay.colour_sets import complement, gather, starts_of
+from momlint.analysers.routed.overlay.ragged import ramp
+from momlint.analysers.routed.overlay.super_tables import RecoveryTable
+from momlint.analysers.routed.recovery.arrow import INSTALL, why_no_parquet
+from momlint.analysers.routed.recovery.colours import Failure
+from momlint.analysers.routed.recovery.planning import Plan
+from momlint.analysers.routed.recovery.quoting import broker_cell, cell_name, yaml_name
+from momlint.base.errors import UsageError
+from momlint.base.records import dataclass
+from momlint.base.writing import beside
+
+if TYPE_CHECKING:
+    from momlint.topology.resolved import Link, Topology
+
+#: The maximum number of listed colours in one Parquet row group.
+_GROUP = 1 << 22
+#: The number of rows converted to text in one batch.
+_ROWS = 1 << 14
+
+Form = Literal["auto", "listed", "except"]
+
+
+@dataclass(frozen=True, slots=True)
+class _Rows:
+    """A batch of consecutive rows and their colour lists. `inverted` marks the rows written with ``except``."""
+
+    first: int
+    inverted: NDArray[np.bool_]
+    start: NDArray[np.int64]
+    listed: NDArray[np.int32]
+
+    @property
+    def count(self) -> int:
+        return int(self.inverted.size)
+
+
+def uses_except(table: RecoveryTable, form: Form = "auto") -> bool:
+    """Return whether rows that apply in most colours are written with ``except``."""
+    return form == "except" or (form == "auto" and bool(table.inverted.any()))
+
+
+def _pieces(table: RecoveryTable, by_exception: bool, most_rows: int, most_listed: int) -> Iterator[_Rows]:
+    """Yield the rows in batches of at most `most_rows` rows and `most_listed` colours, but at least one row."""
+    lengths = np.diff(table.start)
+    written = lengths if by_exception else table.set_sizes
+    total = np.cumsum(written)
+    first = 0
+    while first < table.rows:
+        done = int(total[first - 1]) if first else 0
+        last = int(np.searchsorted(total, done + most_listed, side="right"))
+        last = min(max(last, first + 1), first + most_rows, table.rows)
+        rows = np.arange(first, last)
+        inverted = table.inverted[first:last]
+        start, listed = gather(table.start, table.listed, rows)
+        if not by_exception and inverted.any():
+            start, listed = _all_listed(table, rows, written[first:last])
+            inverted = np.zeros(rows.size, bool)
+        yield _Rows(first, inverted, start, listed)
+        first = last
+
+
+def _all_listed(
+    table: RecoveryTable, rows: NDArray[np.intp], lengths: NDArray[np.int64]
+) -> tuple[NDArray[np.int64], NDArray[np.int32]]:
+    start = starts_of(lengths)
+    listed = np.empty(int(start[-1]), np.int32)
+    turned = table.inverted[rows]
+    for chosen, flat in (
+        (~turned, gather(table.start, table.listed, rows[~turned])[1]),
+        (turned, complement(*gather(table.start, table.listed, rows[turned]), table.colours)),
+    ):
+        listed[np.repeat(start[:-1][chosen], lengths[chosen]) + ramp(lengths[chosen])] = flat
+    return start, listed
+
+
+# -- files of rows -----------------------------------------------------------------------------------------------
+
+
+def write_recovery(
+    path: str, table: RecoveryTable, brokers: Sequence[str], colours: Sequence[str], form: Form = "auto"
+) -> None:
+    """Write a recovery table atomically to a ``.csv`` or ``.parquet`` file.
+
+    `form` selects how colour sets are written. ``listed`` names every colour of every row. ``except`` adds a column for
+    excluded colours and uses it where that is shorter. ``auto`` adds that column only if a row needs it.
+
+    Raise `UsageError` if the extension is unsupported, the file cannot be written, or Parquet lacks pyarrow.
+    """
+    ending = path.rpartition(".")[2].lower()
+    if ending not in ("csv", "parquet", "pq"):
+        raise UsageError(f"{path}: the file extension must be .yaml, .csv or .parquet")
+    if ending != "csv":
+        check_parquet(path)
+    by_exception = uses_except(table, form)
+    try:
+        with beside(path) as half:
+            if ending == "csv":
+                _write_csv(half, table, brokers, colours, by_exception)
+            else:
+                _write_parquet(half, table, brokers, colours, by_exception)
+    except OSError as error:
+        raise UsageError(f"{path}: the tables cannot be written: {error.strerror or error}") from error
+
+
+def check_parquet(path: str) -> None:
+    """Raise `UsageError` if pyarrow is not available to write `path`."""
+    reason = why_no_parquet()
+    if reason is not None:
+        raise UsageError(f"{path} cannot be written: {reason}; {INSTALL}, or write .yaml or .csv")
+
+
+def _write_csv(
+    path: str, table: RecoveryTable, brokers: Sequence[str], colours: Sequence[str], by_exception: bool
+) -> None:
+    import csv
+
+    names = [cell_name(name) for name in colours]
+    cells = [broker_cell(name) for name in brokers]
+    if len(set(cells)) < len(cells):
+        raise UsageError("two broker names differ only in quotes; rename one, or write .yaml or .parquet")
+    with open(path, "w", encoding="utf-8", newline="") as stream:
+        writer = csv.writer(stream, lineterminator="\n")
+        writer.writerow(["broker", "to", "via", "colours", *(["except"] if by_exception else [])])
+        for rows in _pieces(table, by_exception, _ROWS, _GROUP):
+            listed, bounds = rows.listed.tolist(), rows.start.tolist()
+            part = slice(rows.first, rows.first + rows.count)
+            for index, (broker, to, via, inverted) in enumerate(
+                zip(
+                    table.broker[part].tolist(),
+                    table.to[part].tolist(),
+                    table.via[part].tolist(),
+                    rows.inverted.tolist(),
+                    strict=True,
+                )
+            ):
+                cell = " ".join([names[colour] for colour in listed[bounds[index] : bounds[index + 1]]])
+                record = [cells[broker], cells[to], cells[via]]
+                if not by_exception:
+                    record.append(cell)
+                else:
+                    record += ["", cell] if inverted else [cell, ""]
+                writer.writerow(record)
+
+
+def _write_parquet(
+    path: str, table: RecoveryTable, brokers: Sequence[str], colours: Sequence[str], by_exception: bool
+) -> None:
+    import pyarrow as pa
+    import pyarrow.parquet as pq
+
+    broker_names, colour_names = pa.array(brokers, pa.string()), pa.array(colours, pa.string())
+    one, many = pa.dictionary(pa.int32(), pa.string()), pa.list_(pa.dictionary(pa.int32(), pa.string()))
+    fields = [("broker", one), ("to", one), ("via", one), ("colours", many)]
+    if by_exception:
+        fields.append(("except", many))
+    schema = pa.schema(fields)
+
+    def names_of(ids: NDArray[np.int32]) -> object:
+        return pa.DictionaryArray.from_arrays(pa.array(ids, pa.int32()), broker_names)
+
+    def lists_of(rows: _Rows, kept: NDArray[np.bool_]) -> object:
+        lengths = np.diff(rows.start)
+        start = starts_of(np.where(kept, lengths, 0)).astype(np.int32)
+        flat = rows.listed[np.repeat(kept, lengths)]
+        values = pa.DictionaryArray.from_arrays(pa.array(flat, pa.int32()), colour_names)
+        return pa.ListArray.from_arrays(pa.array(start), values, mask=pa.array(~kept) if by_exception else None)
+
+    # Without a stored Arrow schema, readers see plain strings instead of dictionary types.
+    with pq.ParquetWriter(
+        path, schema, compression="zstd", store_schema=False, write_statistics=False, dictionary_pagesize_limit=1 << 27
+    ) as writer:
+        for rows in _pieces(table, by_exception, 1 << 20, _GROUP):
+            part = slice(rows.first, rows.first + rows.count)
+            columns = [names_of(ids[part]) for ids in (table.broker, table.to, table.via)]
+            columns.append(lists_of(rows, ~rows.inverted))
+            if by_exception:
+                columns.append(lists_of(rows, rows.inverted))
+            writer.write_table(pa.table(columns, schema=schema), row_group_size=max(rows.count, 1))
+
+
+# -- YAML --------------------------------------------------------------------------------------------------------
+
+
+def failures_yaml(
+    topology: Topology, plan: Plan, table: RecoveryTable | None, file: str | None = None, form: Form = "auto"
+) -> Iterator[str]:
+    """Yield the YAML text of a ``failures`` section that replaces the topology's own.
+
+    The section contains ``tolerate``, the planned colours, the rows of `table` (or a reference to `file`) and
+    ``takeover``. Raise `UsageError` if the name of a failed element is ambiguous (see `failure_names`).
+    """
+    colours = [colour.name for colour in plan.colours]
+    yield "failures:\n"
+    if topology.tolerate is not None:
+        groups = f", groups: {topology.tolerate.groups}" if topology.tolerate.groups else ""
+        yield f"  tolerate: {{links: {topology.tolerate.links}, brokers: {topology.tolerate.brokers}{groups}}}\n"
+    yield "  colours:\n"
+    for colour, names in zip(plan.colours, failure_names(topology, plan), strict=True):
+        yield f"    {yaml_name(colour.name)}: [{', '.join(yaml_name(name) for name in names)}]\n"
+    if file is not None:
+        yield f"  recovery: {{file: {yaml_name(file)}}}\n"
+    elif table is not None:
+        yield from _yaml_rows(table, [broker.id for broker in topology.brokers], colours, uses_except(table, form))
+    if topology.takeover:
+        pairs = (
+            f"{yaml_name(topology.brokers[failed].id)}: {_failover_targets(topology, targets)}"
+            for failed, targets in topology.takeover.items()
+        )
+        yield f"  takeover: {{{', '.join(pairs)}}}\n"
+
+
+def _failover_targets(topology: Topology, targets: Sequence[int]) -> str:
+    """Format failover targets as YAML: ``2`` or ``[2, 3]``."""
+    names = [yaml_name(topology.brokers[target].id) for target in targets]
+    return names[0] if len(names) == 1 else f"[{', '.join(names)}]"
+
+
+def _yaml_rows(
+    table: RecoveryTable, brokers: Sequence[str], colours: Sequence[str], by_exception: bool
+) -> Iterator[str]:
+    if not table.rows:
+        yield "  recovery: {}\n"
+        return
+    yield "  recovery:\n"
+    broker_names, colour_names = [yaml_name(name) for name in brokers], [yaml_name(name) for name in colours]
+    before = -1
+    for rows in _pieces(table, by_exception, _ROWS, _GROUP):
+        listed, bounds = rows.listed.tolist(), rows.start.tolist()
+        part = slice(rows.first, rows.first + rows.count)
+        lines = []
+        for index, (broker, to, via, inverted) in enumerate(
+            zip(
+                table.broker[part].tolist(),
+                table.to[part].tolist(),
+                table.via[part].tolist(),
+                rows.inverted.tolist(),
+                strict=True,
+            )
+        ):
+            if broker != before:
+                lines.append(f"    {broker_names[broker]}:\n")
+                before = broker
+            names = ", ".join([colour_names[colour] for colour in listed[bounds[index] : bounds[index + 1]]])
+            word = "except" if inverted else "colours"
+            lines.append(f"      - {{to: {broker_names[to]}, via: {broker_names[via]}, {word}: [{names}]}}\n")
+        yield "".join(lines)
+
+
+def failure_names(topology: Topology, plan: Plan) -> list[list[str]]:
+    """Return the ids of the failed links and brokers in each colour of the plan.
+
+    Raise `UsageError` if an id is ambiguous, as with parallel links that have no ids or a broker named like a link.
+    """
+    resolver = _NameResolver(topology)
+    result = []
+    for colour in plan.colours:
+        names = [topology.links[link].id for link in colour.failure.links]
+        names += [topology.brokers[broker].id for broker in colour.failure.brokers]
+        understood = resolver.of(names)
+        if understood != colour.failure:
+            culprit = next((name for name in names if not resolver.is_clear(name)), names[0])
+            raise UsageError(
+                f"colour {colour.name} cannot be written: `{culprit}` means more than one link or broker; "
+                "give each of these links its own `id`"
+            )
+        result.append(list(dict.fromkeys(names)))
+    return result
+
+
+class _NameResolver:
+    """Resolves the names in a colour as the topology reader does: as a link id, a pair of link ends or a broker."""
+
+    def __init__(self, topology: Topology) -> None:
+        self.topology = topology
+        self.brokers = {broker.id: index for index, broker in enumerate(topology.brokers)}
+        self.given: dict[str, list[int]] = {}
+        self.both_ways: dict[frozenset[int], list[int]] = {}
+        self.one_way: dict[tuple[int, int], list[int]] = {}
+        for index, link in enumerate(topology.links):
+            if link.id != self.usual(link):
+                self.given.setdefault(link.id, []).append(index)
+            if link.one_way:
+                self.one_way.setdefault((link.tail, link.head), []).append(index)
+            else:
+                self.both_ways.setdefault(frozenset((link.tail, link.head)), []).append(index)
+
+    def usual(self, link: Link) -> str:
+        tail, head = self.topology.brokers[link.tail].id, self.topology.brokers[link.head].id
+        return f"{tail}->{head}" if link.one_way else f"{tail}--{head}"
+
+    def links(self, name: str) -> list[int]:
+        if name in self.given:
+            return self.given[name]
+        found: set[int] = set()
+        for separator in ("--", "->"):
+            at = name.find(separator)
+            while at >= 0:
+                left = self.brokers.get(name[:at])
+                right = self.brokers.get(name[at + len(separator) :])
+                if left is not None and right is not None:
+                    found.update(self.one_way.get((left, right), ()))
+                    if separator == "--":
+                        found.update(self.one_way.get((right, left), ()))
+                        found.update(self.both_ways.get(frozenset((left, right)), ()))
+                at = name.find(separator, at + 1)
+        return sorted(found)
+
+    def is_clear(self, name: str) -> bool:
+        links = self.links(name)
+        return len(links) + (name in self.brokers) == 1
+
+    def of(self, names: Sequence[str]) -> Failure:
+        links: set[int] = set()
+        brokers: set[int] = set()
+        for name in names:
+            found = self.links(name)
+            links.update(found)
+            if not found and name in self.brokers:
+                brokers.add(self.brokers[name])
+        return Failure(tuple(sorted(links)), tuple(sorted(brokers)))

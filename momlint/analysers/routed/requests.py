@@ -1,0 +1,348 @@
+"""Define one class for each kind of engine request.
+
+`momlint.analysers.routed.query_runner.QueryRunner.decide` handles engine choice, distribution, cross-checking and
+statistics for all kinds. A new kind of request needs only a new class here.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import TYPE_CHECKING, Any, Literal, NamedTuple, Protocol, TypeAlias, TypeVar
+
+import numpy as np
+
+from momlint.analysers.interface import EngineChoice
+from momlint.analysers.routed.questions.failures import Smallest, Survey, Tolerated
+from momlint.analysers.routed.questions.question import Proved, Question, Refuted, Undecided, Verdict
+from momlint.base.records import dataclass
+
+if TYPE_CHECKING:
+    from momlint.analysers.routed.overlay.elements import Elements
+    from momlint.analysers.routed.overlay.form import Overlay
+    from momlint.analysers.routed.overlay.moves import Moves
+    from momlint.analysers.routed.questions.spread import Distributor
+    from momlint.analysers.routed.specs import Names, SpecResult
+    from momlint.topology.resolved import Spec, Tolerate
+
+#: The name of an engine. Specifications always use ``ctl``.
+Decider: TypeAlias = Literal["graph", "smt", "nusmv", "ctl"]
+
+Answer = TypeVar("Answer")
+
+
+class InParts(NamedTuple):
+    """The merged answer to a distributed request, with a reason for each undecided part."""
+
+    answer: Any
+    undecided: tuple[str, ...]
+
+
+class Request(Protocol[Answer]):
+    """A query about an overlay, with the methods to run, distribute and cross-check it."""
+
+    @property
+    def subject(self) -> str:
+        """Return the description of the query for reports."""
+        ...
+
+    #: Whether ``auto`` falls back to a full SMT run if the graph engine gives up.
+    @property
+    def falls_to_smt(self) -> bool: ...
+
+    def decider(self, choice: EngineChoice) -> Decider:
+        """Return the name of the primary engine for this request."""
+        ...
+
+    def decided_by(self, engine: Any, guess: Answer | None = None) -> Answer | Undecided:
+        """Run the request on `engine`. `guess` is another engine's answer, to be tried first."""
+        ...
+
+    def spread_over(self, spread: Distributor, engine: str, timeout: float | None) -> InParts | None:
+        """Run the request on workers, or return None if distribution is not worthwhile."""
+        ...
+
+    def cross_check_seconds(self, found: Answer) -> float:
+        """Estimate the CPU seconds that the SMT engine needs to cross-check the answer `found`."""
+        ...
+
+    def difference(self, found: Answer, second: Answer) -> str | None:
+        """Describe how two answers differ, using numeric ids, or return None if they agree."""
+        ...
+
+    def follows_from(self, proved: Decide) -> bool:
+        """Return whether an already proved delivery query also answers this request."""
+        ...
+
+    def is_decidable(self, found: Answer) -> bool:
+        """Return whether the request was valid. Invalid requests are not counted as queries."""
+        ...
+
+    def unanswered(self, undecided: Undecided) -> Answer:
+        """Return the placeholder answer for an undecided request."""
+        ...
+
+
+def _graph_or_smt(choice: EngineChoice) -> Decider:
+    return "smt" if choice == "smt" else "graph"
+
+
+@dataclass(frozen=True, slots=True)
+class Decide:
+    """A request to decide a delivery or connectivity query."""
+
+    overlay: Overlay
+    question: Question
+    subject: str
+    falls_to_smt: bool = False
+
+    def decider(self, choice: EngineChoice) -> Decider:
+        """Return the engine to use. NuSMV handles only delivery queries."""
+        return "nusmv" if choice == "nusmv" and self.question.kind == "arrive" else _graph_or_smt(choice)
+
+    def decided_by(self, engine: Any, guess: Verdict | None = None) -> Verdict | Undecided:
+        """Run the query on `engine` and return its verdict."""
+        verdict: Verdict = engine.decide(self.overlay, self.question)
+        return verdict
+
+    def spread_over(self, spread: Distributor, engine: str, timeout: float | None) -> InParts | None:
+        """Distribute the query to workers by destination and colour."""
+        parts = spread.decide(engine, timeout, self.overlay, self.question)
+        return None if parts is None else InParts(parts.verdict, parts.undecided)
+
+    def cross_check_seconds(self, found: Verdict) -> float:
+        """Estimate the cross-check time from the size of the query."""
+        from momlint.analysers.routed.smt import expected_seconds
+
+        return expected_seconds(self.overlay, self.question)
+
+    def difference(self, found: Verdict, second: Verdict) -> str | None:
+        """Describe the first delivery that only one engine refutes, or return None if they agree."""
+        if type(found) is type(second) is Proved:
+            return None
+        if isinstance(found, Refuted) and isinstance(second, Refuted) and np.array_equal(found.failing, second.failing):
+            return None
+        graph, smt = (set(v.failing.tolist()) if isinstance(v, Refuted) else set() for v in (found, second))
+        alone: list[str] = []
+        for name, keys, others in (("graph", graph, smt), ("smt", smt, graph)):
+            extra = sorted(keys - others)
+            if extra:
+                colour, dest, source = self.overlay.keys.split(extra[0])
+                alone.append(
+                    f"{name} alone refutes {len(extra)} of them, the first in colour {colour} from broker index "
+                    f"{source} to {dest}"
+                )
+        return "; ".join(alone)
+
+    def follows_from(self, proved: Decide) -> bool:
+        """Return whether this is a connectivity query for pairs and colours whose delivery is already proved."""
+        mine, others = self.question, proved.question
+        if self.overlay is not proved.overlay or mine.kind != "connected" or others.kind != "arrive":
+            return False
+        keys = self.overlay.keys
+        pairs, known = keys.pair(mine.sources, mine.dests), keys.pair(others.sources, others.dests)
+        return bool(np.isin(mine.colours, others.colours).all() and np.isin(pairs, known).all())
+
+    def of_parts(self, verdicts: Sequence[Verdict]) -> Verdict:
+        """Combine the verdicts of the queries that were merged into this one."""
+        failing = [verdict.failing for verdict in verdicts if isinstance(verdict, Refuted)]
+        return Refuted(np.sort(np.concatenate(failing))) if failing else Proved()
+
+    def is_decidable(self, found: Verdict) -> bool:
+        """Return True, because this kind of request is always valid."""
+        return True
+
+    def unanswered(self, undecided: Undecided) -> Verdict:
+        """Return the undecided result unchanged."""
+        return undecided
+
+
+@dataclass(frozen=True, slots=True)
+class SurveyOf:
+    """A request for the single points of failure among the elements `asked`."""
+
+    overlay: Overlay
+    elements: Elements
+    asked: Sequence[int]
+    subject: str
+    falls_to_smt: bool = False
+
+    def decider(self, choice: EngineChoice) -> Decider:
+        """Choose the graph or SMT engine. The NuSMV model has no links."""
+        return _graph_or_smt(choice)
+
+    def decided_by(self, engine: Any, guess: Survey | None = None) -> Survey | Undecided:
+        """Find the single points of failure with `engine`."""
+        # Only the SMT engine runs cross-checks and accepts a guess.
+        more = () if guess is None else (guess,)
+        survey: Survey | Undecided = engine.survey(self.overlay, self.elements, self.asked, *more)
+        return survey
+
+    def spread_over(self, spread: Distributor, engine: str, timeout: float | None) -> InParts | None:
+        """Distribute the request to workers by link, broker or group."""
+        parts = spread.survey(engine, timeout, self.overlay, self.elements, self.asked)
+        return None if parts is None else InParts(parts.survey, parts.undecided)
+
+    def cross_check_seconds(self, found: Survey) -> float:
+        """Estimate the cross-check time, which grows with the number of disconnected pairs."""
+        from momlint.analysers.routed.smt import expected_survey_seconds
+
+        return expected_survey_seconds(self.overlay, self.elements, self.asked, found)
+
+    def difference(self, found: Survey, second: Survey) -> str | None:
+        """Describe both engines' answers, or return None if they agree."""
+        return None if found == second else f"graph says {found}, smt says {second}"
+
+    def follows_from(self, proved: Decide) -> bool:
+        """Return False, because a delivery proof does not answer this request."""
+        return False
+
+    def is_decidable(self, found: Survey) -> bool:
+        """Return True, because this kind of request is always valid."""
+        return True
+
+    def unanswered(self, undecided: Undecided) -> Survey:
+        """Return an empty result, because no single point of failure is known."""
+        return ()
+
+
+@dataclass(frozen=True, slots=True)
+class SmallestOf:
+    """A request for the smallest tolerated failure that disconnects a required broker pair.
+
+    Failures of fewer than `at_least` elements are known to be safe. `cross_check` enables the cross-check.
+    """
+
+    overlay: Overlay
+    elements: Elements
+    promise: Tolerate
+    at_least: int
+    subject: str
+    cross_check: bool = True
+    falls_to_smt: bool = True
+
+    def decider(self, choice: EngineChoice) -> Decider:
+        """Choose the graph or SMT engine. The NuSMV model has no links."""
+        return _graph_or_smt(choice)
+
+    def decided_by(
+        self, engine: Any, guess: Smallest | Tolerated | Undecided | None = None
+    ) -> Smallest | Tolerated | Undecided:
+        """Find the smallest disconnecting failure with `engine`."""
+        found: Smallest | Tolerated | Undecided = engine.smallest(
+            self.overlay, self.elements, self.promise, self.at_least
+        )
+        return found
+
+    def spread_over(self, spread: Distributor, engine: str, timeout: float | None) -> InParts | None:
+        """Return None, because this request cannot be distributed."""
+        return None
+
+    def cross_check_seconds(self, found: Smallest | Tolerated | Undecided) -> float:
+        """Estimate the cross-check time as the time to prove that no failure disconnects a pair."""
+        if not self.cross_check:
+            return float("inf")
+        from momlint.analysers.routed.smt import expected_smallest_seconds
+
+        return expected_smallest_seconds(self.overlay, self.elements, self.promise, self.at_least)
+
+    def difference(
+        self, found: Smallest | Tolerated | Undecided, second: Smallest | Tolerated | Undecided
+    ) -> str | None:
+        """Describe both engines' answers, or return None if they agree."""
+        return None if found == second else f"graph says {found}, smt says {second}"
+
+    def follows_from(self, proved: Decide) -> bool:
+        """Return False, because a delivery proof does not answer this request."""
+        return False
+
+    def is_decidable(self, found: Smallest | Tolerated | Undecided) -> bool:
+        """Return True, because this kind of request is always valid."""
+        return True
+
+    def unanswered(self, undecided: Undecided) -> Smallest | Tolerated | Undecided:
+        """Return the undecided result unchanged."""
+        return undecided
+
+
+@dataclass(frozen=True, slots=True)
+class Specification:
+    """A request to check a temporal specification. `moves` is an optional precomputed transition function."""
+
+    overlay: Overlay
+    names: Names
+    spec: Spec
+    moves: Moves | None
+    timeout: float | None
+    subject: str
+    falls_to_smt: bool = False
+
+    def decider(self, choice: EngineChoice) -> Decider:
+        """Choose the CTL engine, regardless of ``--engine``."""
+        return "ctl"
+
+    def decided_by(self, engine: Any, guess: SpecResult | None = None) -> SpecResult | Undecided:
+        """Check the specification with the CTL engine."""
+        from momlint.analysers.routed.specs import SpecUndecided, decide_spec
+
+        found = decide_spec(self.overlay, self.names, self.spec.text, self.spec.logic, self.timeout, self.moves)
+        return Undecided(found.reason) if isinstance(found, SpecUndecided) else found
+
+    def spread_over(self, spread: Distributor, engine: str, timeout: float | None) -> InParts | None:
+        """Return None, because this request cannot be distributed."""
+        return None
+
+    def cross_check_seconds(self, found: SpecResult) -> float:
+        """Return infinity, because specifications are not cross-checked."""
+        return float("inf")
+
+    def difference(self, found: SpecResult, second: SpecResult) -> str | None:
+        """Return None, because specifications are not cross-checked."""
+        return None
+
+    def follows_from(self, proved: Decide) -> bool:
+        """Return False, because a delivery proof does not answer this request."""
+        return False
+
+    def is_decidable(self, found: SpecResult) -> bool:
+        """Return whether the specification is a valid formula."""
+        from momlint.analysers.routed.specs import SpecError
+
+        return not isinstance(found, SpecError)
+
+    def unanswered(self, undecided: Undecided) -> SpecResult:
+        """Return an undecided specification result with the same reason."""
+        from momlint.analysers.routed.specs import SpecUndecided
+
+        return SpecUndecided(undecided.reason)
+
+
+def joined(requests: Sequence[Request[Any]]) -> tuple[list[tuple[Decide, list[Decide]]], list[Request[Any]]]:
+    """Merge the delivery queries that share an overlay and colours and have disjoint pairs.
+
+    Returns each merged query with its parts, and then all other requests in their original order.
+    """
+    found: list[tuple[Decide, list[Decide]]] = []
+    rest: list[Request[Any]] = []
+    for request in requests:
+        if not isinstance(request, Decide) or request.question.kind != "arrive":
+            rest.append(request)
+            continue
+        for index, (whole, parts) in enumerate(found):
+            together = _together(whole, request)
+            if together is not None:
+                found[index] = together, [*parts, request]
+                break
+        else:
+            found.append((request, [request]))
+    return found, rest
+
+
+def _together(one: Decide, other: Decide) -> Decide | None:
+    """Merge two delivery queries, or return None if their overlays or colours differ or their pairs overlap."""
+    a, b, keys = one.question, other.question, one.overlay.keys
+    if one.overlay is not other.overlay or not np.array_equal(a.colours, b.colours):
+        return None
+    if np.isin(keys.pair(a.sources, a.dests), keys.pair(b.sources, b.dests)).any():
+        return None
+    sources, dests = np.concatenate((a.sources, b.sources)), np.concatenate((a.dests, b.dests))
+    return Decide(one.overlay, Question("arrive", sources, dests, a.colours), one.subject)

@@ -1,0 +1,17 @@
+"""Decides routing queries with an SMT solver by searching for traps: sets of brokers that a message cannot leave.
+
+``templates/*.smt2.j2`` hold the encodings, and `encode` and `entries` supply their data. `solve` enumerates the
+failures, and `engine` builds the verdict. Importing this package does not import z3, pysmt or jinja2.
+"""
+
+from momlint.analysers.routed.smt.engine import SmtEngine
+from momlint.analysers.routed.smt.expected import expected_seconds, expected_smallest_seconds, expected_survey_seconds
+from momlint.analysers.routed.smt.scripts import render
+
+__all__ = [
+    "SmtEngine",
+    "expected_seconds",
+    "expected_smallest_seconds",
+    "expected_survey_seconds",
+    "render",
+]

@@ -1,0 +1,202 @@
+"""Finds the failures that disconnect required broker pairs, with failures encoded as SMT variables.
+
+`survey` checks connectivity (``cut.smt2.j2``) with one colour per failed element. `smallest` limits the number of true
+failure variables (``failures.smt2.j2``). One query decides all failures of a size, and a few more find the
+lexicographically first.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+from typing import TYPE_CHECKING, TypeAlias
+
+import numpy as np
+
+from momlint.analysers.routed.overlay.elements import ElementKind, Elements, with_failures
+from momlint.analysers.routed.questions.failures import Cut, Smallest, Survey, Tolerated
+from momlint.analysers.routed.questions.question import Question, Undecided
+from momlint.analysers.routed.smt.encode import Cuts, Starts, cuts, products
+from momlint.analysers.routed.smt.solve import disconnected_pairs
+from momlint.base.records import dataclass
+from momlint.solving.limits import GaveUp
+from momlint.solving.session import Some
+
+if TYPE_CHECKING:
+    from numpy.typing import NDArray
+
+    from momlint.analysers.routed.overlay.form import Overlay
+    from momlint.solving.session import Session
+    from momlint.topology.resolved import Tolerate
+
+_KINDS: tuple[ElementKind, ...] = ("link", "broker", "group")
+
+
+Opener: TypeAlias = "Callable[[Cuts], Session]"
+ScriptOpener: TypeAlias = "Callable[[FailureScript], Session]"
+
+
+def singles(overlay: Overlay, elements: Elements, asked: Sequence[int]) -> tuple[Overlay, Question]:
+    """Build a connectivity query with one colour for normal operation, then one for each single failure."""
+    alone = with_failures(overlay, elements, [(), *((element,) for element in asked)])
+    colours = np.arange(alone.colours, dtype=np.int32)
+    return alone, Question("connected", overlay.pair_source, overlay.pair_dest, colours)
+
+
+def survey(
+    overlay: Overlay,
+    elements: Elements,
+    asked: Sequence[int],
+    open_session: Opener,
+    traps: int | None,
+    guesses: Survey = (),
+) -> Survey | Undecided:
+    """Return the single points of failure among the given links, brokers and groups.
+
+    See `SmtEngine` for `traps` and `guesses`.
+    """
+    colour_of = {element: colour for colour, element in enumerate(asked, 1)}
+    likely = [(colour_of[cut.element], cut.source) for cut in guesses if cut.element in colour_of]
+    alone, question = singles(overlay, elements, asked)
+    pairs: dict[int, int] = {}
+    first: dict[int, tuple[int, int]] = {}
+    models = 0
+    try:
+        for section in cuts(alone, question):
+            for found in disconnected_pairs(section, open_session(section), by_failure=True, guesses=likely):
+                models += 1
+                if traps is not None and models > traps:
+                    return Undecided(f"more than {traps} disconnections were found, so the search stopped")
+                for apart in found:
+                    here = apart.sources[0], apart.dests[0]
+                    for colour in apart.colours:
+                        element = asked[colour - 1]
+                        pairs[element] = pairs.get(element, 0) + len(apart.sources) * len(apart.dests)
+                        first[element] = min(first.get(element, here), here)
+    except GaveUp as reason:
+        return Undecided(str(reason))
+    return tuple(Cut(element, pairs[element], *first[element]) for element in sorted(pairs))
+
+
+@dataclass(frozen=True, slots=True)
+class FailureScript:
+    """The template data for ``failures.smt2.j2``.
+
+    - `brokers`: the number of brokers, including the extra source nodes of `starts`.
+    - `symbols`: the failure variables.
+    - `mortal`: (broker, the failures that take it down).
+    - `arcs`: (symbol for "the tail is up and in the set", head, the link's failures).
+    - `needs`: (source symbols, destination symbols). Each source must reach each destination.
+    - `counters`: (element kind, its failure variables, the maximum that may be true).
+    """
+
+    brokers: int
+    budget: str
+    symbols: list[str]
+    mortal: list[tuple[int, list[str]]]
+    arcs: list[tuple[str, int, list[str]]]
+    needs: list[tuple[list[str], list[str]]]
+    counters: list[tuple[str, list[str], int]]
+    starts: Starts
+
+    @property
+    def need_symbols(self) -> list[str]:
+        """Return a solver symbol for each group of sources and destinations that must stay connected."""
+        return [f"need{i}" for i in range(len(self.needs))]
+
+
+def script(
+    overlay: Overlay, elements: Elements, split: tuple[int, int, int], connected: NDArray[np.bool_]
+) -> FailureScript:
+    """Build the solver script that fails at most the given numbers of links, brokers and groups.
+
+    `connected` marks the broker pairs to check.
+    """
+    counters: list[tuple[str, list[str], int]] = [
+        (kind, [symbol(elements, element) for element in elements.of_kind(kind)], most)
+        for kind, most in zip(_KINDS, split, strict=True)
+        if most and len(elements.of_kind(kind))
+    ]
+    link_failures: list[list[str]] = [[f"link_{link}"] if split[0] else [] for link in range(elements.links)]
+    broker_failures: list[list[str]] = [[f"broker_{b}"] if split[1] else [] for b in range(elements.brokers)]
+    for index, (links, brokers) in enumerate(elements.groups if split[2] else ()):
+        for link in links:
+            link_failures[link].append(f"group_{index}")
+        for broker in brokers:
+            broker_failures[broker].append(f"group_{index}")
+    starts = Starts.of(overlay, overlay.pair_source[connected])
+    broker_failures += [broker_failures[broker] for _, broker in starts.second]
+    held = [f"a{u}" if broker_failures[u] else f"b{u}" for u in range(starts.brokers)]
+    arcs = [
+        (held[tail], head, link_failures[link])
+        for tail, head, link in zip(
+            starts.start[overlay.arc_tail].tolist(), overlay.arc_head.tolist(), overlay.arc_link.tolist(), strict=True
+        )
+        if tail >= 0
+    ]
+    return FailureScript(
+        brokers=starts.brokers,
+        budget=", ".join(f"{most} {kind}{'s' if most > 1 else ''}" for kind, _, most in counters),
+        symbols=[name for _, symbols, _ in counters for name in symbols],
+        mortal=[(u, failures) for u, failures in enumerate(broker_failures) if failures],
+        arcs=arcs,
+        needs=[
+            ([held[s] for s in sources], [f"b{d}" for d in dests])
+            for sources, dests in products(starts.start[overlay.pair_source[connected]], overlay.pair_dest[connected])
+        ],
+        counters=counters,
+        starts=starts,
+    )
+
+
+def symbol(elements: Elements, element: int) -> str:
+    """Return an element's failure variable, such as ``link_3``, ``broker_0`` or ``group_1``."""
+    return f"{elements.kind(element)}_{elements.index(element)}"
+
+
+def smallest(
+    overlay: Overlay,
+    elements: Elements,
+    promise: Tolerate,
+    at_least: int,
+    connected: NDArray[np.bool_],
+    open_script: ScriptOpener,
+) -> Smallest | Tolerated | Undecided:
+    """Return the smallest tolerated failure that disconnects a required broker pair. See `FailureEngine.smallest`."""
+    if not connected.any():
+        return Tolerated()
+    try:
+        for size in range(at_least, elements.largest(promise) + 1):
+            for split in elements.splits(promise, size):
+                asked = script(overlay, elements, split, connected)
+                first = _first(elements, asked, open_script(asked))
+                if first is not None:
+                    return Smallest(first)
+    except GaveUp as reason:
+        return Undecided(str(reason))
+    return Tolerated()
+
+
+def _first(elements: Elements, script: FailureScript, session: Session) -> tuple[int, ...] | None:
+    """Return the lexicographically first disconnecting failure, minimising each element in turn by bisection."""
+    element_of = {symbol(elements, element): element for element in range(len(elements))}
+
+    def ask(some_of: Sequence[int] = ()) -> list[int] | None:
+        model = session.find(Some([symbol(elements, element) for element in some_of]) if some_of else None)
+        return None if model is None else sorted(element_of[script.symbols[i]] for i in model.true(script.symbols))
+
+    best = ask()
+    if best is None:
+        return None
+    for place in range(len(best)):
+        low = elements.of_kind(elements.kind(best[place])).start
+        if place:
+            low = max(low, best[place - 1] + 1)
+        while low < best[place]:
+            middle = (low + best[place]) // 2
+            better = ask(range(low, middle + 1))
+            if better is None:
+                low = middle + 1
+            else:
+                best = better
+        session.require(symbol(elements, best[place]))
+    return tuple(best)

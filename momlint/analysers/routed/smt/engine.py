@@ -1,0 +1,147 @@
+"""Runs the SMT scripts of a routing query and combines their results into one verdict."""
+
+from __future__ import annotations
+
+import time
+from typing import TYPE_CHECKING
+
+import numpy as np
+
+from momlint.analysers.routed.overlay.ragged import distinct
+from momlint.analysers.routed.questions.question import Proved, Refuted, Undecided
+from momlint.analysers.routed.smt.solve import failing
+from momlint.solving.choose import DEFAULT, open_session
+from momlint.solving.limits import GaveUp, SolverLimits
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+    from numpy.typing import NDArray
+
+    from momlint.analysers.routed.overlay.elements import Elements
+    from momlint.analysers.routed.overlay.form import Overlay
+    from momlint.analysers.routed.questions.failures import Smallest, Survey, Tolerated
+    from momlint.analysers.routed.questions.question import Question, Verdict
+    from momlint.analysers.routed.smt.encode import Cuts, Walks
+    from momlint.analysers.routed.smt.entries import Entries
+    from momlint.solving.session import Session
+    from momlint.topology.resolved import Tolerate
+
+#: z3 resource units that one call may use when the user sets no limit: about a minute of one core.
+DEFAULT_RLIMIT = 300_000_000
+
+#: z3 uses 4 to 7 million resource units per second on bench/bench_smt.py. The low value makes the machine-independent
+#: limit trigger before the clock does.
+RLIMIT_PER_SECOND = 4_000_000
+
+
+def rlimit_of(seconds: float) -> int:
+    """Convert seconds to z3 resource units."""
+    return int(seconds * RLIMIT_PER_SECOND)
+
+
+class SmtEngine:
+    """An engine that decides routing queries by asking an SMT solver for a set of brokers that traps a message.
+
+    - `timeout`: the wall-clock seconds per query, or None. It also sets a machine-independent resource limit per call.
+    - `rlimit`: overrides that resource limit.
+    - `traps`: the maximum number of models, or None. It keeps a cross-check of broken tables near `expected_seconds`.
+    - `solver`: the name of an installed solver.
+    """
+
+    def __init__(
+        self,
+        timeout: float | None = None,
+        rlimit: int | None = None,
+        traps: int | None = None,
+        solver: str = "z3",
+    ) -> None:
+        if rlimit is None:
+            rlimit = DEFAULT_RLIMIT if timeout is None else rlimit_of(timeout)
+        self._timeout = timeout
+        # z3 treats 0 as unlimited and uses a 32-bit counter.
+        self._rlimit = min(max(1, rlimit), 2**32 - 1)
+        self._traps = traps
+        self._solver = solver
+        #: The name used in reports and by `named`: ``smt`` for z3, otherwise ``smt by cvc5`` or similar.
+        self.name = "smt" if solver == DEFAULT else f"smt by {solver}"
+
+    @classmethod
+    def named(cls, name: str, timeout: float | None = None) -> SmtEngine:
+        """Recreate an engine from its name, for a worker that decides part of a query."""
+        return cls(timeout, solver=name.partition(" by ")[2] or DEFAULT)
+
+    def decide(self, overlay: Overlay, question: Question) -> Verdict:
+        """Return the verdict on a query: proved, refuted with all failed deliveries, or undecided.
+
+        Raises `ValueError` if an ``arrive-within`` query has a missing or negative bound.
+        """
+        from momlint.analysers.routed.smt.scripts import sections_of
+
+        limits = self._limits()
+        keys: list[NDArray[np.int64]] = []
+        models = 0
+        try:
+            for section in sections_of(overlay, question):
+                session = self._session(overlay.n, section, limits)
+                for found in failing(overlay.n, section, session):
+                    models += 1
+                    if self._traps is not None and models > self._traps:
+                        return Undecided(f"more than {self._traps} routing faults were found, so the search stopped")
+                    keys.append(found)
+        except GaveUp as reason:
+            return Undecided(str(reason))
+        failed = distinct(np.concatenate(keys)) if keys else np.zeros(0, np.int64)
+        return Refuted(failed) if len(failed) else Proved()
+
+    def survey(
+        self, overlay: Overlay, elements: Elements, asked: Sequence[int], guesses: Survey = ()
+    ) -> Survey | Undecided:
+        """Return the single points of failure among the given links, brokers and groups.
+
+        See `FailureEngine`.
+
+        `guesses` are another engine's results. They are verified first and wrong ones are dropped. The solver then
+        proves that the list is complete.
+        """
+        from momlint.analysers.routed.smt import cutsets
+
+        limits = self._limits()
+
+        def open_cuts(section: Cuts) -> Session:
+            return self._session(overlay.n, section, limits)
+
+        return cutsets.survey(overlay, elements, asked, open_cuts, self._traps, guesses)
+
+    def smallest(
+        self, overlay: Overlay, elements: Elements, promise: Tolerate, at_least: int = 1
+    ) -> Smallest | Tolerated | Undecided:
+        """Return the smallest tolerated failure that disconnects a required broker pair. See `FailureEngine`."""
+        from momlint.analysers.routed.smt import cutsets
+        from momlint.analysers.routed.smt.scripts import failures as render
+
+        limits = self._limits()
+        # Ignore pairs that are disconnected even without a failure.
+        intact, joined = cutsets.singles(overlay, elements, ())
+        apart = self.decide(intact, joined)
+        if isinstance(apart, Undecided):
+            return apart
+        connected = np.ones(len(overlay.pair_source), dtype=np.bool_)
+        if isinstance(apart, Refuted):
+            keys = overlay.keys.cell(overlay.pair_dest, overlay.pair_source)
+            connected = ~np.isin(keys, apart.failing)
+
+        def choose_from(script: cutsets.FailureScript) -> Session:
+            return open_session(self._solver, render(script), limits)
+
+        return cutsets.smallest(overlay, elements, promise, at_least, connected, choose_from)
+
+    def _limits(self) -> SolverLimits:
+        deadline = None if self._timeout is None else time.monotonic() + self._timeout
+        return SolverLimits(self._rlimit, deadline, self._timeout)
+
+    def _session(self, n: int, section: Entries | Walks | Cuts, limits: SolverLimits) -> Session:
+        from momlint.analysers.routed.smt.scripts import bare
+
+        # With the largest sets first, one model per colour is nearly always enough.
+        return open_session(self._solver, bare(n, section), limits, most_true=True)

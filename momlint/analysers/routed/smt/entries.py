@@ -1,0 +1,194 @@
+"""Encodes arrival queries with one SMT variable per routing entry.
+
+A colour differs from the base table in only a few entries, and a message follows the base table until it reaches one.
+Colours therefore need no selector. Each entry has a Boolean for "a message that reaches this entry is trapped", and
+each hop is one implication. One script covers all colours of several destinations. See
+docs/adr/0021-one-symbol-an-entry.md for the argument.
+"""
+
+from __future__ import annotations
+
+from functools import cached_property
+from typing import TYPE_CHECKING
+
+import numpy as np
+
+from momlint.analysers.routed.overlay.keys import Keys, Packing
+from momlint.analysers.routed.overlay.ragged import among, distinct, ramp
+
+if TYPE_CHECKING:
+    from numpy.typing import NDArray
+
+    from momlint.analysers.routed.smt.encode import Walks
+
+#: Marks a missing cell or entry.
+_NONE = -1
+
+
+class Entries:
+    """A graph that links each routing entry to the next one that a message uses, for a batch of destinations.
+
+    A base entry is numbered by its cell, ``destination index * n + broker``. The destination's own cell means arrival.
+    Colour entries follow, one wherever a colour replaces or removes the base hop. A colour entry points to the next
+    entry of the same colour along the base path, or else to the base entry. Colour entries at one broker that point to
+    the same base entry are merged.
+
+    - `asked`: int64, ascending, the entries that can determine the outcome of a queried path.
+    - `met`: bool, the entries reachable from those.
+    - `tail`, `head`: int64, the edges between reachable entries.
+    """
+
+    def __init__(self, walks: Walks) -> None:
+        self._walks = walks
+        moves = walks.moves
+        rows, self._n = moves.base.shape
+        cells = moves.base.size
+        self._place, self._with_colour = Packing(self._n), Packing(len(walks.colours))
+        place = self._place
+        column = np.arange(rows, dtype=np.int64)[:, None]
+        #: int64[cells]: the cell that each base hop leads to, or `_NONE`.
+        self._next = np.where(moves.base >= 0, place.pack(column, moves.base), _NONE).ravel()
+        delta = self._with_colour.pack(place.pack(moves.delta_dest, moves.delta_loc), moves.delta_colour)
+        #: int64, ascending: the packed (cell, colour index) keys at which a colour overrides the base hop.
+        self._own = distinct(np.concatenate((moves.but, delta)))
+        cell, colour = self._with_colour.split(self._own)
+        to = np.full(len(self._own), _NONE)
+        to[np.searchsorted(self._own, delta)] = place.pack(moves.delta_dest, moves.delta_hop)
+
+        meets = self._meets(to, colour)
+        back = meets == _NONE  # The path meets no further entry of the colour.
+        alike, which = _numbered(Packing(cells + 1).pack(cell[back], to[back] + 1))
+        #: int64: the entry number of each key in `_own`.
+        self._entry = np.empty(len(self._own), np.int64)
+        self._entry[back] = cells + which
+        self._entry[~back] = cells + len(alike) + np.arange(np.count_nonzero(~back))
+        head = np.concatenate((self._next, Packing(cells + 1).second(alike) - 1, self._entry[meets[~back]]))
+
+        self._wanted = np.zeros(cells, np.bool_)
+        lengths = [len(sources) for sources in walks.sources]
+        sources = np.array([source for some in walks.sources for source in some], np.int64)
+        self._wanted[place.pack(np.repeat(np.arange(rows), lengths), sources)] = True
+        passed = _onward(np.flatnonzero(self._wanted), self._next)
+        self.asked = distinct(np.concatenate((np.flatnonzero(self._wanted), self._entry[passed[cell]])))
+        self.met = _onward(self.asked, head)
+        self.tail = np.flatnonzero(self.met & (head != _NONE))
+        self.head = head[self.tail]
+
+    def _meets(self, to: NDArray[np.int64], colour: NDArray[np.int64]) -> NDArray[np.int64]:
+        """Return the first routing entry on each path that a failure changes.
+
+        Each result is an index into `_own`, or `_NONE`.
+        """
+        found = np.full(len(to), _NONE)
+        going = np.flatnonzero(to != _NONE)
+        at, colour = to[going], colour[going]
+        # Detect loops with Brent's algorithm: compare with a checkpoint that moves whenever the path length doubles.
+        before, steps = at, 0
+        while len(going):
+            key = self._with_colour.pack(at, colour)
+            index = np.minimum(np.searchsorted(self._own, key), len(self._own) - 1)
+            hit = self._own[index] == key
+            found[going[hit]] = index[hit]
+            onward = self._next[at]
+            on = ~hit & (onward != _NONE) & (onward != before)
+            going, at, colour, before = going[on], onward[on], colour[on], before[on]
+            steps += 1
+            if steps & (steps - 1) == 0:
+                before = at
+        return found
+
+    @property
+    def entries(self) -> list[int]:
+        """Return the routing entries that messages can reach, in ascending order."""
+        return np.flatnonzero(self.met).tolist()
+
+    @property
+    def hops(self) -> list[tuple[int, int]]:
+        """Return each routing entry with the entry that a message uses next."""
+        return list(zip(self.tail.tolist(), self.head.tolist(), strict=True))
+
+    @property
+    def arrived(self) -> list[int]:
+        """Return the reachable routing entries at which a message has arrived."""
+        cells = [self._place.pack(row, dest) for row, dest in enumerate(self._walks.dests)]
+        return [cell for cell in cells if self.met[cell]]
+
+    def failing(self, trapped: NDArray[np.int64]) -> NDArray[np.int64]:
+        """Return the deliveries that depend on a routing entry from which messages never arrive.
+
+        Each delivery is encoded as ``(colour * n + dest) * n + source``.
+        """
+        walks, place, cells = self._walks, self._place, len(self._next)
+        common = trapped[trapped < cells]
+        common = common[self._wanted[common]]
+        cell, colour = self._with_colour.split(self._upstream(self._own[among(self._entry, trapped)]))
+        rows = place.first(common)
+        if len(common):
+            # A trapped base path fails in every colour that has no override on it.
+            of_these = among(place.first(self._with_colour.first(self._own)), distinct(rows))
+            elsewhere = np.sort(self._upstream(self._own[of_these]))
+            index, differing = np.nonzero(walks.differs[rows])
+            same = ~among(self._with_colour.pack(common[index], differing), elsewhere)
+            cell = np.concatenate((cell, common[index[same]]))
+            colour = np.concatenate((colour, differing[same]))
+        colour = np.array(walks.colours, np.int64)[colour]
+        times = np.array([len(walks.plain[row]) for row in rows.tolist()], np.int64)
+        plain = [c for row in rows.tolist() for c in walks.plain[row]]
+        cell = np.concatenate((cell, np.repeat(common, times)))
+        colour = np.concatenate((colour, np.array(plain, np.int64)))
+
+        source = place.second(cell)
+        asked = self._wanted[cell] & ~among(place.pack(colour, source), self._absent)
+        dest = np.array(walks.dests, np.int64)[place.first(cell[asked])]
+        return Keys(self._n).pack(colour[asked], dest, source[asked])
+
+    @cached_property
+    def _absent(self) -> NDArray[np.int64]:
+        """Return the source brokers that are down in each colour and so are not checked.
+
+        The result holds sorted, packed (colour, broker) integers.
+        """
+        packed = [self._place.pack(colour, broker) for colour, broker in self._walks.absent]
+        return np.array(sorted(packed), np.int64)
+
+    @cached_property
+    def _before(self) -> tuple[NDArray[np.intp], NDArray[np.int64]]:
+        """Return the normal routing entries and the entries that they forward to, sorted by the latter."""
+        cells = np.flatnonzero(self._next != _NONE)
+        cells = cells[np.argsort(self._next[cells], kind="stable")]
+        return cells, self._next[cells]
+
+    def _upstream(self, own: NDArray[np.int64]) -> NDArray[np.int64]:
+        """Return the given colour-specific routing entries and all entries that lead to them by normal routes.
+
+        Each is returned once, as a packed (cell, colour).
+        """
+        cells, to = self._before
+        found = [own]
+        while len(own):
+            cell, colour = self._with_colour.split(own)
+            begin = np.searchsorted(to, cell)
+            times = np.searchsorted(to, cell, side="right") - begin
+            before = cells[np.repeat(begin, times) + ramp(times)]
+            own = self._with_colour.pack(before, np.repeat(colour, times))
+            own = own[~among(own, self._own)]
+            found.append(own)
+        return np.concatenate(found)
+
+
+def _numbered(values: NDArray[np.int64]) -> tuple[NDArray[np.int64], NDArray[np.int64]]:
+    """Return the sorted distinct values and each input value's index among them."""
+    alike = distinct(values)
+    return alike, np.searchsorted(alike, values)
+
+
+def _onward(start: NDArray[np.int64], to: NDArray[np.int64]) -> NDArray[np.bool_]:
+    """Return a mask of the nodes reachable from `start` through the successor array `to`."""
+    passed = np.zeros(len(to), np.bool_)
+    at = start
+    while len(at):
+        passed[at] = True
+        at = to[at]
+        at = distinct(at[at != _NONE])
+        at = at[~passed[at]]
+    return passed

@@ -1,0 +1,373 @@
+"""Lists all failed deliveries by repeatedly asking an SMT solver for a set of brokers that messages cannot leave.
+
+Querying each colour and destination separately would return the same set thousands of times. Each set is therefore
+tested directly in all other colours before it is blocked. The solver's final unsat proves that the list is complete.
+"""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, NamedTuple
+
+import numpy as np
+
+from momlint.analysers.routed.overlay.keys import Keys, Packing
+from momlint.analysers.routed.smt.encode import Cuts
+from momlint.analysers.routed.smt.entries import Entries
+from momlint.base.errors import InternalError
+from momlint.solving.session import Every, No, Some
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator, Sequence
+
+    from numpy.typing import NDArray
+
+    from momlint.analysers.routed.smt.encode import Walks
+    from momlint.solving.session import Formula, Model, Session
+
+
+class Trapped(NamedTuple):
+    """The ids of sources whose messages never reach `dest` in any of `colours`."""
+
+    dest: int
+    colours: Sequence[int]
+    sources: Sequence[int]
+
+
+class Disconnected(NamedTuple):
+    """The ids of sources that have no path to any of `dests` in any of `colours`. The two sets are disjoint."""
+
+    colours: Sequence[int]
+    sources: Sequence[int]
+    dests: Sequence[int]
+
+
+_REPEATED = "the solver returned the same answer twice; please report it with the topology file"
+
+#: A set of brokers as a bit mask.
+_Set = int
+
+
+def _set(brokers: Sequence[int]) -> _Set:
+    found = 0
+    for broker in brokers:
+        found |= 1 << broker
+    return found
+
+
+def _members(brokers: _Set) -> list[int]:
+    """Return the brokers in a set in ascending order."""
+    text = bin(brokers)[:1:-1]
+    return [i for i, bit in enumerate(text) if bit == "1"]
+
+
+def failing(n: int, section: Entries | Walks | Cuts, session: Session) -> Iterator[NDArray[np.int64]]:
+    """Yield the failed deliveries as one unordered array per solver answer. May raise `GaveUp`.
+
+    Each delivery is encoded as ``(colour * n + dest) * n + source``.
+    """
+    if isinstance(section, Entries):
+        yield from never_arriving(section, session)
+        return
+    for found in disconnected_pairs(section, session) if isinstance(section, Cuts) else trapped(section, session):
+        yield np.concatenate([_keys(n, one) for one in found])
+
+
+def _keys(n: int, found: Trapped | Disconnected) -> NDArray[np.int64]:
+    """Return the failed deliveries, in no particular order.
+
+    Each delivery is encoded as ``(colour * n + dest) * n + source``.
+    """
+    dests = (found.dest,) if isinstance(found, Trapped) else found.dests
+    colours = np.asarray(found.colours, np.int64)[:, None, None]
+    return Keys(n).pack(colours, np.asarray(dests, np.int64)[:, None], np.asarray(found.sources, np.int64)).ravel()
+
+
+# -- entries --------------------------------------------------------------------------------------------------------
+
+
+def never_arriving(entries: Entries, session: Session) -> Iterator[NDArray[np.int64]]:
+    """Yield the deliveries that never arrive, as one array per solver answer.
+
+    Each delivery is encoded as ``(colour * n + dest) * n + source``.
+
+    Each model must trap a new entry. An array can be empty, because `Entries.asked` is an over-approximation. May raise
+    `GaveUp`.
+    """
+    left = entries.asked
+    names = [f"e{entry}" for entry in left.tolist()]
+    while (model := session.find()) is not None:
+        held = np.zeros(len(left), np.bool_)
+        held[model.true(names)] = True
+        if not held.any():
+            raise InternalError(_REPEATED)
+        yield entries.failing(left[held])
+        left = left[~held]
+        if not len(left):
+            return
+        names = [f"e{entry}" for entry in left.tolist()]
+        session.require(Some(names))
+
+
+# -- paths ----------------------------------------------------------------------------------------------------------
+
+
+def trapped(walks: Walks, session: Session) -> Iterator[list[Trapped]]:
+    """Yield the source brokers whose messages do not arrive, as one list per solver answer.
+
+    Each model must cover a new destination, colour or source. May raise `GaveUp`.
+    """
+    n, layers = walks.moves.base.shape[1], len(walks.layers)
+    brokers = [f"b{u}" if walks.bound is None else f"b{u}_{i}" for u in range(n) for i in walks.layers]
+    colour_bits, dest_bits = walks.colour_bits.bits, walks.dest_bits.bits
+    down = [0] * len(walks.colours)
+    index_of = {colour: index for index, colour in enumerate(walks.colours)}
+    for colour, broker in walks.absent:
+        down[index_of[colour]] |= 1 << broker
+    #: The sources not yet trapped, by (destination index, colour index). The last index means the plain colours.
+    left: dict[tuple[int, int], _Set] = {}
+    every = [_set(sources) for sources in walks.sources]
+    while (model := session.find()) is not None:
+        dest = sum(1 << bit for bit in model.true(dest_bits))
+        held = np.zeros(n * layers, np.bool_)
+        held[model.true(brokers)] = True
+        held = held.reshape(n, layers)
+        top = _set(np.flatnonzero(held[:, -1]).tolist())
+        chosen = _chosen(model, colour_bits, walks.colour_symbols)
+        found: dict[_Set, list[int]] = {}
+        blocked: dict[_Set, list[int]] = {}
+        for colour in _closed_in(walks, dest, held).tolist():
+            asked = left.get((dest, colour))
+            if asked is None:
+                asked = every[dest] & ~down[colour] if colour < len(down) else every[dest]
+            new = asked & top
+            if new:
+                found.setdefault(new, []).append(colour)
+                blocked.setdefault(asked & ~new, []).append(colour)
+                left[dest, colour] = asked & ~new
+        if not any(chosen in colours for colours in found.values()):
+            raise InternalError(_REPEATED)
+        yield [
+            Trapped(walks.dests[dest], _ids(colours, walks.colours, walks.plain[dest]), _members(sources))
+            for sources, colours in found.items()
+        ]
+        elsewhere: list[Formula] = [No(walks.dest_symbols[dest])] if walks.many else []
+        for sources, colours in blocked.items():
+            another = [f"b{s}{walks.top}" for s in _members(sources)]
+            session.require(Some([*elsewhere, *another, _none_of(colours, walks.colour_symbols)]))
+
+
+def _chosen(model: Model, bits: Sequence[str], symbols: Sequence[str]) -> int:
+    """Return the index of the failure scenario that the solver chose, or ``len(symbols)`` if it chose none."""
+    number = sum(1 << bit for bit in model.true(bits))
+    return number if number < len(symbols) and model.true([symbols[number]]) else len(symbols)
+
+
+def _none_of(colours: Sequence[int], symbols: Sequence[str]) -> Formula:
+    """Return the formula that stops the solver from choosing the given failure scenarios.
+
+    The last index stands for all colours that change nothing.
+    """
+    terms: list[Formula] = [No(symbols[colour]) for colour in colours if colour < len(symbols)]
+    if len(terms) < len(colours):
+        terms.append(Some(symbols))
+    return Every(terms)
+
+
+def _ids(colours: Sequence[int], ids: Sequence[int], plain: Sequence[int]) -> list[int]:
+    """Convert a script's colour indices to ids. The last index stands for all colours that change nothing."""
+    return [one for colour in colours for one in (ids[colour : colour + 1] or plain)]
+
+
+def _closed_in(walks: Walks, dest: int, held: NDArray[np.bool_]) -> NDArray[np.intp]:
+    """Return the indices of the colours in which messages for a destination cannot leave a set of brokers.
+
+    The last index means the plain colours. `held` is the trap as bool[n, layers]. In a bounded query, each hop descends
+    one layer.
+    """
+    moves, colours = walks.moves, len(walks.colours)
+    base = moves.base[dest]
+    n = len(held)
+
+    def leaves(tail: NDArray[np.intp], head: NDArray[np.int64]) -> NDArray[np.bool_]:
+        if walks.bound is None:
+            gone: NDArray[np.bool_] = held[tail, 0] & ~held[head, 0]
+        else:
+            gone = np.any(held[tail, 1:] & ~held[head, :-1], axis=1)
+        return gone
+
+    tail = np.flatnonzero(base >= 0)
+    out = np.zeros(n, np.bool_)
+    out[tail] = leaves(tail, base[tail])
+    count = np.full(colours + 1, np.count_nonzero(out), np.int64)
+    if colours:
+        place, with_colour = Packing(n), Packing(colours)
+        bounds = with_colour.pack(place.pack(np.array((dest, dest + 1)), 0), 0)
+        begin, end = np.searchsorted(moves.but, bounds)
+        owner, colour = with_colour.split(moves.but[begin:end])
+        owner = place.second(owner)
+        count[:-1] -= np.bincount(colour[out[owner]], minlength=colours)
+        begin, end = np.searchsorted(moves.delta_dest, (dest, dest + 1))
+        loses = leaves(moves.delta_loc[begin:end], moves.delta_hop[begin:end])
+        count[:-1] += np.bincount(moves.delta_colour[begin:end][loses], minlength=colours)
+    asked = np.append(walks.differs[dest], bool(walks.plain[dest]))
+    return np.flatnonzero((count == 0) & asked)
+
+
+# -- cuts -----------------------------------------------------------------------------------------------------------
+
+
+class _Pairs(NamedTuple):
+    """A set of broker pairs: each of the sources with each destination other than itself."""
+
+    sources: _Set
+    dests: _Set
+
+    def any(self) -> bool:
+        """Return whether there is at least one pair."""
+        one = self.sources.bit_count() == 1 and self.sources == self.dests
+        return bool(self.sources and self.dests) and not one
+
+
+def disconnected_pairs(
+    cuts: Cuts, session: Session, *, by_failure: bool = False, guesses: Sequence[tuple[int, int]] = ()
+) -> Iterator[list[Disconnected]]:
+    """Yield the disconnected pairs as one list per solver model.
+
+    Each model must cover a new colour or pair. With `by_failure`, skip pairs that are disconnected without a failure.
+    `guesses` are (colour, source) candidates to test before calling the solver. A wrong guess only costs time. May
+    raise `GaveUp`.
+    """
+    search = _CutSearch(cuts, session)
+    if by_failure and cuts.plain:
+        for _ in search.run(No(Some(cuts.colour_symbols)) if cuts.colours else None):
+            pass
+        if not search.start_again():
+            return
+    for colour, source in guesses:
+        if (reported := search.guess(colour, source)) is not None:
+            yield reported
+    yield from search.run(None)
+
+
+class _CutSearch:
+    def __init__(self, cuts: Cuts, session: Session) -> None:
+        self._cuts = cuts
+        self._session = session
+        self._tail = np.array([hop.tail for hop in cuts.hops], np.int64)
+        self._head = np.array([hop.head for hop in cuts.hops], np.int64)
+        self._dead_hop, self._dead_colour = Packing(len(cuts.colours)).split(cuts.dead)
+        ends = [end for hop in cuts.hops for end in (hop.tail, hop.head)]
+        ends += [end for sources, dests in cuts.needs for end in (*sources, *dests)]
+        self._brokers = [f"b{u}" for u in range(max(ends) + 1)]
+        self._index_of = {colour: index for index, colour in enumerate(cuts.colours)}
+        self._down = [0] * (len(cuts.colours) + 1)
+        for colour, broker in cuts.absent:
+            self._down[self._index_of[colour]] |= 1 << broker
+        self._bits = cuts.colour_bits.bits
+        self._needs = [_Pairs(_set(sources), _set(dests)) for sources, dests in cuts.needs]
+        #: The script's symbols for whole products of pairs. Most products stay intact until late in the search.
+        self._symbol_of = {
+            pairs: symbol for pairs, (symbol, _, _) in zip(self._needs, cuts.wanted, strict=True) if symbol
+        }
+        #: The pairs not yet found disconnected, by colour index. The last index means the plain colours.
+        self._left: dict[int, list[_Pairs]] = {}
+
+    def start_again(self) -> bool:
+        """Restrict the search to pairs that are connected without failures. Return whether any work remains."""
+        plain = len(self._cuts.colours)
+        if plain in self._left:
+            self._needs = self._left[plain]
+            self._session.require(Some([self._some_cut(pairs) for pairs in self._needs]))
+        self._left.clear()
+        return bool(self._needs and self._cuts.colours)
+
+    def run(self, also: Formula | None) -> Iterator[list[Disconnected]]:
+        """Yield the broker pairs that each network partition disconnects, under an optional extra assumption."""
+        while (model := self._session.find(also)) is not None:
+            chosen = _chosen(model, self._bits, self._cuts.colour_symbols)
+            reported, colours = self._block(model.true(self._brokers))
+            if chosen not in colours:
+                raise InternalError(_REPEATED)
+            yield reported
+
+    def guess(self, colour: int, source: int) -> list[Disconnected] | None:
+        """Test for a partition around one source broker, and return any newly disconnected pairs or None."""
+        index = self._index_of.get(colour)
+        start = int(self._cuts.starts.start[source])
+        if index is None or not 0 <= start < len(self._brokers):
+            return None
+        live = np.ones(self._tail.size, np.bool_)
+        live[self._dead_hop[self._dead_colour == index]] = False
+        tail, head = self._tail[live], self._head[live]
+        held = np.zeros(len(self._brokers), np.bool_)
+        held[start] = True
+        reached = 0
+        while (now := int(np.count_nonzero(held))) > reached:
+            reached = now
+            held[head[held[tail]]] = True
+        reported, _ = self._block(np.flatnonzero(held).tolist())
+        return reported or None
+
+    def _block(self, held: Sequence[int]) -> tuple[list[Disconnected], set[int]]:
+        """Stop the solver from finding a partition again. Return the pairs it disconnects and their colour indices."""
+        closed = _set(held)
+        reported: dict[tuple[_Pairs, ...], list[int]] = {}
+        blocked: dict[tuple[_Pairs, ...], list[int]] = {}
+        for colour in self._closed_in(held).tolist():
+            new, left = self._split(colour, closed)
+            if new:
+                reported.setdefault(tuple(new), []).append(colour)
+                blocked.setdefault(tuple(left), []).append(colour)
+                self._left[colour] = left
+        for rest, colours in blocked.items():
+            another = [self._some_cut(pairs) for pairs in rest]
+            self._session.require(Some([*another, _none_of(colours, self._cuts.colour_symbols)]))
+        cuts = self._cuts
+        apart = [
+            Disconnected(_ids(colours, cuts.colours, cuts.plain), self._senders(pairs.sources), _members(pairs.dests))
+            for new, colours in reported.items()
+            for pairs in new
+        ]
+        return apart, {colour for colours in reported.values() for colour in colours}
+
+    def _senders(self, sources: _Set) -> list[int]:
+        return sorted(self._cuts.starts.broker[_members(sources)].tolist())
+
+    def _split(self, colour: int, closed: _Set) -> tuple[list[_Pairs], list[_Pairs]]:
+        """Separate the broker pairs that a network partition disconnects from those that still need checking."""
+        pairs = self._left.get(colour)
+        if pairs is None:
+            up = ~self._down[colour]
+            pairs = [_Pairs(one.sources & up, one.dests & up) for one in self._needs]
+        new, left = [], []
+        for sources, dests in pairs:
+            cut = _Pairs(sources & closed, dests & ~closed)
+            if not cut.any():
+                left.append(_Pairs(sources, dests))
+                continue
+            new.append(cut)
+            left += [_Pairs(sources & closed, dests & closed), _Pairs(sources & ~closed, dests)]
+        return new, [one for one in left if one.any()]
+
+    def _some_cut(self, pairs: _Pairs) -> Formula:
+        """Return the formula that a network partition separates a source from one of its destinations."""
+        if (symbol := self._symbol_of.get(pairs)) is not None:
+            return symbol
+        inside: list[Formula] = [self._brokers[s] for s in _members(pairs.sources)]
+        outside: list[Formula] = [No(self._brokers[d]) for d in _members(pairs.dests)]
+        return Every([Some(inside), Some(outside)])
+
+    def _closed_in(self, held: Sequence[int]) -> NDArray[np.intp]:
+        """Return the indices of the colours in which no working link leaves a set of brokers.
+
+        The last index stands for all colours that change nothing.
+        """
+        colours = len(self._cuts.colours)
+        inside = np.zeros(len(self._brokers), np.bool_)
+        inside[held] = True
+        out = inside[self._tail] & ~inside[self._head]
+        count = np.full(colours + 1, np.count_nonzero(out), np.int64)
+        if colours:
+            count[:-1] -= np.bincount(self._dead_colour[out[self._dead_hop]], minlength=colours)
+        # Without plain colours, some colour must be selected.
+        return np.flatnonzero(count == 0) if self._cuts.plain else np.flatnonzero(count[:-1] == 0)

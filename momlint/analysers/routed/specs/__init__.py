@@ -1,0 +1,121 @@
+"""Decides CTL and LTL specifications by explicit-state model checking.
+
+    decide_spec(overlay, names_of(topology), text, "ctl") -> SpecTrue | SpecFalse(trace) | SpecError | SpecUndecided
+
+The path model follows one message (variables src, dest, loc, colour, topic and broker….state). The failover model
+tracks client connections (broker….state, publisher….pub_bro…, subscriber….sub_bro…, …_topic).
+
+A formula's variables select its model. A formula with only broker states uses the failover model if the topology
+declares `takeover`. Both logics work on both models, except that the path model has no past-time operators.
+"""
+
+from __future__ import annotations
+
+import time
+from typing import TYPE_CHECKING, Literal
+
+from momlint.analysers.routed.specs.properties import Property, takeover_properties
+from momlint.analysers.routed.specs.result import (
+    SpecError,
+    SpecFalse,
+    SpecResult,
+    SpecTrue,
+    SpecUndecided,
+    Trace,
+)
+from momlint.analysers.routed.specs.vocabulary import Names, TopicEnds, names_of
+
+if TYPE_CHECKING:
+    from momlint.analysers.routed.overlay.form import Overlay
+    from momlint.analysers.routed.overlay.moves import Moves
+    from momlint.analysers.routed.specs.resolve import Resolved
+
+
+def decide_spec(
+    overlay: Overlay,
+    names: Names,
+    text: str,
+    logic: Literal["ctl", "ltl"],
+    timeout: float | None = None,
+    moves: Moves | None = None,
+) -> SpecResult:
+    """Decide whether the specification `text` holds in every initial state of its model.
+
+    `timeout` is in seconds, or None. Pass `moves` to reuse them across specifications. An invalid specification is
+    returned as a `SpecError`.
+    """
+    from momlint.solving.limits import GaveUp
+
+    deadline = None if timeout is None else time.monotonic() + timeout
+    read = _read(names, text, logic)
+    if isinstance(read, SpecError):
+        return read
+    formula, model = read
+    try:
+        if model == "overlay":
+            from momlint.analysers.routed.specs.ctl import decide_walks
+
+            return decide_walks(overlay, names, formula, deadline, moves)
+        if logic == "ctl":
+            from momlint.analysers.routed.specs.takeover import decide_ctl
+
+            return decide_ctl(names, formula)
+        from momlint.analysers.routed.specs.ltl import decide_ltl
+
+        return decide_ltl(names, formula, deadline)
+    except GaveUp as reason:
+        return SpecUndecided(str(reason))
+
+
+def spec_error(names: Names | None, text: str, logic: Literal["ctl", "ltl"]) -> SpecError | None:
+    """Return the syntax or name error in a specification, or None. Without `names`, check only the syntax."""
+    from momlint.analysers.routed.specs.parse import parse
+    from momlint.analysers.routed.specs.syntax import FormulaError
+
+    if names is not None:
+        read = _read(names, text, logic)
+        return read if isinstance(read, SpecError) else None
+    try:
+        parse(text, logic)
+    except FormulaError as error:
+        return SpecError(error.message, error.start, error.end)
+    return None
+
+
+def _read(names: Names, text: str, logic: Literal["ctl", "ltl"]) -> Resolved | SpecError:
+    from momlint.analysers.routed.specs.formula import PAST, operators
+    from momlint.analysers.routed.specs.parse import parse
+    from momlint.analysers.routed.specs.resolve import resolve
+    from momlint.analysers.routed.specs.syntax import FormulaError
+
+    try:
+        tree = parse(text, logic)
+        read = resolve(tree, names)
+    except FormulaError as error:
+        return SpecError(error.message, error.start, error.end)
+    past = operators(read.formula) & PAST
+    if read.model == "overlay" and past:
+        return SpecError(
+            f"past-time operators ({', '.join(sorted(past))}) apply only to failover specifications, not to a "
+            "message's path",
+            tree.start,
+            tree.end,
+        )
+    return read
+
+
+__all__ = [
+    "Names",
+    "Property",
+    "SpecError",
+    "SpecFalse",
+    "SpecResult",
+    "SpecTrue",
+    "SpecUndecided",
+    "TopicEnds",
+    "Trace",
+    "decide_spec",
+    "names_of",
+    "spec_error",
+    "takeover_properties",
+]

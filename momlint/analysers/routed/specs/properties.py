@@ -1,0 +1,84 @@
+"""Builds the three standard failover properties for every broker of a topology.
+
+G must cover the whole implication. Without brackets, ``G !broker1.state -> X (…)`` means ``(G !broker1.state) -> X
+(…)``. That is vacuously true in any model that starts with its brokers up, even if the right side is contradictory. The
+same applies to ``G (Y !broker1.state & broker1.state) -> X (…)``.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from typing import TYPE_CHECKING, Literal, NamedTuple
+
+from momlint.analysers.routed.specs.ends import ends_of
+from momlint.analysers.routed.specs.formula import (
+    FALSE,
+    TRUE,
+    Attached,
+    BrokerUp,
+    Formula,
+    Junction,
+    Not,
+    Path,
+    SameTopic,
+)
+
+if TYPE_CHECKING:
+    from momlint.analysers.routed.specs.vocabulary import Names
+
+
+class Property(NamedTuple):
+    """A failover property: its kind, broker id and LTL formula."""
+
+    kind: Literal["adopted", "matched", "returned"]
+    broker: int
+    formula: Formula
+
+
+def takeover_properties(names: Names) -> list[Property]:
+    """Return the standard failover properties.
+
+    A failed broker's clients move to its failover target, and they return when it recovers. Every publisher has a
+    subscriber, and every subscriber has a publisher.
+    """
+    ends = ends_of(names)
+    here: list[list[int]] = [[] for _ in names.brokers]
+    for number, end in enumerate(ends.nodes):
+        here[end.home].append(number)
+    found: list[Property] = []
+    adopted = [b for b in range(len(names.brokers)) if here[b] and names.adopter(b) != b]
+    for broker in adopted:
+        adopter = names.adopter(broker)
+        gone: list[Formula] = [Not(Attached(end, broker)) for end in here[broker]]
+        there: list[Formula] = [Attached(end, adopter) for end in here[broker]]
+        down = Not(BrokerUp(broker))
+        found.append(Property("adopted", broker, Path("G", Junction("->", down, Path("X", _all(gone + there))))))
+    for number, end in enumerate(ends.nodes):
+        others = [i for i, other in enumerate(ends.nodes) if other.role != end.role]
+        found.append(Property("matched", end.home, _any(SameTopic(number, other) for other in others)))
+    for broker in adopted:
+        adopter = names.adopter(broker)
+        back: list[Formula] = [Attached(end, broker) for end in here[broker]]
+        left: list[Formula] = [Not(Attached(end, adopter)) for end in here[broker]]
+        recovers = Junction("&", Path("Y", Not(BrokerUp(broker))), BrokerUp(broker))
+        found.append(Property("returned", broker, Path("G", Junction("->", recovers, Path("X", _all(back + left))))))
+    return found
+
+
+def _all(formulas: Iterable[Formula]) -> Formula:
+    return _chain("&", formulas, TRUE)
+
+
+def _any(formulas: Iterable[Formula]) -> Formula:
+    return _chain("|", formulas, FALSE)
+
+
+def _chain(operator: Literal["&", "|"], formulas: Iterable[Formula], empty: Formula) -> Formula:
+    # Build a balanced tree, so that hundreds of brokers do not nest hundreds of levels deep.
+    parts = list(formulas)
+    if not parts:
+        return empty
+    if len(parts) == 1:
+        return parts[0]
+    half = len(parts) // 2
+    return Junction(operator, _chain(operator, parts[:half], empty), _chain(operator, parts[half:], empty))

@@ -1,0 +1,76 @@
+"""Defines the results of checking a specification."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import TypeAlias
+
+from momlint.base.records import dataclass
+
+
+@dataclass(frozen=True, slots=True)
+class Trace:
+    """A counterexample: a sequence of states, each mapping the relevant variables to names.
+
+    `loop` is the index of the state that follows the last one, or None for a finite trace. A false existential
+    specification (``EF …``) has a single-state trace.
+
+    In the path model, `colour` (None without colours), `source` and `dest` are ids, and `walk` lists the brokers
+    visited. A loop of several brokers repeats its first broker, as in ``(1, 3, 1)``. In the failover model these fields
+    are None or empty.
+    """
+
+    states: tuple[Mapping[str, str], ...]
+    loop: int | None = None
+    colour: int | None = None
+    source: int | None = None
+    dest: int | None = None
+    topic: int | None = None
+    walk: tuple[int, ...] = ()
+
+    def lines(self) -> list[str]:
+        """Format the trace: the first state in full, then the changes in each state, then the loop if there is one."""
+        found: list[str] = []
+        before: Mapping[str, str] = {}
+        for number, state in enumerate(self.states, 1):
+            changes = [f"{name} = {value}" for name, value in state.items() if before.get(name) != value]
+            found.append(f"{number}: {', '.join(changes) or 'unchanged'}")
+            before = state
+        if self.loop is not None:
+            last = len(self.states) - 1
+            found.append(f"repeats from state {self.loop + 1}" if self.loop < last else "stays in this state")
+        return found
+
+
+@dataclass(frozen=True, slots=True)
+class SpecTrue:
+    """The specification holds in every initial state."""
+
+
+@dataclass(frozen=True, slots=True)
+class SpecFalse:
+    """The specification is false.
+
+    `trace` starts at the first failing initial state, ordered by colour, source, destination and topic.
+    """
+
+    trace: Trace
+
+
+@dataclass(frozen=True, slots=True)
+class SpecError:
+    """The specification is invalid. `start` and `end` (exclusive) are character offsets."""
+
+    message: str
+    start: int
+    end: int
+
+
+@dataclass(frozen=True, slots=True)
+class SpecUndecided:
+    """The specification is undecided, which never counts as a pass. `reason` is a clause shown to the user."""
+
+    reason: str
+
+
+SpecResult: TypeAlias = SpecTrue | SpecFalse | SpecError | SpecUndecided

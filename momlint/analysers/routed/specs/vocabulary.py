@@ -1,0 +1,53 @@
+"""Maps broker, colour and topic ids to the names used in specifications and models."""
+
+from __future__ import annotations
+
+from dataclasses import field
+from typing import TYPE_CHECKING, NamedTuple
+
+from momlint.base.records import dataclass
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping
+
+    from momlint.topology.resolved import Topology
+
+
+class TopicEnds(NamedTuple):
+    """A topic's name and the ids of the brokers that publish and subscribe to it."""
+
+    name: str
+    publishers: tuple[int, ...]
+    subscribers: tuple[int, ...]
+
+
+@dataclass(frozen=True, slots=True)
+class Names:
+    """The names in one topology, indexed by id.
+
+    `colours` is empty if none are declared, and formulas then cannot use `colour`. `takeover` maps a broker to its
+    failover targets in order of preference. `addresses` holds each broker's address or None.
+    """
+
+    brokers: tuple[str, ...]
+    colours: tuple[str, ...] = ()
+    topics: tuple[TopicEnds, ...] = ()
+    takeover: Mapping[int, tuple[int, ...]] = field(default_factory=dict)
+    addresses: tuple[str | None, ...] = ()
+    title: str = ""
+
+    def adopter(self, broker: int) -> int:
+        """Return a broker's first failover target other than itself, or the broker itself if it has none."""
+        return next((other for other in self.takeover.get(broker, ()) if other != broker), broker)
+
+
+def names_of(topology: Topology) -> Names:
+    """Collect the names in a topology."""
+    return Names(
+        brokers=tuple(broker.id for broker in topology.brokers),
+        colours=tuple(colour.name for colour in topology.colours) if topology.colours_declared else (),
+        topics=tuple(TopicEnds(t.name, t.publishers, t.subscribers) for t in topology.topics),
+        takeover=dict(topology.takeover),
+        addresses=tuple(broker.address for broker in topology.brokers),
+        title=topology.name,
+    )

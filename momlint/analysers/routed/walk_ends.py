@@ -1,0 +1,65 @@
+"""Describe how a message's path ends and which links it uses, for `trace` and diagrams."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import TYPE_CHECKING
+
+from momlint.analysers.routed.overlay import NO_HOP, live_arc
+from momlint.base.phrasing import counted, joined
+
+if TYPE_CHECKING:
+    from momlint.analysers.routed.overlay import Overlay, Walk
+    from momlint.topology.resolved import Topology
+
+
+def have_failed(brokers: Sequence[str]) -> str:
+    """Describe failed brokers, such as ``brokers 1 and 3 have failed``."""
+    return f"broker {brokers[0]} has failed" if len(brokers) == 1 else f"brokers {joined(brokers)} have failed"
+
+
+def end_of(topology: Topology, overlay: Overlay, colour: int, taken: Walk, goal: int) -> str:
+    """Describe how a path ends, such as ``arrived at 3 after 2 hops``."""
+    last = topology.brokers[taken.brokers[-1]].id
+    hops = len(taken.brokers) - 1
+    if taken.end == "arrived":
+        return f"arrived at {last} after {counted(hops, 'hop')}"
+    if taken.end == "looped":
+        return f"looped: the message returns to {last}"
+    if taken.refused == NO_HOP:
+        return f"stopped at {last}: it has no next hop for {topology.brokers[goal].id}"
+    return f"stopped at {last}: {_refusal(topology, overlay, colour, taken.brokers[-1], taken.refused)}"
+
+
+def _refusal(topology: Topology, overlay: Overlay, colour: int, here: int, there: int) -> str:
+    """Explain why a message cannot go from broker `here` to broker `there` in this colour."""
+    neighbours = overlay.arc_head[overlay.arc_tail == here]
+    name = topology.brokers[there].id
+    if there not in neighbours:
+        return f"the next hop {name} is not its neighbour"
+    failed = [topology.brokers[one].id for one in (here, there) if overlay.failed_broker[colour, one]]
+    if failed:
+        return have_failed(failed)
+    return f"the link to {name} has failed"
+
+
+def link_of(overlay: Overlay, colour: int, tail: int, head: int) -> tuple[int, bool]:
+    """Return the link of a hop and whether it is live.
+
+    The link is the cheapest live one, or else a failed one, or -1 if the hop has no link.
+    """
+    arc = live_arc(overlay, colour, tail, head)
+    if arc is not None:
+        return int(overlay.arc_link[arc]), True
+    dead = overlay.arc_link[(overlay.arc_tail == tail) & (overlay.arc_head == head)]
+    return (int(dead[0]) if dead.size else -1), False
+
+
+def circumstances(topology: Topology, colour_id: int) -> str:
+    """Describe a declared colour and its failed links and brokers. Any other colour gives an empty string."""
+    if not topology.colours_declared or colour_id >= len(topology.colours):
+        return ""
+    colour = topology.colours[colour_id]
+    failed = [topology.links[link].id for link in colour.failed_links]
+    failed += [topology.brokers[one].id for one in colour.failed_brokers]
+    return f" in colour {colour.name}" + (f" ({joined(failed)} failed)" if failed else "")

@@ -1,0 +1,151 @@
+"""Answer `momlint why` with the verdict, the path and the relevant config lines, using one or both engines."""
+
+from __future__ import annotations
+
+import time
+from itertools import pairwise
+from typing import Literal, TypeAlias
+
+from momlint.analysers.routed.why import graph
+from momlint.analysers.routed.why.graph import Dependencies, Fix
+from momlint.analysers.routed.why.lines import Line, Lines
+from momlint.analysers.routed.why.question import Question
+from momlint.base.errors import InternalError
+from momlint.base.phrasing import joined
+from momlint.base.records import dataclass
+from momlint.findings import Position
+from momlint.solving.limits import SolverLimits
+from momlint.topology.load import LoadedTopology
+
+Engine: TypeAlias = Literal["auto", "graph", "smt"]
+#: The z3 resource limit per query.
+_RLIMIT = 200_000_000
+
+
+@dataclass(frozen=True, slots=True)
+class Answer:
+    """The explanation of why a message is or is not delivered.
+
+    A delivery depends on all of `lines` and on one link from each group in `either`. For a failed delivery, `lines` are
+    the lines to change. `walk` lists the brokers on the current path, and `way` those on the path after the fix.
+    """
+
+    arrives: bool
+    walk: tuple[str, ...]
+    end: Literal["arrived", "stopped", "looped", "failed"]
+    lines: tuple[Line, ...]
+    either: tuple[tuple[Line, ...], ...] = ()
+    way: tuple[str, ...] = ()
+
+
+def answer(loaded: LoadedTopology, question: Question, engine: Engine, seconds: float) -> Answer:
+    """Explain why the message is or is not delivered.
+
+    Raises `InternalError` if the engines disagree, and `momlint.solving.limits.GaveUp` if z3 gives up.
+    """
+    lines = Lines(loaded, question.topology)
+    names = [broker.id for broker in question.topology.brokers]
+    walk = () if question.failed_ends else tuple(names[one] for one in question.walk.brokers)
+    if question.arrives:
+        needed = _checked_dependencies(question, engine, seconds)
+        result = lines_of(lines, question, needed)
+        either = tuple(tuple(sorted(map(lines.link, group), key=_order)) for group in needed.either)
+        return Answer(True, walk, "arrived", result, either)
+    if engine != "graph" and question.basis != "both" and not question.failed_ends:
+        from momlint.analysers.routed.why.smt import dependencies
+
+        if dependencies(question, _limits(seconds)) is not None:
+            raise _disagreement(question)
+    fix = graph.smallest_fix(question)
+    _replay(question, fix)
+    way = tuple(names[one] for one in fix.walk)
+    end = "failed" if question.failed_ends else question.walk.end
+    return Answer(False, walk, end, _fix_lines(lines, question, fix, names), (), way)
+
+
+def lines_of(lines: Lines, question: Question, needed: Dependencies) -> tuple[Line, ...]:
+    """Return the route, link and colour lines that a delivery depends on, sorted by source location."""
+    result = [lines.row(row, question.dest) for row in needed.rows] + [lines.link(link) for link in needed.links]
+    colour = lines.colour(question.colour)
+    return tuple(sorted([*result, *([colour] if colour is not None else [])], key=_order))
+
+
+def _order(line: Line) -> tuple[str, Position, str, str]:
+    return line.order
+
+
+def _checked_dependencies(question: Question, engine: Engine, seconds: float) -> Dependencies:
+    by_graph = graph.dependencies(question)
+    if engine == "graph" or question.basis == "both":
+        return by_graph
+    from momlint.analysers.routed.why.smt import dependencies
+
+    by_smt = dependencies(question, _limits(seconds))
+    if by_smt is None or sorted(by_smt.rows) != sorted(by_graph.rows) or by_smt[1:] != by_graph[1:]:
+        raise _disagreement(question)
+    return by_graph if engine == "auto" else by_smt
+
+
+def _limits(seconds: float) -> SolverLimits:
+    return SolverLimits(_RLIMIT, time.monotonic() + seconds, seconds)
+
+
+def _disagreement(question: Question) -> InternalError:
+    names = question.topology.brokers
+    pair = f"{names[question.source].id} to {names[question.dest].id}"
+    return InternalError(
+        f"the engines disagree on the lines needed for delivery from {pair}; this is a bug in momlint: please "
+        "report the file"
+    )
+
+
+def _fix_lines(lines: Lines, question: Question, fix: Fix, names: list[str]) -> tuple[Line, ...]:
+    result: list[Line] = []
+    for loc, hop in fix.rows:
+        row = question.entry(loc)[1]
+        if row >= 0:
+            result.append(lines.row(row, question.dest, f"next hop {names[hop]}"))
+        else:
+            result.append(lines.new_row(loc, question.dest, f"add: to {names[question.dest]} via {names[hop]}"))
+    if fix.restores:
+        failed = _failed_on(question, fix.walk)
+        colour = lines.colour(question.colour, f"do not fail {joined(failed)}")
+        assert colour is not None  # only a declared colour has failures
+        result.append(colour)
+    if fix.link is not None:
+        tail, head = fix.link
+        result.append(lines.new_link(tail, head, f"add a link between {names[tail]} and {names[head]}"))
+    return tuple(sorted(result, key=_order))
+
+
+def _failed_on(question: Question, walk: tuple[int, ...]) -> list[str]:
+    """Return the names of the failed brokers and links on a path. Parallel links are represented by the first."""
+    overlay, topology = question.overlay, question.topology
+    failed = [topology.brokers[one].id for one in walk if overlay.failed_broker[question.colour, one]]
+    for hop in pairwise(walk):
+        links = question.all_arcs.get(hop, ())
+        if links and all(overlay.failed_link[question.colour, link] for link in links):
+            failed.append(topology.links[links[0]].id)
+    return failed
+
+
+def _replay(question: Question, fix: Fix) -> None:
+    """Verify hop by hop that the suggested fix delivers the message. Raise `InternalError` otherwise."""
+    changed = dict(fix.rows)
+    loc, steps = question.source, list(pairwise(fix.walk))
+    for tail, head in steps:
+        arcs = question.all_arcs if fix.restores else question.live
+        is_new = fix.link == (tail, head)
+        hop = changed.get(tail, head if question.basis == "links" else question.entry(tail)[0])
+        if tail != loc or hop != head or not (is_new or (tail, head) in arcs) or not question.passes(tail):
+            raise InternalError(
+                "the suggested fix failed verification; this is a bug in momlint: please report the file"
+            )
+        loc = head
+    if loc != question.dest:
+        raise InternalError(
+            "the suggested fix does not deliver the message; this is a bug in momlint: please report the file"
+        )
+
+
+__all__ = ["Answer", "Engine", "answer", "lines_of"]

@@ -1,0 +1,157 @@
+"""Find the config lines that a delivery depends on, or a minimal fix, by following the message.
+
+A delivery depends on a line if some change to that line alone stops the message. A change redirects or removes a route,
+moves or removes a link, or alters a colour's failures. If static routes and computed next hops are mixed, the only link
+change considered is removal.
+"""
+
+from __future__ import annotations
+
+import heapq
+from collections.abc import Iterator, Mapping
+from itertools import pairwise
+from typing import NamedTuple
+
+from momlint.analysers.routed.overlay.form import NO_HOP, NO_ROW
+from momlint.analysers.routed.why.question import Question, reaches
+
+
+class Dependencies(NamedTuple):
+    """The route and link indices that a delivery depends on. It also needs one link from each group in `either`."""
+
+    rows: tuple[int, ...]
+    links: tuple[int, ...]
+    either: tuple[tuple[int, ...], ...]
+
+
+class Fix(NamedTuple):
+    """The smallest change that makes a message arrive.
+
+    `rows` lists (broker, new next hop). `restores` means that the path's elements must be removed from the colour's
+    failures. `link` gives the ends of a link to add.
+    """
+
+    walk: tuple[int, ...]
+    rows: tuple[tuple[int, int], ...]
+    restores: bool = False
+    link: tuple[int, int] | None = None
+
+    @property
+    def size(self) -> int:
+        """Return the number of lines to change or add."""
+        return len(self.rows) + self.restores + (self.link is not None)
+
+
+def dependencies(question: Question) -> Dependencies:
+    """Return the routes and links that a successful delivery depends on."""
+    hops = list(pairwise(question.walk.brokers))
+    taken = [question.live[hop] for hop in hops]
+    rows = tuple(row for row in question.walk.rows if row != NO_ROW)
+    if question.basis == "rows":
+        single = {links[0] for links in taken if len(links) == 1}
+        either = {links for links in taken if len(links) > 1}
+        # A hop's only link is essential. No individual parallel link is.
+        return Dependencies(rows, tuple(sorted(single)), tuple(sorted(either)))
+    if question.basis == "links":
+        links = {links[0] for links in taken if len(links) == 1}
+        return Dependencies(rows, tuple(sorted(one for one in links if not reaches(question, one))), ())
+    every = range(len(question.topology.links))
+    return Dependencies(rows, tuple(one for one in every if not question.without_link(one).arrives), ())
+
+
+def smallest_fix(question: Question) -> Fix:
+    """Return the smallest fix for an undelivered message.
+
+    The fix changes only routes if possible. Otherwise it restores failed elements or, as a last resort, adds a link.
+    """
+    if not question.failed_ends:
+        walk = _cheapest(question, question.live)
+        if walk is not None:
+            return Fix(walk, _changed(question, walk))
+    walk = _cheapest(question, question.all_arcs)
+    if walk is not None:
+        # Once the elements are restored, computed next hops adapt automatically.
+        return Fix(walk, _changed(question, walk), restores=True)
+    return _with_link(question)
+
+
+def _cost(question: Question, tail: int, head: int) -> int:
+    """Return 1 if forwarding from `tail` to `head` needs a route change, and otherwise 0."""
+    if question.basis == "links":
+        return 0
+    return int(question.entry(tail)[0] != head)
+
+
+def _changed(question: Question, walk: tuple[int, ...]) -> tuple[tuple[int, int], ...]:
+    return tuple((tail, head) for tail, head in pairwise(walk) if _cost(question, tail, head))
+
+
+class _Reached(NamedTuple):
+    """The route changes and hops needed to reach a broker, and its predecessor (itself at the start)."""
+
+    rows: int
+    hops: int
+    before: int
+
+
+def _distances(
+    question: Question, arcs: Mapping[tuple[int, int], tuple[int, ...]], *, backwards: bool = False
+) -> dict[int, _Reached]:
+    """Return the cost of reaching each broker from the source or, with `backwards`, of reaching the destination."""
+    after: dict[int, list[int]] = {}
+    for tail, head in sorted(arcs):
+        if question.passes(tail) and tail != question.dest:
+            ends = (head, tail) if backwards else (tail, head)
+            after.setdefault(ends[0], []).append(ends[1])
+    start = question.dest if backwards else question.source
+    found: dict[int, _Reached] = {}
+    waiting = [(0, 0, start, start)]
+    while waiting:
+        rows, hops, loc, before = heapq.heappop(waiting)
+        if loc in found:
+            continue
+        found[loc] = _Reached(rows, hops, before)
+        for other in after.get(loc, ()):
+            if other not in found:
+                cost = _cost(question, other, loc) if backwards else _cost(question, loc, other)
+                heapq.heappush(waiting, (rows + cost, hops + 1, other, loc))
+    return found
+
+
+def _cheapest(question: Question, arcs: Mapping[tuple[int, int], tuple[int, ...]]) -> tuple[int, ...] | None:
+    """Return the path with the fewest route changes and then the fewest hops, or None if there is no path."""
+    found = _distances(question, arcs)
+    return tuple(_back(found, question.dest))[::-1] if question.dest in found else None
+
+
+def _back(found: Mapping[int, _Reached], loc: int) -> Iterator[int]:
+    yield loc
+    while found[loc].before != loc:
+        loc = found[loc].before
+        yield loc
+
+
+def _with_link(question: Question) -> Fix:
+    """Return the fix that adds one link and changes the fewest routes."""
+    restores = bool(question.failed_ends)
+    known = question.all_arcs if restores else question.live
+    near, far = _distances(question, known), _distances(question, known, backwards=True)
+    alive = set(range(question.overlay.n))
+    if not restores:
+        alive -= set(question.overlay.failed_broker[question.colour].nonzero()[0].tolist())
+    best: tuple[int, int, int, int] | None = None
+    for tail in sorted(near.keys() & alive):
+        for head in sorted(far.keys() & alive) if question.passes(tail) else ():
+            if head == question.dest or question.passes(head):
+                rows = near[tail].rows + _cost(question, tail, head) + far[head].rows
+                best = min(
+                    best or (rows, question.overlay.n * 2, tail, head),
+                    (rows, near[tail].hops + far[head].hops, tail, head),
+                )
+    assert best is not None  # a direct link is always a candidate
+    _, _, tail, head = best
+    walk = (*tuple(_back(near, tail))[::-1], *_back(far, head))
+    return Fix(walk, _changed(question, walk), restores, (tail, head))
+
+
+__all__ = ["NO_HOP", "Dependencies", "Fix", "dependencies", "smallest_fix"]

@@ -1,0 +1,114 @@
+"""Look up the source location and text of the lines that define routes, links and colours."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Any, Literal, TypeAlias
+
+from momlint.base.records import dataclass
+from momlint.findings import Place, Position, Span
+from momlint.report.masking import mask_lines
+
+if TYPE_CHECKING:
+    from momlint.topology.load import LoadedTopology
+    from momlint.topology.resolved import RecoveryRow, TableRow, Topology
+
+#: The kind of an existing line, or of a line to add.
+LineKind: TypeAlias = Literal["row", "link", "colour", "new-row", "new-link"]
+
+
+@dataclass(frozen=True, slots=True)
+class Line:
+    """A config line in the output of `why` or ``--coverage``.
+
+    `name` describes it, such as ``link 1--2``. `text` is the stripped source line, or empty if unavailable. `span`
+    marks the relevant part. `change` is the suggested fix for a failed delivery.
+    """
+
+    kind: LineKind
+    name: str
+    file: str
+    span: Span
+    text: str
+    change: str = ""
+
+    def plain(self) -> dict[str, Any]:
+        """Return the line as a JSON-compatible dictionary."""
+        start, end = self.span
+        return {
+            "kind": self.kind,
+            "name": self.name,
+            "file": self.file,
+            "span": {
+                "start": {"line": start.line, "column": start.column},
+                "end": {"line": end.line, "column": end.column},
+            },
+            "text": self.text,
+            **({"change": self.change} if self.change else {}),
+        }
+
+    @property
+    def order(self) -> tuple[str, Position, str, str]:
+        """Return a key that sorts lines by source location."""
+        return self.file, self.span.start, self.kind, self.name
+
+
+class Lines:
+    """Looks up the config lines of one topology."""
+
+    def __init__(self, loaded: LoadedTopology, topology: Topology) -> None:
+        self._loaded = loaded
+        self._topology = topology
+        self._texts = {source.file: mask_lines(source.lines) for source in loaded.sources}
+
+    def row(self, number: int, dest: int, change: str = "") -> Line:
+        """Return the line of route `number`. For a static route, the span marks the destination `dest`."""
+        ids = self._topology.brokers
+        if self._topology.recovery_rows is not None:
+            one: RecoveryRow | TableRow = self._topology.recovery_rows[number]
+            place = one.place
+        else:
+            given = self._topology.table_rows[number]
+            one, place = given, given.destination_place(dest)
+        return self._line("row", f"route at {ids[one.location].id} for {ids[dest].id}", place, change)
+
+    def link(self, number: int, change: str = "") -> Line:
+        """Return the line that declares link `number`."""
+        one = self._topology.links[number]
+        return self._line("link", f"link {one.id}", one.place, change)
+
+    def colour(self, number: int, change: str = "") -> Line | None:
+        """Return the line that declares colour `number`, or None if the colour is not declared."""
+        if not self._topology.colours_declared or number >= len(self._topology.colours):
+            return None
+        one = self._topology.colours[number]
+        return self._line("colour", f"colour {one.name}", one.place, change)
+
+    def new_row(self, location: int, dest: int, change: str) -> Line:
+        """Return a suggested new route, located at the broker's table or where that table belongs."""
+        ids = self._topology.brokers
+        rows: list[RecoveryRow] | list[TableRow] = list(self._topology.table_rows)
+        section = "routing.tables"
+        if self._topology.recovery_rows is not None:
+            rows, section = list(self._topology.recovery_rows), "failures.recovery"
+        place = next((one.table_place for one in rows if one.location == location), None)
+        if place is None:
+            places = self._topology.section_places
+            place = places.get(section) or places.get("routing.protocol") or self._topology.place
+        return self._line("new-row", f"new route at {ids[location].id} for {ids[dest].id}", place, change)
+
+    def new_link(self, tail: int, head: int, change: str) -> Line:
+        """Return a suggested new link, located at the ``links`` section or at the router that needs it."""
+        ids = self._topology.brokers
+        place = self._topology.section_places.get("links") or self._topology.place
+        if self._loaded.configuration is not None:
+            place = ids[tail].config_place or ids[tail].place
+        return self._line("new-link", f"new link {ids[tail].id}--{ids[head].id}", place, change)
+
+    def _line(self, kind: LineKind, name: str, place: Place, change: str) -> Line:
+        file, span, _ = self._loaded.locate(place)
+        lines = self._texts.get(file, ())
+        text = lines[span.start.line - 1].strip() if span.start.line <= len(lines) else ""
+        return Line(kind, name, file, span, text, change)
+
+
+__all__ = ["Line", "LineKind", "Lines"]

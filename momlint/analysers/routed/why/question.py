@@ -1,0 +1,128 @@
+"""Define the query behind `momlint why`: whether one message arrives in one colour."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import replace
+from functools import cached_property
+from typing import TYPE_CHECKING, Literal, TypeAlias
+
+from momlint.analysers.routed.overlay.build import build_overlay
+from momlint.analysers.routed.overlay.following import Walk, entry, walk
+from momlint.analysers.routed.overlay.form import NO_HOP, Overlay
+from momlint.base.records import dataclass
+
+if TYPE_CHECKING:
+    from momlint.topology.resolved import Topology
+
+#: The origin of a colour's next hops: configured routes, shortest paths over live links, or both.
+Basis: TypeAlias = Literal["rows", "links", "both"]
+
+
+def basis(topology: Topology, overlay: Overlay, colour: int) -> Basis:
+    """Return the origin of the colour's next hops: configured routes, shortest paths or both."""
+    if topology.recovery_rows is not None:
+        return "rows"
+    intact = not overlay.failed_link[colour].any() and not overlay.failed_broker[colour].any()
+    if topology.protocol == "tables":
+        return "rows" if intact or not topology.heals else "links"
+    return "links" if not topology.table_rows and (intact or topology.heals) else "both"
+
+
+@dataclass(frozen=True)
+class Question:
+    """A delivery query for one message. Brokers and colours are numeric ids, and `source` differs from `dest`."""
+
+    topology: Topology
+    overlay: Overlay
+    colour: int
+    source: int
+    dest: int
+
+    @cached_property
+    def basis(self) -> Basis:
+        """Return the origin of the colour's next hops: configured routes, shortest paths or both."""
+        return basis(self.topology, self.overlay, self.colour)
+
+    @cached_property
+    def walk(self) -> Walk:
+        """Return the message's path, assuming that its source and destination are up."""
+        return walk(self.overlay, self.colour, self.source, self.dest)
+
+    @property
+    def failed_ends(self) -> list[int]:
+        """Return the endpoints that have failed in this colour."""
+        return [one for one in (self.source, self.dest) if self.overlay.failed_broker[self.colour, one]]
+
+    @property
+    def arrives(self) -> bool:
+        """Return whether the message is delivered."""
+        return not self.failed_ends and self.walk.end == "arrived"
+
+    def entry(self, loc: int) -> tuple[int, int]:
+        """Return the next hop and route index at broker `loc`, even if the hop is unusable."""
+        return entry(self.overlay, self.colour, self.dest, loc)
+
+    @cached_property
+    def live(self) -> Mapping[tuple[int, int], tuple[int, ...]]:
+        """Map each hop (from, to) to its live links in this colour."""
+        return live_links(self.overlay, self.colour)
+
+    @cached_property
+    def all_arcs(self) -> Mapping[tuple[int, int], tuple[int, ...]]:
+        """Map each hop (from, to) to all its links, ignoring failures."""
+        return live_links(self.overlay, None)
+
+    def passes(self, loc: int) -> bool:
+        """Return whether the broker may forward the message, as its source or as a transit broker."""
+        transit = self.overlay.transit
+        return loc == self.source or transit is None or bool(transit[loc])
+
+    def without_link(self, link: int) -> Question:
+        """Return the same query on the topology without `link`."""
+        return replace(self, overlay=overlay_without(self.topology, link))
+
+
+def live_links(overlay: Overlay, colour: int | None) -> dict[tuple[int, int], tuple[int, ...]]:
+    """Map each hop (from, to) to its live links in `colour`. If `colour` is None, ignore failures."""
+    found: dict[tuple[int, int], list[int]] = {}
+    for tail, head, link in zip(
+        overlay.arc_tail.tolist(), overlay.arc_head.tolist(), overlay.arc_link.tolist(), strict=True
+    ):
+        if colour is not None and (
+            overlay.failed_link[colour, link]
+            or overlay.failed_broker[colour, tail]
+            or overlay.failed_broker[colour, head]
+        ):
+            continue
+        found.setdefault((tail, head), []).append(link)
+    return {ends: tuple(links) for ends, links in found.items()}
+
+
+def overlay_without(topology: Topology, link: int) -> Overlay:
+    """Build the routing model without `link`. The other links keep their ids."""
+    links = list(topology.links)
+    # A link from a broker to itself carries nothing.
+    links[link] = replace(links[link], head=links[link].tail)
+    return build_overlay(replace(topology, links=links))
+
+
+def reaches(question: Question, without: int | None = None) -> bool:
+    """Return whether live links other than `without` connect the source to the destination."""
+    after: dict[int, list[int]] = {}
+    for (tail, head), links in question.live.items():
+        if any(link != without for link in links):
+            after.setdefault(tail, []).append(head)
+    found, waiting = {question.source}, [question.source]
+    while waiting:
+        loc = waiting.pop()
+        if loc == question.dest:
+            return True
+        if question.passes(loc):
+            new = [head for head in after.get(loc, ()) if head not in found]
+            found.update(new)
+            waiting += new
+    return False
+
+
+__all__ = ["NO_HOP", "Basis", "Question", "basis", "live_links", "overlay_without", "reaches"]

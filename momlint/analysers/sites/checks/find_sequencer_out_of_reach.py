@@ -1,0 +1,85 @@
+"""Reports MOM823: a failure listed in `tolerate` disconnects a publisher's site from the sequencer."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from itertools import pairwise
+from typing import TYPE_CHECKING, NamedTuple
+
+from momlint.base.phrasing import counted, listed
+from momlint.findings import Draft, RelatedDraft, Witness
+from momlint.topology import delivery_places
+
+if TYPE_CHECKING:
+    from momlint.analysers.sites.form import Client
+    from momlint.analysers.sites.paths import Case
+
+
+class Cut(NamedTuple):
+    """A failure that disconnects a publisher from the sequencer.
+
+    It takes down all brokers of `site` or, if `is_link`, its parent link. `cost` counts the failed links or brokers.
+    """
+
+    cost: int
+    site: int
+    is_link: bool
+
+
+def cut_of(case: Case, publisher: Client) -> Cut | None:
+    """Return the smallest tolerated failure that disconnects the publisher from the sequencer, or None.
+
+    Ties go to the failure nearest to the publisher.
+    """
+    sequencer, tree, tolerance = case.sequencer(), case.tree, case.design.tolerance
+    if sequencer is None or tree is None or tolerance is None:
+        return None
+    path = tree.path(publisher.site, sequencer)
+    cuts = []
+    for near, far in pairwise(path):
+        if tolerance.links:
+            cuts.append(Cut(1, max(near, far, key=lambda site: tree.depth[site]), True))
+        brokers = len(tree.sites[far].brokers)
+        if brokers <= tolerance.brokers:
+            cuts.append(Cut(brokers, far, False))
+    return min(cuts, key=lambda cut: cut.cost, default=None)
+
+
+def find(case: Case) -> Iterator[Draft]:
+    """Yield a finding for each site or link whose failure disconnects publishers from the sequencer."""
+    sequencer, tree, settings = case.sequencer(), case.tree, case.design.settings
+    if sequencer is None or tree is None or settings is None:
+        return
+    cut_off: dict[Cut, list[Client]] = {}
+    for publisher in case.publishers:
+        cut = cut_of(case, publisher)
+        if cut is not None:
+            cut_off.setdefault(cut, []).append(publisher)
+    for cut, publishers in cut_off.items():
+        site = tree.sites[cut.site]
+        failed: tuple[str, ...]
+        if cut.is_link:
+            failed = (f"{site.name}--{site.parent_name}",)
+            what = f"the link `{failed[0]}` has failed"
+            help_ = "remove `links` from `tolerate`: a tree has only one path between two sites"
+        else:
+            failed = site.brokers
+            what = f"site `{site.name}` has lost {'its only broker' if cut.cost == 1 else f'its {cut.cost} brokers'}"
+            help_ = f"give site `{site.name}` another broker, or lower `brokers` in `tolerate`"
+        names = tuple(publisher.name for publisher in publishers)
+        yield Draft(
+            "MOM823",
+            publishers[0].place.key,
+            f"{counted(len(names), 'publisher')} cannot ask the sequencer at `{tree.sites[sequencer].name}` for "
+            f"numbers when {what}: {listed(names)}",
+            help=help_,
+            witness=Witness(
+                walk=tuple(tree.sites[number].name for number in tree.path(publishers[0].site, sequencer)), cut=failed
+            ),
+            related=[
+                RelatedDraft(site.place.key, "the path to the sequencer crosses this site"),
+                *(RelatedDraft(one.place.key, "also disconnected") for one in publishers[1:]),
+                RelatedDraft(delivery_places.entry(settings.place, "order"), "total order requires the sequencer"),
+            ],
+            data={"publishers": names, "failed": failed},
+        )

@@ -1,0 +1,78 @@
+"""Reports MOM821: the sites do not form a tree because of an unknown parent, a cycle or a second root."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import TYPE_CHECKING
+
+from momlint.base.phrasing import arrow
+from momlint.findings import Draft, Place, RelatedDraft, Witness
+from momlint.topology import delivery_places
+from momlint.topology.nearest import did_you_mean
+
+if TYPE_CHECKING:
+    from momlint.analysers.sites.form import Site
+    from momlint.analysers.sites.paths import Case
+
+
+def find(case: Case) -> Iterator[Draft]:
+    """Yield a finding for each unknown parent, each cycle and each extra root."""
+    sites = case.design.sites
+    if sites is None or case.tree is not None:
+        return
+    names = [site.name for site in sites]
+    roots = [site for site in sites if site.is_root]
+    for site in sites:
+        if site.parent_name and site.parent is None:
+            yield Draft(
+                "MOM821",
+                _parent(site),
+                f"the parent of site `{site.name}`, `{site.parent_name}`, is not a declared site"
+                f"{did_you_mean(site.parent_name, names)}",
+                help="declare it under `sites`, or correct the name",
+                label="this site is not connected to the root",
+                data={"site": site.name, "parent": site.parent_name},
+            )
+    for cycle in cycles(sites):
+        walk = tuple(sites[number].name for number in (*cycle, cycle[0]))
+        yield Draft(
+            "MOM821",
+            _parent(sites[cycle[0]]),
+            f"the parents of {len(cycle)} sites form a cycle: {arrow(walk)}"
+            if len(cycle) > 1
+            else f"site `{walk[0]}` is its own parent",
+            help="remove `parent` from the root site, or choose a parent closer to the root",
+            witness=Witness(walk=walk),
+            related=[RelatedDraft(_parent(sites[number]), "part of the cycle") for number in cycle[1:]],
+            data={"sites": walk[:-1]},
+        )
+    for root in roots[1:]:
+        yield Draft(
+            "MOM821",
+            root.place.key,
+            f"site `{root.name}` is a second root: no event gets from it to `{roots[0].name}`",
+            help="give all sites but one a `parent`",
+            related=[RelatedDraft(roots[0].place.key, "the first root")],
+            data={"site": root.name, "root": roots[0].name},
+        )
+
+
+def cycles(sites: tuple[Site, ...]) -> Iterator[list[int]]:
+    """Yield each cycle of parents as site indices, starting at the site that is declared first."""
+    done: set[int] = set()
+    for start in range(len(sites)):
+        walk: dict[int, None] = {}
+        here: int | None = start
+        while here is not None and here not in done and here not in walk:
+            walk[here] = None
+            here = sites[here].parent
+        if here is not None and here in walk:
+            members = list(walk)
+            cycle = members[members.index(here) :]
+            first = cycle.index(min(cycle))
+            yield cycle[first:] + cycle[:first]
+        done.update(walk)
+
+
+def _parent(site: Site) -> Place:
+    return delivery_places.value(site.place, "parent")

@@ -1,0 +1,32 @@
+"""Reports MOM825: the broker failures listed in `tolerate` can take down a whole site."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import TYPE_CHECKING
+
+from momlint.base.phrasing import counted
+from momlint.findings import Draft, RelatedDraft, Witness
+
+if TYPE_CHECKING:
+    from momlint.analysers.sites.paths import Case
+
+
+def find(case: Case) -> Iterator[Draft]:
+    """Yield a finding for each site that needs more brokers."""
+    tolerance = case.design.tolerance
+    if tolerance is None or tolerance.place is None:
+        return
+    for site in case.design.sites or ():
+        has = len(site.brokers)
+        if has <= tolerance.brokers:
+            yield Draft(
+                "MOM825",
+                site.place.key,
+                f"site `{site.name}` has {counted(has, 'broker')} and may lose {tolerance.brokers:,}: "
+                "no broker remains",
+                help=f"give the site at least {counted(tolerance.brokers + 1, 'broker')}",
+                witness=Witness(cut=site.brokers),
+                related=[RelatedDraft(tolerance.place, "each site must tolerate these failures")],
+                data={"site": site.name, "brokers": has, "tolerated": tolerance.brokers},
+            )

@@ -1,0 +1,50 @@
+"""Reports MOM824: moving the sequencer would shorten the distance to the farthest publisher."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import TYPE_CHECKING
+
+from momlint.base.decimals import written
+from momlint.findings import Draft, Witness
+from momlint.topology import delivery_places
+
+if TYPE_CHECKING:
+    from momlint.analysers.sites.paths import Case
+
+
+def find(case: Case) -> Iterator[Draft]:
+    """Yield a finding with each publisher's distance if there is a better site for the sequencer."""
+    sequencer, tree, settings = case.sequencer(), case.tree, case.design.settings
+    publishers = case.publishers
+    if sequencer is None or tree is None or settings is None or not publishers or not case.design.distances_known:
+        return
+    homes = list(dict.fromkeys(publisher.site for publisher in publishers))
+    worst = [max(tree.distance(home, site) for home in homes) for site in range(len(tree.sites))]
+    best = min(range(len(worst)), key=lambda site: worst[site])
+    if worst[best] >= worst[sequencer]:
+        return
+    unit, kind = ("ms", float) if tree.in_milliseconds else ("links", int)
+    here, better = tree.sites[sequencer].name, tree.sites[best].name
+    yield Draft(
+        "MOM824",
+        delivery_places.entry(settings.place, "order" if settings.sequencer is None else "sequencer"),
+        f"the sequencer at `{here}` is up to {written(worst[sequencer])} {unit} from a publisher; at `{better}` it "
+        f"would be {written(worst[best])} at most",
+        help=f"write `sequencer: {better}`",
+        witness=Witness(
+            trace=tuple(
+                f"{publisher.name} at {tree.sites[publisher.site].name}: "
+                f"{written(tree.distance(publisher.site, sequencer))} to {here}, "
+                f"{written(tree.distance(publisher.site, best))} to {better}"
+                for publisher in publishers
+            )
+        ),
+        data={
+            "sequencer": here,
+            "better": better,
+            "worst": kind(worst[sequencer]),
+            "best": kind(worst[best]),
+            "unit": unit,
+        },
+    )

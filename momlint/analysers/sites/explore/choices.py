@@ -1,0 +1,129 @@
+"""Lists the protocol steps and broker failures that can happen next in the failover search."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from itertools import combinations, permutations
+from typing import Literal
+
+from momlint.analysers.sites.explore.model import SliceModel
+from momlint.analysers.sites.explore.state import State, take_step
+from momlint.analysers.sites.world import Step
+
+
+class Choices:
+    """Lists the protocol steps that are possible in a state."""
+
+    def __init__(self, model: SliceModel) -> None:
+        self.model = model
+
+    def enabled(self, state: State) -> Iterator[tuple[bool, list[Step]]]:
+        """Yield each action that can happen next in the failover search.
+
+        Each is (whether it must eventually happen, its protocol steps).
+        """
+        for steps in self._moves(state):
+            yield True, steps
+        for site, terms in zip(self.model.sites, state.brokers, strict=True):
+            for late in range(len(terms) - 1):
+                if (site, late) in state.slow:
+                    for event, on in self.model.unsent(state, site, late):
+                        yield False, [Step("send", event, site, late, on)]
+        if state.failures < self.model.budget:
+            for site, most in self.model.failing.items():
+                if self.model.term(state, site) < most:
+                    for steps in self._failures(state, site):
+                        yield False, steps
+
+    def _moves(self, state: State) -> Iterator[list[Step]]:
+        """Yield the enabled steps that involve no failure."""
+        for event, home in enumerate(self.model.homes):
+            if event not in state.published and self.model.follows(event, state.published):
+                yield [Step("publish", event, home, self.model.term(state, home))]
+        for copy in sorted(state.copies):
+            if self.model.can_take(state, copy):
+                yield [take_step(copy)]
+        for site in self.model.sites if self.model.processes_late() else ():
+            yield from (
+                [Step("number", event, site, self.model.term(state, site))]
+                for event in self.model.numberable(state, site)
+            )
+        for site, most in self.model.failing.items():
+            term = self.model.term(state, site)
+            if self.model.processes_late() and term < most and state.failures < self.model.budget:
+                yield from ([step] for step in self.model.processing_steps(state, site))
+            for event, on in self.model.unsent(state, site, term) if term < most else ():
+                # Send and receive in one move. A copy in transit differs from an unsent one only when the sender fails,
+                # and `_failures` covers that case.
+                sent = Step("send", event, site, term, on)
+                yield [sent, Step("take", event, on, self.model.term(state, on), site, term)]
+
+    def _failures(self, state: State, site: int) -> Iterator[list[Step]]:
+        """Yield each way in which a site's active broker can fail.
+
+        Each lists the sends and acknowledgements that the broker completes first.
+        """
+        term = self.model.term(state, site)
+        kinds: tuple[Literal["crash", "suspect"], ...] = ("crash", "suspect") if self.model.budget > 1 else ("crash",)
+        acks = [found for event in self.model.events_at(state, site) if (found := self._acks(state, site, event))]
+        if self.model.safe.early:
+            # The broker can receive and acknowledge an event, then fail before processing it.
+            coming = [copy for copy in sorted(state.copies) if copy.site == site and self.model.can_take(state, copy)]
+            acks += [[take_step(copy), Step("ack", copy.event, site, term)] for copy in coming]
+        if self.model.is_monotonic():
+            worst = [step for steps in self._sends_in_transit(state, site) for step in steps]
+            worst += [step for steps in acks for step in steps]
+            yield [*dict.fromkeys(worst), Step("crash", site=site, term=term)]
+            return
+        unsent = self.model.unsent(state, site, term)
+        orders = permutations if self.model.safe.ordered else combinations
+        for count in range(len(unsent) + 1):
+            for sent in orders(unsent, count):
+                sends = [Step("send", event, site, term, on) for event, on in sent]
+                for acked in _subsets(acks):
+                    taken_steps = list(dict.fromkeys(step for steps in acked for step in steps))
+                    for late in self._sends_in_transit(state, site):
+                        for kind in kinds:
+                            yield [*sends, *late, *taken_steps, Step(kind, site=site, term=term)]
+
+    def _sends_in_transit(self, state: State, site: int) -> Iterator[list[Step]]:
+        """Yield each combination of events that can be lost in transit when the receiving broker fails."""
+        if self.model.safe.retransmit:
+            yield []
+            return
+        coming = [
+            Step("send", event, other, self.model.term(state, other), site)
+            for other in self.model.failing
+            for event, on in self.model.unsent(state, other, self.model.term(state, other))
+            if on == site
+        ]
+        for several in _subsets([[step] for step in coming]):
+            yield [step for steps in several for step in steps]
+
+    def _acks(self, state: State, site: int, event: int) -> list[Step] | None:
+        """Return the steps that let this site acknowledge the event, or None if it cannot yet."""
+        here, term = self.model.active(state, site), self.model.term(state, site)
+        if all(copy.event != event for copy in here.taken):
+            return None
+        if event in here.acked:
+            return []
+        taken_steps = []
+        if not self.model.safe.early:
+            if not self.model.is_processed(state, site, event):
+                return None
+            for on in self.model.downstream(state, site, event):
+                if (event, on) in here.heard:
+                    continue
+                there = self.model.active(state, on)
+                if all((copy.event, copy.source, copy.source_term) != (event, site, term) for copy in there.taken):
+                    return None
+                before = self._acks(state, on, event)
+                if before is None:
+                    return None
+                taken_steps += before
+        return [*taken_steps, Step("ack", event, site, term)]
+
+
+def _subsets(parts: list[list[Step]]) -> Iterator[tuple[list[Step], ...]]:
+    for count in range(len(parts) + 1):
+        yield from combinations(parts, count)

@@ -1,0 +1,328 @@
+"""Applies protocol steps to a state and detects the violations that they cause.
+
+A site that cannot fail takes its steps immediately. This loses no behaviour, because a slow site is equivalent to a
+delayed message.
+"""
+
+from __future__ import annotations
+
+from itertools import combinations
+
+from momlint.analysers.sites.explore.model import SliceModel
+from momlint.analysers.sites.explore.state import Broker, Copy, Counter, FaultInstance, State, take_step
+from momlint.analysers.sites.world import CLIENT, Step
+
+
+class Effects:
+    """Applies protocol steps and records the delivery violations that they cause.
+
+    The caller resets `steps` and `violations` before each move.
+    """
+
+    def __init__(self, model: SliceModel) -> None:
+        self.model = model
+        self.steps: list[Step] = []
+        self.violations: list[FaultInstance] = []
+
+    def settle(self, state: State, touched: set[int] | None = None) -> State:
+        """Run all protocol steps whose timing cannot affect the result.
+
+        A site that can still fail postpones forwarding.
+        """
+        waiting = list(self.model.sites) if touched is None else sorted(touched)
+        while True:
+            while waiting:
+                site = waiting[-1]
+                step = self._immediate_step(state, site)
+                if step is None:
+                    waiting.pop()
+                    continue
+                state = self.apply(state, step)
+                if step.kind == "ack":
+                    # The upstream site may now have all the acknowledgements it needs.
+                    before = self.model.before[step.event][site]
+                    waiting += [before] if before != CLIENT else []
+            copy = next(
+                (
+                    copy
+                    for copy in sorted(state.copies)
+                    if self.model.can_take(state, copy)
+                    and (self._is_timing_irrelevant(state, copy) or self._is_known(state, copy))
+                ),
+                None,
+            )
+            if copy is None:
+                return state
+            before = self.model.before[copy.event][copy.site]
+            state = self.apply(state, take_step(copy))
+            waiting = [copy.site] if before == CLIENT else [before, copy.site]
+
+    def _is_timing_irrelevant(self, state: State, copy: Copy) -> bool:
+        """Return whether an event in transit has the same effect whenever it arrives.
+
+        With replicated counters, sequence numbers are unique. A site's deliveries then depend only on which copies
+        arrive. Timing still matters to a broker that can fail, and to the assignment of numbers.
+        """
+        if not self.model.is_monotonic():
+            return False
+        if state.failures < self.model.budget and copy.term < self.model.failing.get(copy.site, 0):
+            return False
+        if self.model.world.numbering == "publisher":
+            return True
+        sources = {before[copy.site] for before in self.model.before if copy.site in before}
+        return copy.source != CLIENT and (self.model.total or len(sources) == 1)
+
+    def _is_known(self, state: State, copy: Copy) -> bool:
+        """Return whether the receiving broker already has an equivalent copy of the event."""
+        return copy.term == self.model.term(state, copy.site) and any(
+            (other.event, other.numbers) == (copy.event, copy.numbers)
+            and (other.source == copy.source or self.model.world.numbering != "link")
+            for other in self.model.active(state, copy.site).taken
+        )
+
+    def _immediate_step(self, state: State, site: int) -> Step | None:
+        here = self.model.active(state, site)
+        if not here.taken:
+            return None
+        term = self.model.term(state, site)
+        for event in self.model.numberable(state, site) if not self.model.processes_late() else ():
+            return Step("number", event, site, term)
+        may_fail = state.failures < self.model.budget and term < self.model.failing.get(site, 0)
+        if not (may_fail and self.model.processes_late()):
+            for step in self.model.processing_steps(state, site):
+                return step
+        if may_fail:
+            return None
+        for event, on in self.model.unsent(state, site, term):
+            return Step("send", event, site, term, on)
+        if state.failures < self.model.budget:
+            for event in self.model.events_at(state, site):
+                if event not in here.acked and self._is_done(state, site, event):
+                    return Step("ack", event, site, term)
+        return None
+
+    def _is_done(self, state: State, site: int, event: int) -> bool:
+        here = self.model.active(state, site)
+        return self.model.safe.early or (
+            self.model.is_processed(state, site, event)
+            and all((event, on) in here.heard for on in self.model.downstream(state, site, event))
+        )
+
+    def apply(self, state: State, step: Step) -> State:
+        """Apply one step and return the new state."""
+        if step.kind == "publish":
+            return self.publish(state, step.event)
+        self.steps.append(step)
+        if step.kind == "take":
+            return self._take(state, step)
+        if step.kind == "number":
+            return self._number(state, step)
+        if step.kind == "turn":
+            return self._turn(state, step)
+        if step.kind == "send":
+            return self._send(state, step)
+        if step.kind == "ack":
+            return self._ack(state, step.event, step.site)
+        return self._fail(state, step)
+
+    def _with(self, state: State, site: int, broker: Broker, term: int = -1) -> State:
+        index = self.model.at[site]
+        terms = list(state.brokers[index])
+        terms[term] = broker
+        return state._replace(brokers=(*state.brokers[:index], tuple(terms), *state.brokers[index + 1 :]))
+
+    def publish(self, state: State, event: int) -> State:
+        """Send an event from its publisher to the site's active broker."""
+        home = self.model.homes[event]
+        term = self.model.term(state, home)
+        self.steps.append(Step("publish", event, home, term))
+        numbers = (self.model.own[event],) if self.model.world.numbering == "link" else ()
+        copy = Copy(event, CLIENT, self.model.script[event][0], home, term, numbers, self.model.own[event])
+        return state._replace(copies=state.copies | {copy}, published=state.published | {event})
+
+    def _take(self, state: State, step: Step) -> State:
+        (copy,) = [
+            copy
+            for copy in state.copies
+            if (copy.event, copy.site, copy.term, copy.source, copy.source_term) == step[1:]
+        ]
+        here = self.model.active(state, step.site)
+        event = step.event
+        is_first = all(other.event != event for other in here.taken)
+        here = here._replace(taken=here.taken | {copy})
+        if is_first and self.model.total and copy.source != CLIENT:
+            here = here._replace(numbers=here.numbers | {(event, copy.numbers)})
+        had = self.model.safe.counters and any(
+            key[0] == event for broker in state.brokers[self.model.at[step.site]][:-1] for key in broker.turned
+        )
+        if self.model.world.numbering == "link" and had:
+            here = here._replace(passed=here.passed | {event})
+        state = self._with(state, step.site, here)._replace(copies=state.copies - {copy})
+        return self._receive_ack(state, copy) if event in here.acked else state
+
+    def _number(self, state: State, step: Step) -> State:
+        event = step.event
+        if self.model.world.numbering == "sequencer":
+            state, number = self._assign_number(state, self.model.world.sequencer, -1, ("all",), event)
+            numbers: tuple[int, ...] = (number,)
+        else:
+            numbers = ()
+            for one in self.model.watched:
+                number = 0
+                if self.model.script[event][1] in self.model.world.members[
+                    one
+                ].subscribes and self.model.knows_subscriptions(step.term):
+                    state, number = self._assign_number(
+                        state, self.model.world.sequencer, -1, ("subscriber", one), event
+                    )
+                numbers = (*numbers, number)
+        here = self.model.active(state, step.site)
+        return self._with(state, step.site, here._replace(numbers=here.numbers | {(event, numbers)}))
+
+    def _assign_number(self, state: State, site: int, term: int, counter: Counter, event: int) -> tuple[State, int]:
+        """Assign the counter's next number to an event, or reuse the number that the broker remembers for it."""
+        broker = state.brokers[self.model.at[site]][term]
+        mine = [entry for entry in broker.table if entry[0] == counter]
+        for _, other, number in mine:
+            if other == event:
+                return state, number
+        number = len(mine) + 1
+        state = self._with(state, site, broker._replace(table=broker.table | {(counter, event, number)}), term)
+        if not self.model.safe.counters:
+            # Sort, because only the first clash is reported and the output must be deterministic.
+            for other in sorted(other for kept, other, same in state.given if (kept, same) == (counter, number)):
+                if other != event:
+                    ones = self._affected(counter, event, other)
+                    if ones:
+                        self.violations.append(("number", tuple(sorted((other, event))), ones))
+            state = state._replace(given=state.given | {(counter, event, number)})
+        return state, number
+
+    def _affected(self, counter: Counter, *events: int) -> tuple[int, ...]:
+        """Return the first checked subscriber that is affected when two events get the same sequence number."""
+        topics = {self.model.script[event][1] for event in events}
+        for one in self.model.watched:
+            member = self.model.world.members[one]
+            if not topics & member.subscribes:
+                continue
+            if counter[0] == "link" and int(counter[1]) in self.model.world.path(int(counter[2]), member.site):
+                continue
+            if counter[0] == "subscriber" and counter[1] != one:
+                continue
+            return (one,)
+        return ()
+
+    def _turn(self, state: State, step: Step) -> State:
+        event, site = step.event, step.site
+        here = self.model.active(state, site)
+        for counter, number, other, other_term in self.model.positions(state, site, event):
+            if counter and (other, other_term) == (step.other, step.other_term):
+                counters = dict(here.counters)
+                counters[counter] = number
+                here = here._replace(counters=frozenset(counters.items()))
+        one_only = self.model.world.numbering == "subscriber"
+        key = (event, step.other if one_only else CLIENT)
+        delivered = key in here.seen or key in here.turned
+        here = here._replace(turned=here.turned | {key}, seen=here.seen | {key})
+        if self.model.world.numbering == "link":
+            here = here._replace(passed=here.passed | {event})
+        state = self._with(state, site, here)
+        if self.model.world.numbering == "link":
+            for on in (
+                self.model.onward[event][site]
+                if self.model.knows_subscriptions(step.term) or not self.model.world.filtering
+                else ()
+            ):
+                state, _ = self._assign_number(state, site, -1, ("link", site, on), event)
+        if not delivered and self.model.knows_subscriptions(step.term):
+            for one in (step.other,) if one_only else self.model.local[event, site]:
+                state = self._deliver(state, one, event)
+        return state
+
+    def _deliver(self, state: State, one: int, event: int) -> State:
+        index = self.model.watched.index(one)
+        got = state.got[index]
+        if event in got:
+            self.violations.append(("twice", (event,), (one,)))
+            return state
+        publisher = self.model.script[event][0]
+        if self.model.world.order == "fifo":
+            subscribes = self.model.world.members[one].subscribes
+            for other in range(event):
+                if (
+                    self.model.script[other][0] == publisher
+                    and self.model.script[other][1] in subscribes
+                    and other not in got
+                ):
+                    self.violations.append(("order", (other, event), (one,)))
+        after = (*got, event)
+        if not self.model.total:
+            # Only the order of each publisher's events matters.
+            after = tuple(sorted(after, key=lambda other: self.model.script[other][0]))
+        state = state._replace(got=(*state.got[:index], after, *state.got[index + 1 :]))
+        if self.model.total and len(self.model.watched) == 2:
+            first, second = state.got
+            for one_event, another in combinations([event for event in first if event in second], 2):
+                if second.index(one_event) > second.index(another):
+                    self.violations.append(("order", (one_event, another), self.model.watched))
+        return state
+
+    def _send(self, state: State, step: Step) -> State:
+        event, site, term, on = step.event, step.site, step.term, step.other
+        broker = state.brokers[self.model.at[site]][term]
+        numbers: tuple[int, ...] = ()
+        if self.model.world.numbering == "link":
+            state, number = self._assign_number(state, site, term, ("link", site, on), event)
+            broker = state.brokers[self.model.at[site]][term]
+            numbers = (number,)
+        elif self.model.total:
+            numbers = self.model.numbers_of(broker, event) or ()
+        place = sum(to == on for _, to in broker.sent) if self.model.safe.ordered else 0
+        state = self._with(state, site, broker._replace(sent=(*broker.sent, (event, on))), term)
+        copy = Copy(event, site, term, on, self.model.term(state, on), numbers, place)
+        return state._replace(copies=state.copies | {copy})
+
+    def _ack(self, state: State, event: int, site: int) -> State:
+        here = self.model.active(state, site)
+        state = self._with(state, site, here._replace(acked=here.acked | {event}))
+        for copy in sorted(here.taken):
+            if copy.event == event:
+                state = self._receive_ack(state, copy)
+        return state
+
+    def _receive_ack(self, state: State, copy: Copy) -> State:
+        """Record that the sender of an event has received its acknowledgement."""
+        if copy.source == CLIENT:
+            return state._replace(confirmed=state.confirmed | {copy.event})
+        broker = state.brokers[self.model.at[copy.source]][copy.source_term]
+        broker = broker._replace(heard=broker.heard | {(copy.event, copy.site)})
+        return self._with(state, copy.source, broker, copy.source_term)
+
+    def _fail(self, state: State, step: Step) -> State:
+        site, term = step.site, step.term
+        index = self.model.at[site]
+        gone = state.brokers[index][-1]
+        safe = self.model.safe
+        successor = Broker(
+            seen=gone.seen if safe.seen else frozenset(),
+            counters=gone.counters if safe.counters else frozenset(),
+            table=gone.table if safe.counters else frozenset(),
+        )
+        again = set()
+        kept = set()
+        for copy in state.copies | gone.taken:
+            if (copy.site, copy.term) != (site, term):
+                kept.add(copy)
+            elif safe.retransmit and not self._confirmed(state, copy) and self._sender_is_active(state, copy):
+                again.add(copy._replace(term=term + 1))
+        brokers = (*state.brokers[:index], (*state.brokers[index], successor), *state.brokers[index + 1 :])
+        slow = state.slow | {(site, term)} if step.kind == "suspect" else state.slow
+        return state._replace(brokers=brokers, slow=slow, copies=frozenset(kept | again), failures=state.failures + 1)
+
+    def _confirmed(self, state: State, copy: Copy) -> bool:
+        if copy.source == CLIENT:
+            return copy.event in state.confirmed
+        return (copy.event, copy.site) in state.brokers[self.model.at[copy.source]][copy.source_term].heard
+
+    def _sender_is_active(self, state: State, copy: Copy) -> bool:
+        return copy.source == CLIENT or copy.source_term == self.model.term(state, copy.source)

@@ -1,0 +1,132 @@
+"""Searches each failover scenario breadth first and reconstructs the counterexamples."""
+
+from __future__ import annotations
+
+from collections import deque
+from collections.abc import Collection, Iterator
+
+from momlint.analysers.sites.explore.choices import Choices
+from momlint.analysers.sites.explore.effects import Effects
+from momlint.analysers.sites.explore.model import SliceModel
+from momlint.analysers.sites.explore.slices import Slice, slices
+from momlint.analysers.sites.explore.state import Broker, FaultInstance, State
+from momlint.analysers.sites.world import CLIENT, FAULTS, Counterexample, Fault, Step, Tick, World
+
+
+def explore(
+    world: World, wanted: Collection[Fault] = FAULTS, tick: Tick = lambda: None, *, first: bool = False
+) -> dict[Fault, Counterexample]:
+    """Return a counterexample with the fewest events for each requested fault that can occur.
+
+    With `first`, stop at the first counterexample. Exceptions from `tick` propagate.
+    """
+    found: dict[Fault, Counterexample] = {}
+    for part in slices(world, pairs_only=set(wanted) == {"order"} and world.order == "total"):
+        left = [fault for fault in wanted if fault not in found]
+        if not left:
+            break
+        tick()
+        search = _Search(world, part, left, tick)
+        search.run(first=first)
+        found |= search.found
+        if found and first:
+            break
+    return found
+
+
+class _Search:
+    """A breadth-first search of one failover scenario. `found` holds the first counterexample of each fault."""
+
+    def __init__(self, world: World, part: Slice, wanted: list[Fault], tick: Tick) -> None:
+        self.model = SliceModel(world, part)
+        self.choices = Choices(self.model)
+        self.effects = Effects(self.model)
+        self.wanted, self.tick = wanted, tick
+        self.found: dict[Fault, Counterexample] = {}
+        self.states = 0
+
+    def run(self, first: bool = False) -> None:
+        """Search until the states run out or every fault is found. With `first`, stop at the first fault."""
+        enough = 1 if first else len(self.wanted)
+        start = State(
+            tuple((Broker(),) for _ in self.model.sites),
+            frozenset(),
+            frozenset(),
+            frozenset(),
+            frozenset(),
+            frozenset(),
+            tuple(() for _ in self.model.watched),
+            0,
+        )
+        self.effects.steps, self.effects.violations = [], []
+        for event, home in enumerate(self.model.homes):
+            if not self.model.publishes_late(home):
+                start = self.effects.publish(start, event)
+        start = self.effects.settle(start)
+        come_from: dict[State, tuple[State | None, tuple[Step, ...]]] = {start: (None, tuple(self.effects.steps))}
+        self._note(start, come_from, [])
+        waiting = deque([start])
+        while waiting and len(self.found) < enough:
+            state = waiting.popleft()
+            self.states += 1
+            if self.states % 64 == 0:
+                self.tick()
+            settled = True
+            for must, after, steps, bad in self._successors(state):
+                settled = settled and not must
+                if after not in come_from:
+                    come_from[after] = state, steps
+                    waiting.append(after)
+                if bad:
+                    self._record_violations(bad, state, come_from, steps)
+            if settled and "lost" in self.wanted and "lost" not in self.found:
+                self._note(state, come_from, self._missing(state))
+
+    def _note(
+        self,
+        state: State,
+        come_from: dict[State, tuple[State | None, tuple[Step, ...]]],
+        bad: list[FaultInstance],
+    ) -> None:
+        if bad or self.effects.violations:
+            self._record_violations(bad + self.effects.violations, state, come_from, ())
+        self.effects.violations = []
+
+    def _missing(self, state: State) -> list[FaultInstance]:
+        return [
+            ("lost", (event,), (one,))
+            for one, got in zip(self.model.watched, state.got, strict=True)
+            for event, (_, topic) in enumerate(self.model.script)
+            if topic in self.model.world.members[one].subscribes and event not in got
+        ]
+
+    def _record_violations(
+        self,
+        bad: list[FaultInstance],
+        state: State,
+        come_from: dict[State, tuple[State | None, tuple[Step, ...]]],
+        last: tuple[Step, ...],
+    ) -> None:
+        for fault, events, subscribers in bad:
+            if fault in self.wanted and fault not in self.found:
+                parts = [last]
+                at: State | None = state
+                while at is not None:
+                    at, steps = come_from[at]
+                    parts.append(steps)
+                taken_steps = tuple(step for steps in reversed(parts) for step in steps)
+                self.found[fault] = Counterexample(fault, self.model.script, taken_steps, events, subscribers)
+
+    def _successors(self, state: State) -> Iterator[tuple[bool, State, tuple[Step, ...], list[FaultInstance]]]:
+        """Yield each successor as (whether the step must eventually happen, state, steps taken, violations)."""
+        for must, steps in self.choices.enabled(state):
+            self.effects.steps, self.effects.violations = [], []
+            after = state
+            for step in steps:
+                after = self.effects.apply(after, step)
+            # A failure can enable acknowledgements or sends at any site.
+            failed = any(step.kind in ("crash", "suspect") for step in steps)
+            touched = {step.site for step in steps} | {step.other for step in steps if step.kind == "take"} - {CLIENT}
+            after = self.effects.settle(after, None if failed else touched)
+            yield must, after, tuple(self.effects.steps), self.effects.violations
+        self.effects.violations = []

@@ -1,0 +1,73 @@
+"""Defines the immutable protocol states that the explicit search stores."""
+
+from __future__ import annotations
+
+from typing import NamedTuple, TypeAlias
+
+from momlint.analysers.sites.world import Fault, Step
+
+#: The scope of a sequence counter: ("publisher", p), ("link", from, to), ("all",) or ("subscriber", member).
+Counter: TypeAlias = tuple[str | int, ...]
+#: A fault with the events and subscribers that it affects.
+FaultInstance: TypeAlias = tuple[Fault, tuple[int, ...], tuple[int, ...]]
+
+
+class Copy(NamedTuple):
+    """An event in transit from a broker or publisher to a broker. `place` is its position in an ordered channel."""
+
+    event: int
+    source: int
+    source_term: int
+    site: int
+    term: int
+    numbers: tuple[int, ...]
+    place: int
+
+
+class Broker(NamedTuple):
+    """The state of a current or former active broker.
+
+    - `taken`: the copies received.
+    - `numbers`: the sequencer's numbers for each event.
+    - `turned`: the (event, subscriber or CLIENT) pairs that this broker has processed.
+    - `seen`: the pairs that it knows its site has processed.
+    - `counters`: the last number processed for each counter.
+    - `table`: the (counter, event, number) assignments of the site.
+    - `sent`: the (event, site) pairs forwarded, in order. `heard` holds those that were acknowledged.
+    - `acked`: the events that this broker has acknowledged.
+    """
+
+    taken: frozenset[Copy] = frozenset()
+    numbers: frozenset[tuple[int, tuple[int, ...]]] = frozenset()
+    turned: frozenset[tuple[int, int]] = frozenset()
+    seen: frozenset[tuple[int, int]] = frozenset()
+    counters: frozenset[tuple[Counter, int]] = frozenset()
+    passed: frozenset[int] = frozenset()
+    table: frozenset[tuple[Counter, int, int]] = frozenset()
+    sent: tuple[tuple[int, int], ...] = ()
+    heard: frozenset[tuple[int, int]] = frozenset()
+    acked: frozenset[int] = frozenset()
+
+
+class State(NamedTuple):
+    """A global state of the protocol.
+
+    - `brokers`: each site's brokers by term. The last one is active.
+    - `slow`: the (site, term) of each falsely suspected broker.
+    - `given`: all (counter, event, number) assignments, tracked only if counters are not replicated.
+    - `got`: the events that each watched subscriber has received.
+    """
+
+    brokers: tuple[tuple[Broker, ...], ...]
+    slow: frozenset[tuple[int, int]]
+    copies: frozenset[Copy]
+    published: frozenset[int]
+    confirmed: frozenset[int]
+    given: frozenset[tuple[Counter, int, int]]
+    got: tuple[tuple[int, ...], ...]
+    failures: int
+
+
+def take_step(copy: Copy) -> Step:
+    """Return the protocol step in which an event in transit reaches its broker."""
+    return Step("take", copy.event, copy.site, copy.term, copy.source, copy.source_term)

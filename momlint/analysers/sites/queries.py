@@ -1,0 +1,299 @@
+"""Runs the bounded failover check on a design and records how each query was decided.
+
+Each missing safeguard is checked alone, with all others enabled, so that every violation has one cause. The missing
+safeguards that are harmless alone are then checked together.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import time
+from collections.abc import Collection, Iterator
+from dataclasses import dataclass, field, replace
+from typing import TYPE_CHECKING, Final, NamedTuple
+
+from momlint.analysers.sites.explore import explore
+from momlint.analysers.sites.form import Safeguards
+from momlint.analysers.sites.paths import Case
+from momlint.analysers.sites.replay import ReplayedStep, replay
+from momlint.analysers.sites.world import FAULTS, Bound, Counterexample, Fault, Member, World
+from momlint.base.errors import ReplayError
+from momlint.solving.limits import GaveUp, SolverLimits
+
+if TYPE_CHECKING:
+    from momlint.analysers.interface import Request
+
+#: The default time limit for all queries about one design. `--timeout` overrides it.
+SECONDS: Final = 60.0
+#: z3 resource units for a query and for a cross-check. Only designs with a `size` up to `SMALL` are cross-checked.
+RLIMIT: Final = 400_000_000
+CROSS_CHECK_RLIMIT: Final = 20_000_000
+SMALL: Final = 12
+#: The tick limit of the optional search for further faults, and the order in which it tries them.
+_EXTRA_TICKS: Final = 50
+_EXTRA_FAULTS: Final[tuple[Fault, ...]] = ("number", "order", "twice", "lost")
+EXPLORER: Final = "graph"
+SOLVER: Final = "smt"
+
+#: The `Safeguards` fields that disable each safeguard.
+_MISSING: Final = {
+    "counters": {"counters": False},
+    "subscriptions": {"subscriptions": False},
+    "seen": {"seen": False},
+    "acknowledge": {"early": True},
+    "retransmit": {"retransmit": False},
+}
+#: The rule code for each missing safeguard. `_code` handles faults with no cause or several.
+_BY_CAUSE: Final = {
+    "counters": "MOM826",
+    "subscriptions": "MOM826",
+    "acknowledge": "MOM827",
+    "retransmit": "MOM827",
+}
+_BY_FAULT: Final[dict[Fault, str]] = {"number": "MOM826", "lost": "MOM827", "twice": "MOM828", "order": "MOM829"}
+
+
+class OutOfTime(Exception):
+    """The query exceeded its time limit."""
+
+
+class _TickLimitReached(Exception):
+    """The optional search for further faults reached its work limit."""
+
+
+class Violation(NamedTuple):
+    """A failover fault with its counterexample. `causes` names the delivery settings that allow it."""
+
+    code: str
+    causes: tuple[str, ...]
+    world: World
+    trace: Counterexample
+    replayed: tuple[ReplayedStep, ...]
+
+
+@dataclass(slots=True)
+class FailoverCheck(Case):
+    """A design with the results of its failover check. `undecided` and `disagreements` hold (subject, reason)."""
+
+    request: Request | None = None
+    undecided: list[tuple[str, str]] = field(default_factory=list)
+    disagreements: list[tuple[str, str]] = field(default_factory=list)
+    engines: set[str] = field(default_factory=set)
+    questions: int = 0
+    decided_twice: int = 0
+    _violations: list[Violation] | None = None
+    _deadline: float = 0.0
+
+    @property
+    def bound(self) -> Bound:
+        """Return the search bound. The default is three events, two publishers and the crashes in `tolerate`."""
+        asked = self.request.bound if self.request is not None else ()
+        given = {name: most for name, most in asked if name in Bound._fields}
+        tolerated = self.design.tolerance.brokers if self.design.tolerance is not None else 0
+        default = Bound(crashes=tolerated)
+        return default._replace(**given)
+
+    def world(self, safeguards: Safeguards | None = None) -> World | None:
+        """Return the model for the bounded check, or None if the design is incomplete or has nothing to check."""
+        design, tree, settings = self.design, self.tree, self.design.settings
+        starved = self.starved()
+        if tree is None or settings is None or design.tolerance is None or starved is None:
+            return None
+        if not self.publishers or not self.subscribers:
+            return None
+        starving = {one.subscriber.name for one in starved}
+        bound = self.bound
+        members = tuple(
+            Member(client.site, client.publishes, frozenset(client.subscribes), client.name not in starving)
+            for client in design.clients or ()
+        )
+        # MOM825 reports sites that can lose all their brokers, so keep one broker alive here.
+        spare = tuple(min(design.tolerance.brokers, bound.crashes, len(site.brokers) - 1) for site in tree.sites)
+        parents = tuple(-1 if site.parent is None else site.parent for site in tree.sites)
+        sequencer = tree.root if settings.sequencer is None else settings.sequencer
+        own = settings.safeguards if safeguards is None else replace(safeguards, ordered=settings.safeguards.ordered)
+        return World(
+            parents, spare, members, settings.filtering, settings.order, settings.numbering, sequencer, own, bound
+        )
+
+    def missing(self) -> list[str]:
+        """Return the replication, acknowledgement and retransmission safeguards that the topology turns off."""
+        assert self.design.settings is not None
+        safe = self.design.settings.safeguards
+        has = {
+            "counters": safe.counters,
+            "subscriptions": safe.subscriptions,
+            "seen": safe.seen,
+            "acknowledge": not safe.early,
+            "retransmit": safe.retransmit,
+        }
+        return [name for name, there in has.items() if not there]
+
+    def violations(self) -> list[Violation]:
+        """Return all violations. The check runs on the first call."""
+        if self._violations is None:
+            self._violations = []
+            seconds = (self.request.timeout if self.request is not None else None) or SECONDS
+            self._deadline = time.monotonic() + seconds
+            try:
+                self._ask(self._violations)
+            except OutOfTime:
+                self.undecided.append((self.subject(), f"it takes more than {seconds:g} s"))
+            except GaveUp as error:
+                self.undecided.append((self.subject(), str(error)))
+        return self._violations
+
+    def found(self) -> list[Violation]:
+        """Return the violations found so far, without running the check."""
+        return self._violations or []
+
+    def subject(self) -> str:
+        """Describe the query and its bound for MOM901 and MOM902."""
+        return f"whether events are lost, duplicated or out of order {self.within()}"
+
+    def within(self) -> str:
+        """Describe the search bound."""
+        events, publishers, crashes = self.bound
+        failing = f"{crashes:,} crash{'es' * (crashes != 1)} or false suspicion{'s' * (crashes != 1)}"
+        of = f" of {publishers:,} publisher{'s' * (publishers != 1)}"
+        return f"with up to {events:,} event{'s' * (events != 1)}{of} and {failing if crashes else 'no crash'}"
+
+    def _ask(self, violations: list[Violation]) -> None:
+        world = self.world()
+        if world is None:
+            return
+        missing = self.missing()
+        harmless = []
+        for name in missing:
+            found = self._without((name,))
+            violations += found
+            if not found:
+                harmless.append(name)
+        if len(harmless) > 1 or not missing:
+            violations += self._without(tuple(harmless))
+
+    def _without(self, causes: tuple[str, ...]) -> list[Violation]:
+        """Return the violations that occur when only the safeguards in `causes` are disabled."""
+        world = self.world(replace(Safeguards(), **{k: v for one in causes for k, v in _MISSING[one].items()}))
+        assert world is not None
+        return self._replay_all(causes, world, self._decide(causes, world))
+
+    def _tick(self) -> None:
+        if time.monotonic() > self._deadline:
+            raise OutOfTime
+
+    def _decide(self, causes: tuple[str, ...], world: World) -> dict[Fault, Counterexample]:
+        """Find counterexamples with the selected engines. The reported traces do not depend on the engine."""
+        assert self.request is not None
+        self.questions += 1
+        if self.request.engine == SOLVER:
+            self.engines.add(SOLVER)
+            return self._shorten(causes, world, self._solve(world, FAULTS, RLIMIT))
+        self.engines.add(EXPLORER)
+        found = self._explore(causes, world)
+        if self.request.engine == "auto" and size(world) <= SMALL:
+            self._cross_check(world, found)
+        return found
+
+    def _explore(self, causes: tuple[str, ...], world: World) -> dict[Fault, Counterexample]:
+        """Search for the first fault, then search briefly for further faults."""
+        found = explore(world, FAULTS, self._tick, first=True)
+        # The design has already failed, so further faults get only a small budget.
+        for fault in _EXTRA_FAULTS if found else ():
+            replayed = {_code(one, causes) for one in found if one != "lost"}
+            if fault not in found and can_occur(world, fault) and _code(fault, causes) not in replayed:
+                left = iter(range(_EXTRA_TICKS))
+
+                def tick(left: Iterator[int] = left) -> None:
+                    self._tick()
+                    if next(left, None) is None:
+                        raise _TickLimitReached
+
+                with contextlib.suppress(_TickLimitReached):
+                    found |= explore(world, (fault,), tick, first=True)
+        return found
+
+    def _shorten(
+        self, causes: tuple[str, ...], world: World, solved: dict[Fault, Counterexample]
+    ) -> dict[Fault, Counterexample]:
+        """Replace the solver's counterexamples with the shorter ones of the explicit search.
+
+        Keep the solver's counterexample for any fault that the search does not reach.
+        """
+        if not solved:
+            return {}
+        try:
+            found = self._explore(causes, world)
+        except OutOfTime:
+            return solved
+        if not found or not found.keys() <= solved.keys():
+            self._differ(found, solved)
+        replayed = {_code(fault, causes) for fault in found}
+        return found | {fault: trace for fault, trace in solved.items() if _code(fault, causes) not in replayed}
+
+    def _solve(self, world: World, wanted: Collection[Fault], rlimit: int) -> dict[Fault, Counterexample]:
+        """Find counterexamples with the SMT solver. Raises `GaveUp` at a time or resource limit."""
+        from momlint.analysers.sites.smt import decide
+
+        assert self.request is not None
+        limits = SolverLimits(rlimit, self._deadline, self.request.timeout or SECONDS)
+        return decide(world, wanted, limits, self.request.solver)
+
+    def _cross_check(self, world: World, found: dict[Fault, Counterexample]) -> None:
+        """Cross-check the faults found, or the absence of faults, with the SMT solver."""
+        try:
+            other = self._solve(world, tuple(found) or FAULTS, CROSS_CHECK_RLIMIT)
+        except GaveUp:
+            return  # The explicit search has already decided the query.
+        self.engines.add(SOLVER)
+        self.decided_twice += 1
+        if set(other) != set(found):
+            self._differ(found, other)
+        for trace in other.values():
+            try:
+                replay(world, trace)
+            except ReplayError as error:
+                self.disagreements.append((self.subject(), f"the trace of {SOLVER} does not replay: {error}"))
+
+    def _differ(self, found: dict[Fault, Counterexample], solved: dict[Fault, Counterexample]) -> None:
+        here, there = (" and ".join(sorted(one)) or "nothing" for one in (found, solved))
+        self.disagreements.append((self.subject(), f"{EXPLORER} finds {here}, {SOLVER} {there}"))
+
+    def _replay_all(self, causes: tuple[str, ...], world: World, found: dict[Fault, Counterexample]) -> list[Violation]:
+        """Replay one counterexample per rule and return the violations. A failed replay becomes a MOM902."""
+        violations: dict[str, Violation] = {}
+        for fault in FAULTS:
+            code = _code(fault, causes)
+            if fault not in found or code in violations:
+                continue
+            try:
+                replayed = replay(world, found[fault])
+            except ReplayError as error:
+                self.disagreements.append((self.subject(), f"the trace does not replay: {error}"))
+                continue
+            violations[code] = Violation(code, causes, world, found[fault], tuple(replayed))
+        return list(violations.values())
+
+
+def size(world: World) -> int:
+    """Estimate the size of the SMT query as the number of possible active brokers times the number of events."""
+    return sum(spare + 1 for spare in world.spare) * world.bound.events
+
+
+def can_occur(world: World, fault: Fault) -> bool:
+    """Return whether the delivery settings leave this kind of fault possible.
+
+    With `fifo`, lost counters delay or lose events. They broke the order in none of 67 random designs.
+    """
+    safe = world.safeguards
+    if fault == "number":
+        return not safe.counters and world.numbering not in (None, "publisher")
+    if fault == "order":
+        return not safe.counters and world.order == "total"
+    return not safe.seen if fault == "twice" else True
+
+
+def _code(fault: Fault, causes: tuple[str, ...]) -> str:
+    if fault in ("lost", "number") and len(causes) == 1:
+        return _BY_CAUSE.get(causes[0], _BY_FAULT[fault])
+    return _BY_FAULT[fault]

@@ -1,0 +1,170 @@
+"""Builds a `Design` from a topology's documents and reports undeclared names as MOM102."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from typing import TYPE_CHECKING, NamedTuple
+
+from momlint.analysers.sites.form import Client, DeliverySettings, Design, Numbering, Safeguards, Site, Tolerance
+from momlint.findings import Draft, Place, RelatedDraft
+from momlint.topology import delivery_places
+from momlint.topology.nearest import did_you_mean
+
+if TYPE_CHECKING:
+    from momlint.topology.delivery_model import ClientEntry, DeliveryEntry, SiteEntry
+    from momlint.topology.load import LoadedTopology
+
+#: The numbering schemes allowed for each order. The first is the default.
+_NUMBERINGS: dict[str, tuple[Numbering, ...]] = {"fifo": ("publisher", "link"), "total": ("sequencer", "subscriber")}
+
+
+class Reading(NamedTuple):
+    """The parsed design and the input errors found in it."""
+
+    design: Design
+    drafts: list[Draft]
+
+
+def read(loaded: LoadedTopology) -> Reading:
+    """Read `sites`, `delivery`, `clients` and `failures.tolerate` from all documents of the topology."""
+    return _Read(loaded).run()
+
+
+class _Read:
+    def __init__(self, loaded: LoadedTopology) -> None:
+        assert loaded.topology is not None
+        self.topology = loaded.topology
+        self.documents = [(n, one.model) for n, one in enumerate(loaded.checked) if one.model is not None]
+        self.lost = {section for one in loaded.checked for section in one.lost}
+        self.drafts: list[Draft] = []
+        self.index: dict[str, int] = {}
+
+    def run(self) -> Reading:
+        sites = self.sites()
+        settings = self.settings(sites)
+        clients = self.clients(sites)
+        known = "sites" not in self.lost
+        return Reading(
+            Design(
+                tuple(sites) if known else None,
+                settings if known else None,
+                clients if known else None,
+                self.tolerance(),
+                "sites" not in self.topology.incomplete,
+            ),
+            self.drafts,
+        )
+
+    def sites(self) -> list[Site]:
+        entries: dict[str, tuple[SiteEntry, Place]] = {}
+        for number, model in self.documents:
+            for name, entry in (model.sites or {}).items():
+                place = delivery_places.site(number, name)
+                if self.is_new(f"site `{name}`", place, entries[name][1] if name in entries else None):
+                    entries[name] = entry, place
+        if not entries and "sites" not in self.lost:
+            places = self.topology.section_places
+            place = next(places[one] for one in ("sites", "delivery", "clients") if one in places)
+            self.drafts.append(
+                Draft("MOM102", place, "there are no sites", "declare them, as `sites: {s1: {brokers: [b1]}}`")
+            )
+            self.lost.add("sites")
+        self.index = {name: number for number, name in enumerate(entries)}
+        at: dict[str, Place] = {}
+        found = []
+        for name, (entry, place) in entries.items():
+            brokers = []
+            for position, broker in enumerate(entry.brokers):
+                here = delivery_places.item(place, "brokers", position)
+                # Count a broker even if another site also lists it. The duplicate is already reported.
+                if self.is_new(f"broker `{broker}`", here, at.get(broker)) or broker not in brokers:
+                    at.setdefault(broker, here)
+                    brokers.append(broker)
+            parent = self.index.get(entry.parent)
+            found.append(Site(name, entry.parent, parent, tuple(brokers), entry.latency_ms, place))
+        return found
+
+    def settings(self, sites: list[Site]) -> DeliverySettings | None:
+        first: tuple[DeliveryEntry, Place] | None = None
+        for number, model in self.documents:
+            place = delivery_places.delivery(number)
+            if model.delivery is not None and self.is_new("`delivery`", place, first[1] if first else None):
+                first = model.delivery, place
+        if first is None or "delivery" in self.lost:
+            return None
+        entry, place = first
+        numbering = entry.numbering
+        fitting = _NUMBERINGS.get(entry.order, ())
+        if fitting and numbering is not None and numbering not in fitting:
+            self.drafts.append(
+                Draft(
+                    "MOM102",
+                    delivery_places.value(place, "numbering"),
+                    f"`numbering` takes {' or '.join(fitting)} with `order: {entry.order}`, not `{numbering}`",
+                    "use `publisher` or `link` with `order: fifo`, and `sequencer` or `subscriber` with `order: total`",
+                )
+            )
+            return None
+        sequencer = None
+        if entry.sequencer:
+            at = delivery_places.value(place, "sequencer")
+            sequencer = self.site(entry.sequencer, at)
+            if sequencer is None:
+                return None
+        number_by = (numbering or fitting[0]) if fitting else None
+        safeguards = Safeguards(
+            entry.channels == "ordered",
+            "subscriptions" in entry.replicate,
+            "counters" in entry.replicate,
+            "seen" in entry.replicate,
+            entry.acknowledge == "before-forwarding",
+            entry.retransmit,
+            entry.suspect_after_ms,
+            entry.dead_after_ms,
+        )
+        return DeliverySettings(entry.routing == "filtering", entry.order, number_by, sequencer, place, safeguards)
+
+    def clients(self, sites: list[Site]) -> tuple[Client, ...] | None:
+        entries: dict[str, tuple[ClientEntry, Place]] = {}
+        for number, model in self.documents:
+            for name, entry in (model.clients or {}).items():
+                place = delivery_places.client(number, name)
+                if self.is_new(f"client `{name}`", place, entries[name][1] if name in entries else None):
+                    entries[name] = entry, place
+        found = []
+        for name, (entry, place) in entries.items():
+            site = self.site(entry.site, delivery_places.value(place, "site"))
+            if site is not None:
+                found.append(Client(name, site, _once(entry.publishes), _once(entry.subscribes), place))
+        # A missing subscriber changes where events are routed, so one unreadable client makes starvation undecidable.
+        whole = len(found) == len(entries) and "clients" not in self.topology.incomplete
+        return tuple(found) if whole else None
+
+    def tolerance(self) -> Tolerance | None:
+        """Return the failures to tolerate. If the topology has broker links, `tolerate.links` applies only to those."""
+        if "failures.tolerate" in self.topology.incomplete:
+            return None
+        tolerate = self.topology.tolerate
+        if tolerate is None:
+            return Tolerance()
+        return Tolerance(tolerate.brokers, 0 if self.topology.links else tolerate.links, tolerate.place)
+
+    def site(self, name: str, place: Place) -> int | None:
+        found = self.index.get(name)
+        if found is None and "sites" not in self.lost:
+            message = f"there is no site `{name}`{did_you_mean(name, self.index)}"
+            self.drafts.append(Draft("MOM102", place, message, "declare it under `sites`"))
+        return found
+
+    def is_new(self, what: str, place: Place, first: Place | None) -> bool:
+        """Return whether this is the first declaration of a name. Report a repeated one as MOM103."""
+        if first is None:
+            return True
+        related = (RelatedDraft(first.key, "declared here first"),)
+        message = f"{what} is declared twice; the first declaration counts"
+        self.drafts.append(Draft("MOM103", place.key, message, "remove one of the two", related=related))
+        return False
+
+
+def _once(topics: Iterable[str] | None) -> tuple[str, ...]:
+    return tuple(dict.fromkeys(topics or ()))

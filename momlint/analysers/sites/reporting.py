@@ -1,0 +1,171 @@
+"""Turns a counterexample of the bounded check into a finding with a trace and a suggested fix."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import TYPE_CHECKING
+
+from momlint.analysers.sites.world import CLIENT
+from momlint.base.phrasing import listed
+from momlint.findings import Draft, Place, RelatedDraft, Witness
+from momlint.topology import delivery_places
+
+if TYPE_CHECKING:
+    from momlint.analysers.sites.queries import FailoverCheck, Violation
+    from momlint.analysers.sites.replay import ReplayedStep
+
+_HELP = {
+    "counters": "add `counters` to `replicate`",
+    "subscriptions": "add `subscriptions` to `replicate`",
+    "seen": "add `seen` to `replicate`, so that a standby recognises duplicates by publisher and number",
+    "acknowledge": "use `acknowledge: after-forwarding`",
+    "retransmit": "use `retransmit: true`",
+}
+_UNSAFE_SETTINGS = {
+    "acknowledge": "with `acknowledge: before-forwarding`",
+    "retransmit": "with `retransmit: false`",
+}
+_ENTRY = {"counters": "replicate", "subscriptions": "replicate", "seen": "replicate"}
+
+
+def drafts(case: FailoverCheck, code: str) -> Iterator[Draft]:
+    """Yield the findings of the bounded check for one rule."""
+    for violation in case.violations():
+        if violation.code == code:
+            yield _FindingBuilder(case, violation).draft()
+
+
+def describe_causes(causes: tuple[str, ...]) -> str:
+    """Describe the settings that cause a fault, with a leading space. Return an empty string if there are none."""
+    unreplicated = [cause for cause in causes if cause in _ENTRY]
+    clauses = [f" with {listed(unreplicated)} missing from `replicate`"] if unreplicated else []
+    clauses += [f" {_UNSAFE_SETTINGS[cause]}" for cause in causes if cause in _UNSAFE_SETTINGS]
+    return " and".join(clauses)
+
+
+class _FindingBuilder:
+    def __init__(self, case: FailoverCheck, violation: Violation) -> None:
+        design = case.design
+        assert design.sites is not None
+        assert design.settings is not None
+        self.case, self.violation, self.settings = case, violation, design.settings
+        self.sites = design.sites
+        self.clients = design.clients or ()
+        self.trace = violation.trace
+        self.publishers = list(dict.fromkeys(publisher for publisher, _ in self.trace.script))
+
+    def draft(self) -> Draft:
+        """Build the finding, located at the setting that causes the fault or else in the `delivery` section."""
+        violation = self.violation
+        causes = violation.causes
+        place = self._place(causes[0]) if causes else delivery_places.value(self.settings.place, "order")
+        names = [self.event(event) for event in self.trace.events]
+        who = [self.clients[one] for one in self.trace.subscribers]
+        return Draft(
+            violation.code,
+            place,
+            f"{self._summary()}{describe_causes(causes)}",
+            help=", and ".join(_HELP[one] for one in causes),
+            witness=Witness(trace=(*self._lines(), self._end())),
+            label=self.case.within(),
+            related=self._related(who[0].place),
+            data={
+                "events": tuple(names),
+                "subscribers": tuple(client.name for client in who),
+                "causes": causes,
+                "fault": self.trace.fault,
+                **{f"bound_{name}": most for name, most in self.case.bound._asdict().items()},
+            },
+            about=[frozenset({("safeguard", one)}) for one in causes],
+        )
+
+    def _place(self, cause: str) -> Place:
+        return delivery_places.entry(self.settings.place, _ENTRY.get(cause, cause))
+
+    def _related(self, subscriber: Place) -> list[RelatedDraft]:
+        tolerance = self.case.design.tolerance
+        related = [RelatedDraft(subscriber.key, "the affected subscriber")]
+        if tolerance is not None and tolerance.place is not None:
+            related.append(RelatedDraft(tolerance.place, "the failures to tolerate"))
+        return related
+
+    def event(self, event: int) -> str:
+        """Name an event by topic and number, such as ``A1``. Add the publisher if there are several."""
+        publisher, topic = self.trace.script[event]
+        number = sum(other == publisher for other, _ in self.trace.script[: event + 1])
+        of = f" of {self.clients[publisher].name}" if len(self.publishers) > 1 else ""
+        return f"{topic}{number}{of}"
+
+    def _broker(self, site: int, term: int) -> str:
+        return self.sites[site].brokers[term]
+
+    def _sender(self, replayed: ReplayedStep) -> str:
+        step = replayed.step
+        if step.other == CLIENT:
+            return self.clients[self.trace.script[step.event][0]].name
+        return self._broker(step.other, step.other_term)
+
+    def _summary(self) -> str:
+        names = listed([self.event(event) for event in self.trace.events])
+        who = listed([self.clients[one].name for one in self.trace.subscribers])
+        if self.trace.fault == "number":
+            return f"events {names} can get the same sequence number"
+        if self.trace.fault == "lost":
+            return f"subscriber {who} can lose an event"
+        if self.trace.fault == "twice":
+            return f"subscriber {who} can get an event twice"
+        if self.settings.order == "fifo":
+            return f"subscriber {who} can get a publisher's events in the wrong order"
+        return f"subscribers {who} can get two events in different orders"
+
+    def _end(self) -> str:
+        """Return the last trace line, which states the violation."""
+        names = [self.event(event) for event in self.trace.events]
+        who = [self.clients[one].name for one in self.trace.subscribers]
+        if self.trace.fault == "number":
+            return f"{names[0]} and {names[1]} have the same number"
+        if self.trace.fault == "lost":
+            return f"no transmissions remain: {who[0]} never receives {names[0]}"
+        if self.trace.fault == "twice":
+            return f"{who[0]} has received {names[0]} twice"
+        if self.settings.order == "fifo":
+            return f"{who[0]} has received {names[1]} and not {names[0]}, which was published first"
+        return f"{who[0]} and {who[1]} have received {names[0]} and {names[1]} in different orders"
+
+    def _lines(self) -> Iterator[str]:
+        """Yield a trace line for each arrival, acknowledgement and failure."""
+        gone: set[tuple[int, int]] = set()
+        for replayed in self.violation.replayed:
+            step = replayed.step
+            if step.kind in ("crash", "suspect"):
+                gone.add((step.site, step.term))
+                here, successor = self._broker(step.site, step.term), self._broker(step.site, step.term + 1)
+                yield f"{here} {'crashes' if step.kind == 'crash' else 'is slow and suspected'}; {successor} takes over"
+                for event, source, source_term in replayed.lost:
+                    sender = (
+                        self.clients[self.trace.script[event][0]].name
+                        if source == CLIENT
+                        else self._broker(source, source_term)
+                    )
+                    yield f"{self.event(event)} from {sender} to {here} is lost in transit"
+                continue
+            here = self._broker(step.site, step.term)
+            if step.kind == "take":
+                number = (
+                    f", number {replayed.number} on this link"
+                    if replayed.number and self.settings.numbering == "link"
+                    else ""
+                )
+                before = ", sent by the replaced broker" if (step.other, step.other_term) in gone else ""
+                yield f"{self._sender(replayed)} → {here}: {self.event(step.event)}{number}{before}"
+            elif step.kind == "number":
+                sequencer = self.violation.world.sequencer
+                term = sum(site == sequencer for site, _ in gone)
+                given = f"number {replayed.number}" if replayed.number else "its numbers"
+                giver, name = self._broker(sequencer, term), self.event(step.event)
+                yield f"{giver} gives {name} {given}" if giver == here else f"{giver} → {here}: {given} for {name}"
+            elif step.kind == "turn":
+                for one, event in replayed.delivered:
+                    yield f"{here} → {self.clients[one].name}: {self.event(event)}"
+            elif step.kind == "ack":
+                yield f"{here} acknowledges {self.event(step.event)}"

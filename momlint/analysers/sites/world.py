@@ -1,0 +1,133 @@
+"""Defines the input and output of the bounded failover check: the model, its steps and counterexamples.
+
+docs/delivery.md describes the protocol. The engines `explore` and `smt` share only these types. `replay` validates
+their counterexamples.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from dataclasses import dataclass
+from itertools import pairwise
+from typing import Final, Literal, NamedTuple, TypeAlias
+
+from momlint.analysers.sites.form import Numbering, Order, Safeguards
+
+#: The pseudo-site of a publisher. Real sites are numbered from 0.
+CLIENT: Final = -1
+
+
+class Bound(NamedTuple):
+    """The search bound: the maximum numbers of events, publishers and broker failures."""
+
+    events: int = 3
+    publishers: int = 2
+    crashes: int = 1
+
+
+class Member(NamedTuple):
+    """A client with its site, published topics and subscribed topics.
+
+    `checked` is false for a subscriber that starves even without failures. Its deliveries are not checked.
+    """
+
+    site: int
+    publishes: tuple[str, ...]
+    subscribes: frozenset[str]
+    checked: bool = True
+
+
+@dataclass(frozen=True, slots=True)
+class World:
+    """The model of a design for the bounded check.
+
+    `parents` holds each site's parent, or -1 for the root. `spare` holds the number of brokers that may fail in each
+    site. `sequencer` is a site index, used only with total order. `numbering` is None without ordering.
+    """
+
+    parents: tuple[int, ...]
+    spare: tuple[int, ...]
+    members: tuple[Member, ...]
+    filtering: bool
+    order: Order
+    numbering: Numbering | None
+    sequencer: int
+    safeguards: Safeguards
+    bound: Bound
+
+    def neighbours(self, site: int) -> list[int]:
+        """Return the parent and children of a site."""
+        above = self.parents[site]
+        below = [other for other, parent in enumerate(self.parents) if parent == site]
+        return below if above < 0 else [above, *below]
+
+    def path(self, start: int, end: int) -> tuple[int, ...]:
+        """Return the sites on the path from `start` to `end`, inclusive."""
+        walk: dict[int, tuple[int, ...]] = {start: (start,)}
+        waiting = [start]
+        for here in waiting:
+            for other in self.neighbours(here):
+                if other not in walk:
+                    walk[other] = (*walk[here], other)
+                    waiting.append(other)
+        return walk[end]
+
+    def onward(self, origin: int, topic: str) -> dict[int, tuple[int, ...]]:
+        """Map each site that an event on `topic` reaches from `origin` to the sites it forwards the event to."""
+        wanting = [member.site for member in self.members if topic in member.subscribes]
+        ends = wanting if self.filtering else range(len(self.parents))
+        found: dict[int, list[int]] = {origin: []}
+        for end in ends:
+            path = self.path(origin, end)
+            for here, there in pairwise(path):
+                if there not in found.setdefault(here, []):
+                    found[here].append(there)
+                found.setdefault(there, [])
+        return {site: tuple(sorted(to)) for site, to in found.items()}
+
+
+#: publish: a publisher sends its event. take: a broker receives a copy. number: the sequencer assigns a number. turn: a
+#: broker processes (delivers or counts) an event. send: it forwards the event. ack: it acknowledges the event. crash,
+#: suspect: the active broker crashes or is falsely suspected, and the first standby takes over.
+Kind: TypeAlias = Literal["publish", "take", "number", "turn", "send", "ack", "crash", "suspect"]
+
+
+class Step(NamedTuple):
+    """One protocol step by the broker that is active at `site` after `term` failovers.
+
+    Term 0 is the site's first broker, and each failover adds 1.
+
+    `other` and `other_term` identify the sender (for take, and for turn with per-link numbering) or the receiver (for
+    send). `CLIENT` means the publisher. With per-subscriber numbering, `other` of a turn is the subscriber.
+    """
+
+    kind: Kind
+    event: int = -1
+    site: int = -1
+    term: int = 0
+    other: int = CLIENT
+    other_term: int = 0
+
+
+#: number: two events share a sequence number. lost: a subscriber never receives an event. twice: it receives an event
+#: twice. order: the required order is broken.
+Fault: TypeAlias = Literal["number", "lost", "twice", "order"]
+FAULTS: Final[tuple[Fault, ...]] = ("number", "lost", "twice", "order")
+
+
+class Counterexample(NamedTuple):
+    """A run that ends in a fault.
+
+    `script` holds the (publisher, topic) of each event, in each publisher's order. `events` and `subscribers` identify
+    those affected, as indices into `script` and `World.members`.
+    """
+
+    fault: Fault
+    script: tuple[tuple[int, str], ...]
+    steps: tuple[Step, ...]
+    events: tuple[int, ...]
+    subscribers: tuple[int, ...]
+
+
+#: A callback that the search calls regularly. It raises an exception to stop the search.
+Tick: TypeAlias = Callable[[], None]

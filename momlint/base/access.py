@@ -1,0 +1,321 @@
+"""Restricts reading to regular files of limited size below a root folder.
+
+Input is untrusted. A path in it must not reach files outside the root, and a named pipe or device must not block the
+check.
+"""
+
+from __future__ import annotations
+
+import errno
+import os
+import stat
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from io import BufferedReader
+from typing import BinaryIO
+
+from momlint.base.globs import matches_name
+from momlint.base.read_cache import keep_content, kept_content, once_per_run, real_path
+
+#: The default size limit of one file, in MB (10⁶ bytes). A parsed file needs many times its size in memory.
+MAX_MEGABYTES = 100
+MEGABYTE = 1_000_000
+#: The maximum number of folder entries that all patterns of one topology may search.
+MAX_LOOKED_AT = 100_000
+
+#: The names of configuration files, and their size limit in bytes.
+CONFIGURATIONS = ("momlint.toml", "pyproject.toml")
+MAX_OF_CONFIGURATION = MEGABYTE
+
+_BLOCK, _SMALL, _PIECE = 1 << 9, 1 << 16, 1 << 20
+_MAGIC = frozenset("*?[")
+_KINDS = (
+    (stat.S_ISDIR, "a folder"),
+    (stat.S_ISFIFO, "a named pipe"),
+    (stat.S_ISCHR, "a device"),
+    (stat.S_ISBLK, "a device"),
+    (stat.S_ISSOCK, "a socket"),
+)
+#: Virtual file systems, whose entries can look like regular files.
+_SYSTEM = ("/proc/", "/sys/", "/dev/")
+_NONBLOCKING = (
+    getattr(os, "O_NONBLOCK", 0) | getattr(os, "O_NOCTTY", 0) | getattr(os, "O_CLOEXEC", 0) | getattr(os, "O_BINARY", 0)
+)
+
+
+class Refused(OSError):
+    """A file may not be read. `strerror` gives the reason, and `help` gives advice."""
+
+    def __init__(self, why: str, help_: str = "name a regular file") -> None:
+        super().__init__(errno.EACCES, why)
+        self.help = help_
+
+
+def open_regular(path: str) -> BufferedReader:
+    """Open a regular file without blocking. Raise `Refused` for other file types, or `OSError` like `open`."""
+    seen = os.stat(path)
+    _check_kind(seen.st_mode, path)
+    # The file could be replaced by a pipe after `stat`, so opening must not block.
+    descriptor = os.open(path, os.O_RDONLY | _NONBLOCKING)
+    try:
+        opened = os.fstat(descriptor)
+        if not os.path.samestat(seen, opened):
+            _check_kind(opened.st_mode, path)
+        return os.fdopen(descriptor, "rb")
+    except BaseException:
+        os.close(descriptor)
+        raise
+
+
+def read_regular(path: str, most: int | None = MAX_MEGABYTES * MEGABYTE) -> bytes:
+    """Read a regular file. Raise `Refused` if it has more than `most` bytes or another file type."""
+    with open_regular(path) as stream:
+        if most is None:
+            return stream.read()
+        size = os.fstat(stream.fileno()).st_size
+        if size > most:
+            raise too_large(most)
+        return read_stream(stream, most, size)
+
+
+def read_start(file: str | os.DirEntry[str], most: int) -> bytes:
+    """Read at most `most` bytes of a regular file. A folder entry needs fewer system calls, as its type is known."""
+    path = os.fspath(file)
+    if not isinstance(file, str) and file.is_file(follow_symlinks=False) and not _is_system(path[: -len(file.name)]):
+        descriptor = os.open(path, os.O_RDONLY | _NONBLOCKING)
+        try:
+            data = os.read(descriptor, min(most, _SMALL))
+            # A file system that returns less than it has stops at the end of a block.
+            return data if len(data) % _BLOCK else data + _read_rest(descriptor, most - len(data))
+        finally:
+            os.close(descriptor)
+    with open_regular(path) as stream:
+        return stream.read(min(most, os.fstat(stream.fileno()).st_size))
+
+
+def _read_rest(descriptor: int, most: int) -> bytes:
+    pieces = []
+    while piece := os.read(descriptor, min(most, _PIECE)):
+        pieces.append(piece)
+        most -= len(piece)
+    return b"".join(pieces)
+
+
+def read_stream(stream: BinaryIO | BufferedReader, most: int, expected: int = 0) -> bytes:
+    """Read a whole stream of about `expected` bytes. Raise `Refused` if it has more than `most` bytes."""
+    # Read in chunks, because `read(most)` would allocate `most` bytes.
+    pieces = [stream.read(expected + 1)]
+    size = len(pieces[0])
+    while size <= most and pieces[-1]:
+        pieces.append(stream.read(_PIECE))
+        size += len(pieces[-1])
+    if size > most:
+        raise too_large(most)
+    return b"".join(pieces) if len(pieces) > 2 else pieces[0]
+
+
+def reason(error: OSError) -> str:
+    """Return the reason for a read error, as a clause for an error message."""
+    words = error.strerror or str(error)
+    return f"it cannot be read: {words}" if isinstance(error, Refused) else words
+
+
+def too_large(most: int) -> Refused:
+    """Return the error for a file that has more than `most` bytes."""
+    return Refused(f"it is larger than {most / MEGABYTE:,g} MB", "split it, or allow more with `--max-file-mb`")
+
+
+def _check_kind(mode: int, path: str) -> None:
+    for is_kind, words in _KINDS:
+        if is_kind(mode):
+            raise Refused(f"it is {words}, not a regular file")
+    if _is_system(path):
+        raise Refused("it holds system state, not a regular file")
+
+
+@once_per_run
+def _is_system(path: str) -> bool:
+    return f"{real_path(path)}/".startswith(_SYSTEM)
+
+
+def configured_folder(file: str) -> str | None:
+    """Return the folder of the configuration that applies to `file`, or None if there is none."""
+    folder = os.path.dirname(os.path.abspath(file))
+    while True:
+        for name in CONFIGURATIONS:
+            path = os.path.join(folder, name)
+            if os.path.isfile(path) and (name != "pyproject.toml" or b"[tool.momlint" in _start_of(path)):
+                return folder
+        parent = os.path.dirname(folder)
+        if parent == folder:
+            return None
+        folder = parent
+
+
+def _start_of(path: str) -> bytes:
+    try:
+        return read_regular(path, MAX_OF_CONFIGURATION)
+    except OSError:
+        return b""  # Loading the configuration reports the error.
+
+
+class Access:
+    """Permission to read files of at most `most` bytes below `root`, after resolving symbolic links.
+
+    Without a root, any regular file is allowed. Use that only for paths from the command line.
+    """
+
+    def __init__(self, root: str | None, most: int = MAX_MEGABYTES * MEGABYTE) -> None:
+        self.most = most
+        self._root = None if root is None else real_path(root)
+        self._others: Sequence[Access] = ()
+        self._looked_at = 0
+        self._identities: dict[str, str] = {}
+        self.contents: Mapping[str, bytes] = {}
+        #: Whether the user has excluded a file. A search skips such a file, but another input may still name it.
+        self.excludes: Callable[[str], bool] = frozenset[str]().__contains__
+
+    @classmethod
+    def of(cls, file: str, root: str | None = None, most: int = MAX_MEGABYTES * MEGABYTE) -> Access:
+        """Return permission to read below `root` if it contains the file, or else below the file's folder."""
+        if root is not None:
+            access = cls(root, most)
+            if access.has(file):
+                return access
+        return cls(os.path.dirname(file) or os.curdir, most)
+
+    def instead(self, contents: Mapping[str, bytes]) -> Access:
+        """Return a copy that reads `contents`, keyed by real path, instead of those files on disk."""
+        access = Access(self._root, self.most)
+        access.contents, access._others, access.excludes = contents, self._others, self.excludes
+        return access
+
+    def with_roots(self, roots: Sequence[str]) -> Access:
+        """Return a copy that may also read below `roots`."""
+        access = self.instead(self.contents)
+        access._others = [Access(root) for root in roots]
+        return access
+
+    def root_for(self, file: str) -> str:
+        """Return the root folder as it is spelt in the path of `file`, which may contain symbolic links."""
+        folder = os.path.dirname(os.path.abspath(file))
+        while real_path(folder) != self._root:
+            if folder == os.path.dirname(folder):
+                return self._root or folder
+            folder = os.path.dirname(folder)
+        return folder
+
+    def anew(self) -> Access:
+        """Return a copy without cached paths, because a file may have become a symbolic link."""
+        access = Access(None, self.most)
+        access._root, access._others = self._root, [one.anew() for one in self._others]
+        access.excludes = self.excludes
+        return access
+
+    def content_instead(self, file: str) -> bytes | None:
+        """Return the in-memory replacement for a file, or None if there is none."""
+        return self.contents.get(self.identity(file)) if self.contents else None
+
+    def identity(self, file: str) -> str:
+        """Return the real path of a file. Raise `ValueError` if the path is invalid."""
+        found = self._identities.get(file)
+        if found is None:
+            found = self._identities[file] = real_path(file)
+        return found
+
+    def has(self, file: str) -> bool:
+        """Return whether the file is below the root after resolving symbolic links."""
+        if self._root is None:
+            return True
+        real = self.identity(file)
+        is_below = real == self._root or real.startswith(self._root.rstrip(os.sep) + os.sep)
+        return is_below or any(one.has(file) for one in self._others)
+
+    def check(self, file: str) -> None:
+        """Raise `Refused` if the path is outside the root, whether or not the file exists."""
+        if not self.has(file):
+            raise Refused(
+                "it is outside the root",
+                "momlint reads only files below the configuration's folder (or the input's, without one); use "
+                "`--root` to allow a parent folder",
+            )
+
+    def read(self, file: str) -> bytes:
+        """Read a regular file below the root. Raise `Refused` or `OSError` on failure."""
+        self.check(file)
+        if self.contents and (content := self.contents.get(self.identity(file))) is not None:
+            return content
+        data = kept_content(file)
+        if data is None or len(data) > self.most:
+            data = read_regular(file, self.most)
+            keep_content(file, data)
+        return data
+
+    def check_table(self, path: str) -> None:
+        """Raise `Refused` if a recovery table file or folder leads outside the root or is a special file."""
+        self.check(path)
+        if not os.path.isdir(path):
+            if os.path.exists(path):
+                _check_kind(os.stat(path).st_mode, path)
+            return
+        for name, _, is_link in self._names(path):
+            if is_link:
+                self.check(os.path.join(path, name))
+
+    def find(self, pattern: str) -> list[str]:
+        """Return the sorted files that match a glob pattern (see `names`)."""
+        return [name for name in self.names(pattern) if os.path.isfile(name)]
+
+    def names(self, pattern: str) -> list[str]:
+        """Return the sorted files and folders that match a glob pattern.
+
+        Hidden names match only an explicit dot. ``**`` is recursive and does not follow symbolic links. Raise `Refused`
+        if the search starts outside the root or visits too many entries.
+        """
+        parts = pattern.split("/")
+        first = next(index for index, part in enumerate(parts) if not _MAGIC.isdisjoint(part))
+        if os.pardir in parts[first:]:
+            raise Refused("`..` follows a wildcard", "name the folder")
+        fixed = "/".join(parts[:first]) or ("/" if pattern.startswith("/") else "")
+        self.check(fixed or os.curdir)
+        return sorted(set(self._glob(fixed, [part for part in parts[first:] if part not in ("", os.curdir)])))
+
+    def _glob(self, folder: str, parts: list[str]) -> Iterator[str]:
+        part, rest = parts[0], parts[1:]
+        while part == "**" and rest and rest[0] == "**":
+            rest = rest[1:]
+        for name, is_folder, is_link in self._names(folder):
+            path = f"{folder.rstrip('/')}/{name}" if folder else name
+            if part == "**":
+                if name.startswith("."):
+                    continue
+                if not rest:
+                    yield path
+                if is_folder and not is_link:
+                    yield from self._glob(path, parts)
+            elif _hidden_alike(part, name) and matches_name(part, name):
+                if not rest:
+                    yield path
+                elif is_folder:
+                    yield from self._glob(path, rest)
+        if part == "**" and rest:
+            yield from self._glob(folder, rest)
+
+    def _names(self, folder: str) -> list[tuple[str, bool, bool]]:
+        found = []
+        try:
+            with os.scandir(folder or os.curdir) as entries:
+                for entry in entries:
+                    self._looked_at += 1
+                    if self._looked_at > MAX_LOOKED_AT:
+                        raise Refused(
+                            f"the include patterns search more than {MAX_LOOKED_AT:,} names",
+                            "name the folder the files are in",
+                        )
+                    found.append((entry.name, entry.is_dir(), entry.is_symlink()))
+        except (NotADirectoryError, FileNotFoundError, PermissionError):
+            return []
+        return sorted(found)
+
+
+def _hidden_alike(part: str, name: str) -> bool:
+    return not name.startswith(".") or part.startswith(".")

@@ -1,0 +1,128 @@
+"""Compiles a regular expression to a deterministic automaton that matches whole topic names."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Iterable
+from functools import lru_cache
+from typing import NamedTuple
+
+from momlint.base.regex import ALPHABET
+from momlint.base.regex.syntax import ANY, Choice, Letters, Lookahead, Node, Repeat, Unsupported, parse
+
+#: The limits on an automaton's states, and on the steps that building it takes.
+MAX_STATES, MAX_STEPS = 2_000, 500_000
+
+
+class State(NamedTuple):
+    """A state of an automaton. `moves` pairs characters with the number of the state that they lead to."""
+
+    accepts: bool
+    moves: tuple[tuple[str, int], ...]
+
+
+class _Thread(NamedTuple):
+    """A position in the expression, with the lookaheads that are still open: their threads and required results."""
+
+    position: int
+    lookaheads: frozenset[tuple[frozenset[_Thread], bool]] = frozenset()
+
+
+#: The positions after a match of the whole expression, and after a match of a lookahead.
+_MATCH, _PREFIX_MATCH = 0, 1
+
+
+@lru_cache(maxsize=1_000)
+def automaton_of(expression: str) -> tuple[State, ...]:
+    """Return the states for an expression, starting with the initial one. Raise `Malformed` or `Unsupported`."""
+    program = _Program()
+    first = program.closure([_Thread(program.add(parse(expression), _MATCH))])
+    sets = dict.fromkeys(node.letters for node in program.letters.values())
+    alike: dict[tuple[bool, ...], str] = defaultdict(str)
+    for letter in ALPHABET:
+        alike[tuple(letter in one for one in sets)] += letter
+    numbers, pending, states = {first: 0}, [first], []
+    for threads in pending:
+        moves: dict[int, str] = defaultdict(str)
+        for letters in alike.values():
+            if following := program.step(threads, letters[0]):
+                if following not in numbers:
+                    numbers[following] = len(numbers)
+                    pending.append(following)
+                moves[numbers[following]] += letters
+        if len(numbers) > MAX_STATES:
+            raise Unsupported(f"it needs more than {MAX_STATES:,} states")
+        states.append(State(_accepts(threads), tuple((letters, target) for target, letters in moves.items())))
+    return tuple(states)
+
+
+def _accepts(threads: frozenset[_Thread]) -> bool:
+    return any(
+        one.position in (_MATCH, _PREFIX_MATCH) and all(_accepts(inner) == result for inner, result in one.lookaheads)
+        for one in threads
+    )
+
+
+class _Program:
+    """A nondeterministic automaton. A position reads a character, opens a lookahead or only branches."""
+
+    def __init__(self) -> None:
+        self.letters = {_MATCH: Letters(""), _PREFIX_MATCH: ANY}
+        self._lookaheads: dict[int, tuple[frozenset[_Thread], bool]] = {}
+        self._next: list[list[int]] = [[_MATCH], [_PREFIX_MATCH]]
+        self._steps = 0
+
+    def add(self, node: Node, following: int) -> int:
+        """Add positions that match `node` and continue at `following`. Return the first one."""
+        self._count(10)
+        position = len(self._next)
+        self._next.append([following])
+        match node:
+            case Letters():
+                self.letters[position] = node
+            case Lookahead(inner, positive):
+                self._lookaheads[position] = self.closure([_Thread(self.add(inner, _PREFIX_MATCH))]), positive
+            case Choice(options):
+                self._next[position] = [self._chain(option, following) for option in options]
+            case Repeat(inner, least, most):
+                if most is None:
+                    self._next[position].append(self.add(inner, position))
+                for _ in range(least, most or 0):
+                    self._next.append([self.add(inner, position), following])
+                    position = len(self._next) - 1
+                return self._chain((inner,) * least, position)
+        return position
+
+    def closure(self, threads: Iterable[_Thread]) -> frozenset[_Thread]:
+        """Advance threads to the positions that read a character."""
+        seen: set[_Thread] = set()
+        pending = [*threads]
+        while pending:
+            self._count(1)
+            position, lookaheads = thread = pending.pop()
+            if thread not in seen and position not in self.letters:
+                lookaheads |= {self._lookaheads[position]} if position in self._lookaheads else set()
+                pending += [_Thread(one, lookaheads) for one in self._next[position]]
+            seen.add(thread)
+        return frozenset(one for one in seen if one.position in self.letters)
+
+    def step(self, threads: frozenset[_Thread], letter: str) -> frozenset[_Thread]:
+        """Return the threads that remain after reading a character."""
+        moved = []
+        for position, lookaheads in threads:
+            if letter in self.letters[position].letters:
+                stepped = {(self.step(inner, letter), result) for inner, result in lookaheads}
+                decided = {one for one in stepped if not one[0] or _Thread(_PREFIX_MATCH) in one[0]}
+                if all(bool(inner) == result for inner, result in decided):
+                    moved.append(_Thread(self._next[position][0], frozenset(stepped - decided)))
+        return self.closure(moved)
+
+    def _chain(self, nodes: tuple[Node, ...], following: int) -> int:
+        for node in reversed(nodes):
+            following = self.add(node, following)
+        return following
+
+    def _count(self, steps: int) -> None:
+        self._steps += steps
+        if self._steps > MAX_STEPS:
+            raise Unsupported("it is too complex")

@@ -1,0 +1,193 @@
+"""Parses a subset of ``java.util.regex.Pattern``. Python's parser reads several of these constructs differently."""
+
+from __future__ import annotations
+
+import re
+import string
+from dataclasses import dataclass
+from typing import TypeAlias
+
+from momlint.base.regex import ALPHABET
+
+MAX_LENGTH, MAX_DEPTH = 10_000, 20
+#: Kafka's longest topic name has 249 characters.
+MAX_REPEAT = 255
+
+_CLASSES = {
+    "d": string.digits,
+    "w": string.ascii_letters + string.digits + "_",
+    "s": "",
+    "p{Lower}": string.ascii_lowercase,
+    "p{Upper}": string.ascii_uppercase,
+    "p{Alpha}": string.ascii_letters,
+    "p{Digit}": string.digits,
+    "p{Alnum}": string.ascii_letters + string.digits,
+}
+
+
+class Unsupported(Exception):
+    """The expression is outside the supported subset. It may still be valid."""
+
+
+class Malformed(Exception):
+    """Java rejects the expression."""
+
+
+@dataclass(frozen=True)
+class Letters:
+    """Matches one of these characters."""
+
+    letters: str
+
+
+@dataclass(frozen=True)
+class Choice:
+    """Matches one of these sequences."""
+
+    options: tuple[tuple[Node, ...], ...]
+
+
+@dataclass(frozen=True)
+class Repeat:
+    """Matches `node` between `least` and `most` times. A `most` of None means no limit."""
+
+    node: Node
+    least: int
+    most: int | None
+
+
+@dataclass(frozen=True)
+class Lookahead:
+    """Requires that the remaining text starts, or does not start, with a match of `node`."""
+
+    node: Node
+    positive: bool
+
+
+Node: TypeAlias = Letters | Choice | Repeat | Lookahead
+ANY = Letters(ALPHABET)
+END = Lookahead(ANY, positive=False)
+
+
+def parse(expression: str) -> Choice:
+    """Parse an expression. Raise `Malformed` or `Unsupported`."""
+    if len(expression) > MAX_LENGTH:
+        raise Unsupported(f"it is longer than {MAX_LENGTH:,} characters")
+    parser = _Parser(expression)
+    node = parser.choice(0, at_start=True)
+    if parser.take(r"\)"):
+        raise Malformed("unmatched `)`")
+    return node
+
+
+class _Parser:
+    def __init__(self, text: str) -> None:
+        self._text = text
+        self._at = 0
+        self._ignores_case = False
+        self._anchors = 0
+
+    def take(self, pattern: str) -> re.Match[str] | None:
+        match = re.compile(pattern, re.DOTALL).match(self._text, self._at)
+        self._at = match.end() if match else self._at
+        return match
+
+    def choice(self, depth: int, *, at_start: bool) -> Choice:
+        if depth > MAX_DEPTH:
+            raise Unsupported(f"its groups are nested more than {MAX_DEPTH} deep")
+        outer = self._ignores_case
+        options = [self._sequence(depth, at_start)]
+        while self.take(r"\|"):
+            options.append(self._sequence(depth, at_start))
+        self._ignores_case = outer
+        return Choice(tuple(options))
+
+    def _sequence(self, depth: int, at_start: bool) -> tuple[Node, ...]:
+        nodes: list[Node] = []
+        while not self.take(r"(?=[|)]|\Z)"):
+            if self.take(r"\(\?i\)"):
+                self._ignores_case = True
+            elif at_start and self.take(r"(?:\^|\\A)(?![*+?{])"):
+                self._anchors += 1
+            elif quoted := self.take(r"(?>\\Q(.+?)(?:\\E|\Z))(?![*+?{])"):
+                nodes += map(self._letters, quoted[1])
+            else:
+                anchors = self._anchors
+                nodes.append(self._repeated(self._atom(depth, at_start)))
+                if isinstance(nodes[-1], Repeat) and self._anchors > anchors:
+                    raise Unsupported("it repeats `^`")
+            at_start = at_start and all(isinstance(one, Lookahead) for one in nodes[-1:])
+        return tuple(nodes)
+
+    def _atom(self, depth: int, at_start: bool) -> Node:
+        if group := self.take(r"\((?:\?([:=!]|<[A-Za-z][A-Za-z0-9]*>)|(?!\?))"):
+            node = self.choice(depth + 1, at_start=at_start)
+            if not self.take(r"\)"):
+                raise Malformed("unclosed group")
+            return Lookahead(node, group[1] == "=") if group[1] in ("=", "!") else node
+        if self.take(r"[*+?]"):
+            raise Malformed("nothing to repeat")
+        if self.take(r"\["):
+            return self._class()
+        if sign := self.take(r"[.$]|\\[zZ]"):
+            return ANY if sign[0] == "." else END
+        if other := self.take(r"\(\?.?|[{^]"):
+            raise Unsupported(f"it uses `{other[0]}` here")
+        named = self._named_class()
+        return self._letters(self._character() if named is None else named)
+
+    def _repeated(self, node: Node) -> Node:
+        if sign := self.take(r"[*+?]"):
+            least, most = int(sign[0] == "+"), 1 if sign[0] == "?" else None
+        elif counts := self.take(r"\{([0-9]{1,10})(,?)([0-9]{0,10})\}"):
+            least, most = int(counts[1]), (int(counts[3]) if counts[3] else None) if counts[2] else int(counts[1])
+        elif self.take(r"\{"):
+            raise Malformed("invalid repetition")
+        else:
+            return node
+        if most is not None and most < least:
+            raise Malformed("invalid repetition")
+        if max(least, most or 0) > MAX_REPEAT or self.take(r"\+"):
+            raise Unsupported("it has a possessive or very large repetition")
+        self.take(r"\?")  # A reluctant quantifier matches the same whole names.
+        return Repeat(node, least, most)
+
+    def _class(self) -> Letters:
+        negated = self.take(r"\^")
+        parts: list[str] = []
+        while not (parts and self.take(r"\]")):
+            if self.take(r"\[|&&"):
+                raise Unsupported("it combines character classes")
+            part = self._named_class()
+            if part is None:
+                part = first = self._character()
+                if self.take(r"-(?![\[\]])"):
+                    if (last := self._character()) < first:
+                        raise Malformed("invalid character range")
+                    part = "".join(sorted(one for one in ALPHABET if first <= one <= last))
+            parts.append(part)
+        letters = self._letters("".join(parts))
+        return Letters(_others(letters.letters)) if negated else letters
+
+    def _named_class(self) -> str | None:
+        # Java releases differ on how `(?i)` affects `\p{Lower}`.
+        posix = "" if self._ignores_case else r"|[pP]\{(?:Lower|Upper|Alpha|Digit|Alnum)\}"
+        if not (match := self.take(rf"\\([dDwWsS]{posix})")):
+            return None
+        letters = _CLASSES[match[1][0].lower() + match[1][1:]]
+        return _others(letters) if match[1][0].isupper() else letters
+
+    def _character(self) -> str:
+        if escape := self.take(r"\\[A-Za-z0-9]"):
+            raise Unsupported(f"it uses `{escape[0]}`")
+        if not (match := self.take(r"\\?+(.)")):
+            raise Malformed("unexpected end")
+        return match[1]
+
+    def _letters(self, letters: str) -> Letters:
+        other_case = letters.encode("ascii", "ignore").decode().swapcase() if self._ignores_case else ""
+        return Letters("".join(dict.fromkeys(letters + other_case)))
+
+
+def _others(letters: str) -> str:
+    return "".join(one for one in ALPHABET if one not in letters)

@@ -1,0 +1,303 @@
+"""Imports topologies from GraphML and node-link JSON, and exports them as GraphML.
+
+Nodes are brokers and edges are links. An import produces an ordinary topology file, which the user can review and
+check. Only this module imports networkx.
+"""
+
+from __future__ import annotations
+
+import io
+import json
+import math
+import re
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import dataclass, field
+from typing import TYPE_CHECKING, Any, Final
+from xml.parsers import expat
+
+from momlint.analysers.routed.recovery.quoting import yaml_name
+from momlint.base.errors import UsageError
+
+if TYPE_CHECKING:
+    import networkx as nx
+
+    from momlint.topology.resolved import Broker, Link
+    from momlint.topology.resolved import Topology as ResolvedTopology
+
+#: The edge attributes for each link field. The first attribute that an edge has is used.
+LINK_NUMBERS: Final = {
+    "cost": ("cost", "weight"),
+    "latency_ms": ("latency_ms", "latency"),
+    "availability": ("availability",),
+}
+BROKER_NUMBERS: Final = ("processing_ms", "availability")
+BROKER_TEXTS: Final = ("address", "site")
+#: The edge attribute that names a link. Opposite edges with the same name form one two-way link.
+LINK_ID: Final = "link"
+
+# Characters that XML 1.0 forbids, even as character references.
+_NOT_XML = re.compile("[^\t\n\r\x20-\ud7ff\ue000-\ufffd\U00010000-\U0010ffff]")
+
+
+@dataclass(slots=True)
+class _Link:
+    tail: str
+    head: str
+    one_way: bool
+    id: str | None
+    numbers: dict[str, float]
+
+
+@dataclass(slots=True)
+class Topology:
+    """The brokers, broker attributes and links of an imported graph."""
+
+    brokers: dict[str, dict[str, str | float]] = field(default_factory=dict)
+    links: list[_Link] = field(default_factory=list)
+
+
+# -- in --------------------------------------------------------------------------------------------------------------
+
+
+def read_topology(data: bytes, label: str | None = None) -> Topology:
+    """Parse GraphML or node-link JSON, detecting the format from the first character.
+
+    `label` is the node attribute to use as the broker name, instead of the node id. Raises `UsageError` for invalid
+    input.
+    """
+    text = data.removeprefix(b"\xef\xbb\xbf").lstrip()
+    graph = _from_json(data) if text[:1] in (b"{", b"[") else _from_graphml(data)
+    return _topology(graph, label)
+
+
+def _from_graphml(data: bytes) -> nx.Graph[Any]:
+    import networkx as nx
+
+    _check_xml(data)
+    try:
+        # Pass bytes, so that the document's encoding declaration applies.
+        graph: nx.Graph[Any] = nx.read_graphml(io.BytesIO(data))
+    except (nx.NetworkXException, SyntaxError, LookupError, ValueError, TypeError, AttributeError) as error:
+        # networkx does little validation, so invalid input raises many exception types.
+        raise UsageError(f"this is not valid GraphML: {_first_line(error)}") from error
+    return graph
+
+
+def _check_xml(data: bytes) -> None:
+    """Reject malformed XML and any DOCTYPE, whose entities could read files or exhaust memory."""
+
+    def refuse(*_: object) -> None:
+        raise UsageError("this XML has a DOCTYPE, which GraphML does not need and which can pull in other files")
+
+    parser = expat.ParserCreate()
+    parser.StartDoctypeDeclHandler = refuse
+    parser.EntityDeclHandler = refuse
+    try:
+        parser.Parse(data, True)
+    except (expat.ExpatError, LookupError, ValueError) as error:
+        raise UsageError(f"this is neither GraphML nor node-link JSON: {_first_line(error)}") from error
+
+
+def _from_json(data: bytes) -> nx.Graph[Any]:
+    import networkx as nx
+
+    try:
+        read = json.loads(data)
+    except (ValueError, RecursionError) as error:
+        raise UsageError(f"this is not valid JSON: {_first_line(error)}") from error
+    if not isinstance(read, dict) or not isinstance(read.get("nodes"), list):
+        raise UsageError("this is not node-link data: it needs a list `nodes`, and a list `links` or `edges`")
+    edges = "links" if "links" in read else "edges"
+    if not isinstance(read.get(edges), list):
+        raise UsageError("this is not node-link data: it has no list `links` or `edges`")
+    for what, key in (("node", "nodes"), ("link", edges)):
+        for number, one in enumerate(read[key], 1):
+            if not isinstance(one, dict):
+                raise UsageError(f"{what} {number} is not a mapping")
+            for needed in ("id",) if what == "node" else ("source", "target"):
+                if not isinstance(one.get(needed), str | int) or isinstance(one.get(needed), bool):
+                    raise UsageError(f"{what} {number} has no `{needed}` that is a string or a whole number")
+    for flag in ("directed", "multigraph"):
+        if not isinstance(read.get(flag, False), bool):
+            raise UsageError(f"`{flag}` is neither true nor false")
+    # Keep parallel edges even if the file does not declare a multigraph.
+    read = {**read, "multigraph": True, "graph": {}}
+    for one in read[edges]:
+        one.pop("key", None)
+    graph: nx.Graph[Any] = nx.node_link_graph(read, edges=edges)
+    return graph
+
+
+def _topology(graph: nx.Graph[Any], label: str | None) -> Topology:
+    found = Topology()
+    names: dict[Any, str] = {}
+    for node, attributes in graph.nodes(data=True):
+        name = _name(node, attributes, label)
+        if name in found.brokers:
+            raise UsageError(f"two nodes are called `{name}`")
+        names[node] = name
+        found.brokers[name] = {
+            **{key: str(attributes[key]) for key in BROKER_TEXTS if attributes.get(key) not in (None, "")},
+            **_numbers(attributes, {key: (key,) for key in BROKER_NUMBERS}, f"node `{name}`"),
+        }
+    if not found.brokers:
+        raise UsageError("this graph has no nodes")
+    directed = graph.is_directed()
+    opposite: dict[tuple[str, str, str], int] = {}
+    for tail, head, attributes in graph.edges(data=True):
+        one, other = names[tail], names[head]
+        where = f"the edge from `{one}` to `{other}`"
+        if one == other:
+            raise UsageError(f"{where} joins a broker to itself")
+        given = attributes.get(LINK_ID)
+        link = _Link(
+            one, other, directed, None if given is None else str(given), _numbers(attributes, LINK_NUMBERS, where)
+        )
+        if link.id == "":
+            raise UsageError(f"{where} has an empty `{LINK_ID}`")
+        back = None if link.id is None else opposite.pop((other, one, link.id), None)
+        if back is not None and found.links[back].numbers == link.numbers:
+            found.links[back].one_way = False
+            continue
+        if directed and link.id is not None:
+            opposite[(one, other, link.id)] = len(found.links)
+        found.links.append(link)
+    _name_parallel(found.links)
+    return found
+
+
+def _name(node: object, attributes: Mapping[str, Any], label: str | None) -> str:
+    if label is None:
+        name = str(node)
+    else:
+        if attributes.get(label) in (None, ""):
+            raise UsageError(f"node `{node}` has no `{label}` attribute to use as its name")
+        name = str(attributes[label])
+    if not name:
+        raise UsageError("a node has an empty id")
+    return name
+
+
+def _numbers(attributes: Mapping[str, Any], wanted: Mapping[str, Sequence[str]], where: str) -> dict[str, float]:
+    found: dict[str, float] = {}
+    for key, names in wanted.items():
+        name = next((name for name in names if attributes.get(name) not in (None, "")), None)
+        if name is None:
+            continue
+        value = attributes[name]
+        try:
+            number = math.nan if isinstance(value, bool) else float(value)
+        except (TypeError, ValueError, OverflowError):
+            number = math.nan
+        if not math.isfinite(number):
+            raise UsageError(f"{where} has a `{name}` that is not a number: {value!r:.40}")
+        found[key] = number
+    return found
+
+
+def _name_parallel(links: Sequence[_Link]) -> None:
+    """Give each unnamed parallel link a unique id, such as ``a--b #2``."""
+    alike: dict[tuple[frozenset[str], str], list[_Link]] = {}
+    for link in links:
+        if link.id == _default_name(link):
+            link.id = None
+        # The order of the endpoints does not matter for a two-way link.
+        alike.setdefault((frozenset((link.tail, link.head)), link.tail if link.one_way else ""), []).append(link)
+    taken = {link.id for link in links}
+    for several in alike.values():
+        unnamed = [link for link in several if link.id is None] if len(several) > 1 else []
+        number = 0
+        for link in unnamed:
+            number += 1
+            while f"{_default_name(link)} #{number}" in taken:
+                number += 1
+            link.id = f"{_default_name(link)} #{number}"
+
+
+def _default_name(link: _Link) -> str:
+    """Return the default name of a link."""
+    return f"{link.tail}{'->' if link.one_way else '--'}{link.head}"
+
+
+def _first_line(error: Exception) -> str:
+    lines = str(error).strip().splitlines()
+    return lines[0][:200] if lines else type(error).__name__
+
+
+def topology_text(topology: Topology, name: str) -> Iterator[str]:
+    """Yield the text of a topology file with shortest-path routing, in chunks."""
+    yield f"momlint: 1\nname: {yaml_name(name)}\nbrokers:\n"
+    for broker, attributes in topology.brokers.items():
+        yield f"  {yaml_name(broker)}:{_flow(attributes, ' {', '}')}\n"
+    if topology.links:
+        yield "links:\n"
+    for link in topology.links:
+        ends = (yaml_name(link.tail), yaml_name(link.head))
+        yield "  - {"
+        if link.id is not None:
+            yield f"id: {yaml_name(link.id)}, "
+        yield "from: {}, to: {}".format(*ends) if link.one_way else "between: [{}, {}]".format(*ends)
+        yield f"{_flow(link.numbers, ', ', '')}}}\n"
+    yield "routing: {protocol: shortest-path}\n"
+
+
+def _flow(attributes: Mapping[str, str | float], before: str, after: str) -> str:
+    if not attributes:
+        return ""
+    # momlint preserves 15 significant digits.
+    written = (f"{key}: {yaml_name(v) if isinstance(v, str) else format(v, '.15g')}" for key, v in attributes.items())
+    return before + ", ".join(written) + after
+
+
+# -- out -------------------------------------------------------------------------------------------------------------
+
+
+def graphml(topology: ResolvedTopology) -> str:
+    """Return the brokers and links as GraphML that `read_topology` can read back.
+
+    If any link is one-way, the graph is directed and each two-way link becomes two edges with the same ``link``
+    attribute. Raises `UsageError` if a name contains characters that XML forbids.
+    """
+    import networkx as nx
+
+    directed = any(link.one_way for link in topology.links)
+    graph: nx.Graph[str] = nx.MultiDiGraph() if directed else nx.MultiGraph()
+    names = [_xml(broker.id) for broker in topology.brokers]
+    for name, broker in zip(names, topology.brokers, strict=True):
+        graph.add_node(name, **_broker_attributes(broker))
+    for link in topology.links:
+        attributes = _link_attributes(link)
+        tail, head = names[link.tail], names[link.head]
+        graph.add_edge(tail, head, **attributes)
+        if directed and not link.one_way:
+            graph.add_edge(head, tail, **attributes)
+    stream = io.BytesIO()
+    # Avoid `write_graphml`, whose output changes if lxml is installed.
+    nx.write_graphml_xml(graph, stream, named_key_ids=True)
+    return stream.getvalue().decode("utf-8").rstrip("\n") + "\n"
+
+
+def _broker_attributes(broker: Broker) -> dict[str, str | float]:
+    found: dict[str, str | float] = {
+        key: _xml(value) for key in BROKER_TEXTS if (value := getattr(broker, key)) is not None
+    }
+    if broker.processing_ms:
+        found["processing_ms"] = float(broker.processing_ms)
+    if broker.availability is not None:
+        found["availability"] = float(broker.availability)
+    return found
+
+
+def _link_attributes(link: Link) -> dict[str, str | float]:
+    found: dict[str, str | float] = {LINK_ID: _xml(link.id), "cost": float(link.cost)}
+    if link.latency_ms:
+        found["latency_ms"] = float(link.latency_ms)
+    if link.availability is not None:
+        found["availability"] = float(link.availability)
+    return found
+
+
+def _xml(text: str) -> str:
+    if _NOT_XML.search(text) or "\r" in text:
+        raise UsageError(f"{text!r} cannot be written as GraphML: XML does not allow such characters")
+    return text

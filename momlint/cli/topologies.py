@@ -1,0 +1,183 @@
+"""Opens and selects topologies for the commands that do not check them."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import TYPE_CHECKING
+
+from momlint.base.errors import UsageError
+from momlint.cli.console import complain, read_stdin
+from momlint.inputs import discover
+from momlint.inputs.opened import Opened
+from momlint.run import config
+from momlint.run.arguments import Arguments
+from momlint.run.config import did_you_mean
+from momlint.run.reading import Reading
+
+if TYPE_CHECKING:
+    from momlint.flow.topology import Topology
+    from momlint.run.checking import Run
+    from momlint.topology import LoadedTopology
+    from momlint.topology import Topology as ResolvedTopology
+
+
+def load(
+    path: str, name: str | None, reading: Reading, *, tables: bool = True, section: str = "brokers"
+) -> LoadedTopology:
+    """Load the topology called `name`, or the only one, from a file, a folder or standard input (``-``).
+
+    The topology must have the given `section`. With `tables`, also read its recovery table file. Raise `UsageError`
+    unless exactly one topology matches.
+    """
+    from momlint.analysers.registry import complete
+
+    loaded = [
+        one
+        for opened in open_all([path], reading)
+        for one in opened.topologies
+        if one.topology is not None and _has(one.topology, section)
+    ]
+    file = shown(path)
+    if not loaded:
+        raise nothing_found(file, "brokers" if section == "brokers" else f"`{section}`")
+    chosen = _choose(loaded, name, file)
+    if tables:
+        complete(chosen)
+    return chosen
+
+
+def load_routed(command: str, path: str, name: str | None, reading: Reading, *, tables: bool = True) -> LoadedTopology:
+    """Load a topology for a `command` that follows routing tables. Raise `UsageError` if the topology is bridged."""
+    loaded = load(path, name, reading, tables=tables)
+    if loaded.topology is not None and loaded.topology.protocol == "relay":
+        raise UsageError(
+            f"{shown(path)}: `momlint {command}` does not support bridged topologies; "
+            "use `momlint check` to check delivery, or `momlint trace` to see message paths"
+        )
+    return loaded
+
+
+def nothing_found(path: str, what: str = "brokers") -> UsageError:
+    """Return the error for an input that lacks what a command needs."""
+    return UsageError(f"{shown(path)}: found no {what}; run `momlint check` for details")
+
+
+def called(topologies: Sequence[Topology], name: str, path: str) -> list[Topology]:
+    """Return the topologies that ``--estate`` selects. Raise `UsageError` if there are none."""
+    found = [one for one in topologies if one.is_called(name)]
+    if not found:
+        names = [*dict.fromkeys(one.topology.name for one in topologies)]
+        raise UsageError(f"{shown(path)}: there is no topology `{name}`{did_you_mean(name, names)}")
+    return found
+
+
+def containing(topologies: Sequence[Topology], source: str, name: str | None, path: str) -> Topology:
+    """Return the only topology with the broker `source`, among those called `name`, or raise `UsageError`."""
+    if not topologies:
+        raise nothing_found(path)
+    candidates = topologies if name is None else called(topologies, name, path)
+    found = [one for one in candidates if source in one.brokers]
+    if not found:
+        names = [*dict.fromkeys(broker for one in candidates for broker in one.brokers)]
+        raise UsageError(f"--from: there is no broker `{source}`{did_you_mean(source, names)}")
+    chosen = _choose([one.loaded for one in found], name if len(found) > 1 else None, shown(path))
+    return next(one for one in found if one.loaded is chosen)
+
+
+def note_errors(topology: Topology) -> None:
+    """Print a note if reading a topology found problems other than incomplete input."""
+    loaded = topology.loaded
+    if any(one.code not in ("MOM814", "MOM815", "MOM816") for one in (*loaded.problems, *loaded.source.problems)):
+        what = "deployment has findings" if topology.opened.joined else "topology has errors"
+        complain(f"momlint: note: {loaded.source.file}: this {what}; `momlint check` shows them")
+
+
+def shown(path: str) -> str:
+    """Return the name of a path in messages."""
+    return "<stdin>" if path == discover.STDIN else path
+
+
+def files_of(units: Sequence[Opened]) -> list[str]:
+    """Return the files that the deployments and topologies were read from."""
+    files = [source.file for unit in units for loaded in unit.topologies for source in loaded.sources]
+    return [*files, *(file for unit in units if unit.deployment for file in unit.deployment.files)]
+
+
+def run_of(paths: Sequence[str], reading: Reading) -> Run:
+    """Find the inputs at `paths` as ``check`` does."""
+    from momlint.run.checking import Run
+
+    arguments = Arguments(
+        paths,
+        root=reading.root,
+        max_file_mb=reading.max_file_mb,
+        var=reading.var,
+        var_file=reading.var_file,
+        render=reading.render,
+        values=reading.values,
+    )
+    return Run(arguments, settings=reading_config(paths[0]))
+
+
+def open_all(
+    paths: Sequence[str], reading: Reading, *, allow_empty: bool = False, stdin: bytes | None = None
+) -> list[Opened]:
+    """Open the deployments and topologies that ``check`` would find at `paths`.
+
+    Raise `UsageError` if one cannot be read.
+
+    `allow_empty` accepts folders without inputs. `stdin` is standard input, if the caller has already read it.
+    """
+    from momlint.run.opening import open_units
+
+    run = run_of(paths, reading)
+    opened = open_units(run, lambda: read_stdin(reading.max_bytes) if stdin is None else stdin)
+    failures = [one for one in run.failures if not (allow_empty and one.endswith(discover.NOTHING_FOUND))]
+    if failures:
+        raise UsageError(*failures)
+    return opened
+
+
+def reading_config(path: str) -> config.Config:
+    """Return only those settings of the configuration file that affect reading."""
+    found = config.find(path)
+    return config.Config(
+        found.file, found.base, exclude=found.exclude, vars=found.vars, respect_gitignore=found.respect_gitignore
+    )
+
+
+def _has(topology: ResolvedTopology, section: str) -> bool:
+    return bool(topology.brokers) if section == "brokers" else section in topology.section_places
+
+
+def _choose(loaded: Sequence[LoadedTopology], name: str | None, file: str) -> LoadedTopology:
+    names = [one.topology.name for one in loaded if one.topology is not None]
+    if name is None:
+        if len(loaded) > 1:
+            raise UsageError(f"{file}: found several topologies; choose one with --estate: {', '.join(names)}")
+        return loaded[0]
+    if name not in names:
+        raise UsageError(f"{file}: there is no topology `{name}`{did_you_mean(name, names)}")
+    if names.count(name) > 1:
+        raise UsageError(f"{file}: {names.count(name)} topologies are called `{name}`; give each a unique `name`")
+    return loaded[names.index(name)]
+
+
+def broker(topology: ResolvedTopology, name: str, option: str) -> int:
+    """Return the index of the broker called `name`. Raise `UsageError` if there is none."""
+    names = [one.id for one in topology.brokers]
+    if name not in names:
+        raise UsageError(f"{option}: there is no broker `{name}`{did_you_mean(name, names)}")
+    return names.index(name)
+
+
+def colour(topology: ResolvedTopology, name: str | None) -> int:
+    """Return the index of the colour called `name`, or 0 without a name. Raise `UsageError` if it is unknown."""
+    if name is None:
+        return 0
+    names = [one.name for one in topology.colours]
+    if not topology.colours_declared:
+        raise UsageError("--colour: this topology declares no colours")
+    if name not in names:
+        raise UsageError(f"--colour: there is no colour `{name}`{did_you_mean(name, names)}")
+    return names.index(name)

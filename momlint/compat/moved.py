@@ -1,0 +1,142 @@
+"""Keeps moved modules importable under their old names, with a `DeprecationWarning`.
+
+An old name gives the same module object as the new name. Every run imports this module, so it imports only `sys` until
+an old name is used.
+"""
+
+import sys
+
+# Importing this from `typing` would slow down `momlint --version`.
+TYPE_CHECKING = False
+if TYPE_CHECKING:
+    from importlib.machinery import ModuleSpec
+    from types import ModuleType
+
+#: Old module name -> current name. An entry for a package covers its modules, and the most specific entry wins.
+#: Entries do not chain: when a module moves again, add or update the entry for its old name.
+MOVED_MODULES = {
+    "momlint.access": "momlint.base.access",
+    "momlint.baseline": "momlint.report.baseline",
+    "momlint.catalog": "momlint.analysers.catalogue",
+    "momlint.changes": "momlint.report.change_records",
+    "momlint.cli.estates": "momlint.cli.topologies",
+    "momlint.clock": "momlint.base.clock",
+    "momlint.config": "momlint.run.config",
+    "momlint.decimals": "momlint.base.decimals",
+    "momlint.delivery": "momlint.analysers.sites",
+    "momlint.delivery.discipline": "momlint.analysers.sites.analyser",
+    "momlint.digests": "momlint.analysers.digests",
+    "momlint.discipline": "momlint.analysers.interface",
+    "momlint.disciplines": "momlint.analysers.registry",
+    "momlint.ending": "momlint.base.signals",
+    "momlint.errors": "momlint.base.errors",
+    "momlint.escaping": "momlint.base.escaping",
+    "momlint.estate": "momlint.topology",
+    "momlint.exchange": "momlint.cli.exchange",
+    "momlint.fleet": "momlint.workers",
+    "momlint.inputs.formats": "momlint.formats",
+    "momlint.inputs.searched_folders": "momlint.formats.searched_folders",
+    "momlint.inputs.variables": "momlint.formats.env_variables",
+    "momlint.memory": "momlint.base.memory",
+    "momlint.native": "momlint.products",
+    "momlint.patterns": "momlint.base.globs",
+    "momlint.policies": "momlint.analysers.custom_rules",
+    "momlint.precedence": "momlint.lint.precedence",
+    "momlint.pubsub": "momlint.analysers.clients",
+    "momlint.pubsub.discipline": "momlint.analysers.clients.analyser",
+    "momlint.read_cache": "momlint.base.read_cache",
+    "momlint.records": "momlint.base.records",
+    "momlint.refactor": "momlint.fixing.refactor",
+    "momlint.regex": "momlint.base.regex",
+    "momlint.relayed": "momlint.analysers.bridged",
+    "momlint.relayed.discipline": "momlint.analysers.bridged.analyser",
+    "momlint.rendering": "momlint.base.rendering",
+    "momlint.resources": "momlint.base.resources",
+    "momlint.routed": "momlint.analysers.routed",
+    "momlint.routed.discipline": "momlint.analysers.routed.analyser",
+    "momlint.secrets": "momlint.report.masking",
+    "momlint.view.relayed": "momlint.view.bridged",
+    "momlint.words": "momlint.base.phrasing",
+    "momlint.writing": "momlint.base.writing",
+}
+
+#: Old name -> current name, for the classes, functions and constants of moved modules.
+RENAMED = {
+    "Discipline": "Analyser",
+    "Estate": "Topology",
+    "EstateFile": "TopologyFile",
+    "LoadedEstate": "LoadedTopology",
+    "RELAYED": "BRIDGED",
+    "RelayedDiscipline": "BridgedAnalyser",
+    "disciplines": "analysers",
+    "disciplines_of": "analysers_of",
+    "estate_lines": "topology_lines",
+    "estate_text": "topology_text",
+    "jobs": "parse_jobs",
+}
+
+
+def current_name(old_name: str) -> str | None:
+    """Return the current name of a moved module, or None if no entry covers `old_name`."""
+    prefix = old_name
+    while prefix:
+        if prefix in MOVED_MODULES:
+            return MOVED_MODULES[prefix] + old_name[len(prefix) :]
+        prefix = prefix.rpartition(".")[0]
+    return None
+
+
+class _MovedImporter:
+    """A meta path finder and loader for old module names."""
+
+    def find_spec(self, name: str, path: object = None, target: object = None) -> "ModuleSpec | None":
+        """Return a spec if `name` is the old name of an existing module."""
+        new_name = current_name(name)
+        if new_name is None:
+            return None
+        from importlib.util import find_spec, spec_from_loader
+
+        return spec_from_loader(name, self) if find_spec(new_name) else None  # type: ignore[arg-type]
+
+    def create_module(self, spec: "ModuleSpec") -> None:
+        """Let Python create a placeholder module."""
+
+    def exec_module(self, placeholder: "ModuleType") -> None:
+        """Warn, and replace the placeholder with the module under its current name."""
+        import warnings
+        from importlib import import_module
+
+        old_name = placeholder.__name__
+        new_name = current_name(old_name)
+        assert new_name is not None
+        warnings.warn(f"{old_name} has moved to {new_name}", DeprecationWarning, stacklevel=2)
+        module = import_module(new_name)
+        _resolve_old_attributes(module, old_name)
+        sys.modules[old_name] = module
+
+
+def _resolve_old_attributes(module: "ModuleType", old_name: str) -> None:
+    """Make `module` resolve the old names of its definitions and submodules."""
+    from importlib import import_module
+
+    namespace = vars(module)
+    fallback = namespace.get("__getattr__")
+
+    def old_attribute(name: str) -> object:
+        if RENAMED.get(name) in namespace:
+            return namespace[RENAMED[name]]
+        # `from package import submodule` searches under the package's current name, which the table does not list.
+        if f"{old_name}.{name}" in MOVED_MODULES:
+            return import_module(f"{old_name}.{name}")
+        if fallback is not None:
+            return fallback(name)
+        raise AttributeError(f"module {module.__name__!r} has no attribute {name!r}")
+
+    namespace["__getattr__"] = old_attribute
+
+
+def install() -> None:
+    """Make the old names importable."""
+    # The importer must come first. Otherwise Python loads the submodules of a moved package a second time.
+    if not any(isinstance(finder, _MovedImporter) for finder in sys.meta_path):
+        sys.meta_path.insert(0, _MovedImporter())

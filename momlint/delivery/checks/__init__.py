@@ -1,1 +1,0 @@
-"""Implements the delivery rules, one per module. Each turns a `momlint.delivery.paths.Case` into findings."""

@@ -1,0 +1,261 @@
+"""Rename a broker or topic everywhere and preserve all other text.
+
+The changed files are parsed again to verify that only the name has changed.
+"""
+
+from __future__ import annotations
+
+import json
+import re
+from collections import defaultdict
+from collections.abc import Callable, Iterable, Sequence
+from dataclasses import fields, is_dataclass
+from typing import TYPE_CHECKING, Any
+
+from momlint.analysers.routed.recovery.quoting import yaml_name
+from momlint.analysers.routed.specs.resolve import resolve
+from momlint.analysers.routed.specs.syntax import FormulaError
+from momlint.analysers.routed.specs.vocabulary import names_of
+from momlint.base.errors import MomlintError
+from momlint.base.records import dataclass
+from momlint.findings import Place, Span
+from momlint.fixing.refactor.names import Use, uses
+from momlint.source.nodes import ScalarNode
+from momlint.source.patching import Patches, Unpatchable
+from momlint.topology.resolved import Broker, Link, Topic, Topology
+
+if TYPE_CHECKING:
+    from momlint.inputs.opened import Opened
+    from momlint.topology.load import LoadedTopology
+
+#: A scalar that YAML reads as it is written, in block and in flow, also as a part of a longer one.
+_PLAIN = re.compile(r"[\w./][\w.+/@<>=~-]*")
+_NULLS = frozenset(("", "~", "null", "Null", "NULL"))
+#: The pattern of an unquoted name in a formula, and the reserved words.
+_WORD = re.compile(r"\w(?:[\w.$#]|-(?!>))*")
+_WORDS = frozenset(
+    ("src", "dest", "loc", "colour", "topic", "TRUE", "FALSE", "xor", "xnor", "in", "union", "EX", "EF", "EG", "AX")
+).union(("AF", "AG"), "AEXFGYZOHUVST")
+_SECTIONS_WITH_NAMES = frozenset(("simulation", "clients"))
+
+
+class Refused(MomlintError):
+    """The rename is not possible. The message gives the reason."""
+
+
+@dataclass(frozen=True, slots=True)
+class Change:
+    """A replacement of `span` in `file` with `text`."""
+
+    file: str
+    span: Span
+    text: str
+
+
+def rename(
+    opened: Opened, use: Use, new: str, read: Callable[[str], bytes], again: Callable[[dict[str, bytes]], Opened]
+) -> list[Change]:
+    """Return the edits that rename the broker or topic of `use` to `new`, or raise `Refused`.
+
+    `read` returns the content of a file. `again` parses the topology with the given file contents.
+    """
+    if new == use.name:
+        return []
+    if not new or new != new.strip() or not new.isprintable():
+        raise Refused("a name must be printable, must not be empty, and must not start or end with a space")
+    # Each topology in a file has its own names.
+    loaded_topologies = [
+        one for one in opened.topologies if any((other.file, other.span) == (use.file, use.span) for other in uses(one))
+    ]
+    found = [other for one in loaded_topologies for other in uses(one)]
+    if any(other.kind == use.kind and other.name == new for other in found):
+        raise Refused(f"{use.kind} `{new}` already exists")
+    if not any(other.declares and _same(use, other) for other in found):
+        raise Refused(f"`{use.name}` is not declared as a {use.kind}")
+    if opened.source.problems or any(one.problems for one in loaded_topologies):
+        raise Refused("this topology has errors; fix them first, so that the rename can be verified")
+    for one in loaded_topologies:
+        if one.topology is not None and one.topology.protocol == "relay" and use.kind == "topic":
+            raise Refused("link filters match topics by name; edit the topic and its filters manually")
+        if one.topology is not None and one.topology.recovery_file is not None and use.kind == "broker":
+            raise Refused(
+                f"{one.topology.recovery_file} also contains broker names, and renaming cannot edit that file"
+            )
+    changes = _changes({(one.file, one.span): one for one in found if _same(use, one)}.values(), new)
+    _verify(opened, use, new, changes, read, again)
+    return changes
+
+
+def _same(use: Use, other: Use) -> bool:
+    return (use.kind, use.name) == (other.kind, other.name)
+
+
+# -- writing --------------------------------------------------------------------------------------------------------
+
+
+def _changes(found: Iterable[Use], new: str) -> list[Change]:
+    by_node: defaultdict[tuple[str, Span], list[Use]] = defaultdict(list)
+    for use in found:
+        by_node[use.file, use.node.span].append(use)
+    changes: list[Change] = []
+    for (file, span), parts in by_node.items():
+        node = parts[0].node
+        if parts[0].within is None:
+            if node.style not in ("", "'", '"') or node.start_line != node.end_line:
+                raise Refused(f"{file}:{span.start.line}: the name is not written on one line")
+            changes.append(Change(file, span, written(new, node.style)))
+        else:
+            changes += _in_parts(file, node, parts, new)
+    return changes
+
+
+def _in_parts(file: str, node: ScalarNode, parts: Sequence[Use], new: str) -> list[Change]:
+    texts = [_in_formula(use, new) if use.in_formula else new for use in parts]
+    is_block = node.style not in ("", "'", '"')
+    if is_block or all(_PLAIN.fullmatch(text) for text in texts):
+        return [Change(file, use.span, text) for use, text in zip(parts, texts, strict=True)]
+    if node.start_line != node.end_line:
+        raise Refused(f"{file}:{node.start_line + 1}: `{new}` needs quotes, which cannot be added in multi-line text")
+    whole, end = node.text, len(node.text)
+    for use, text in sorted(zip(parts, texts, strict=True), key=lambda pair: pair[0].within or (0, 0), reverse=True):
+        assert use.within is not None
+        start, end = use.within
+        whole = whole[:start] + text + whole[end:]
+    return [Change(file, node.span, written(whole, node.style))]
+
+
+def _in_formula(use: Use, new: str) -> str:
+    assert use.within is not None
+    start, end = use.within
+    before, after = use.node.text[start - 1 : start], use.node.text[end : end + 1]
+    if before == after and before in ("'", '"'):
+        if before in new:
+            raise Refused(f"`{new}` contains the quote character that a specification uses around it")
+        return new
+    is_part = bool(re.match(r"[\w.$#]", before)) or after == "."
+    if _WORD.fullmatch(new) and (is_part or new not in _WORDS):
+        return new
+    if is_part or '"' in new:
+        raise Refused(f"`{new}` is not a valid name in a specification")
+    return f'"{new}"'
+
+
+def written(name: str, style: str) -> str:
+    """Format a name as YAML, keeping the quoting style where possible."""
+    if style == "'":
+        return "'" + name.replace("'", "''") + "'"
+    if style == '"':
+        return json.dumps(name, ensure_ascii=False)
+    if _PLAIN.fullmatch(name) and name not in _NULLS and not name.endswith(":"):
+        return name
+    return yaml_name(name)
+
+
+# Verification
+
+
+def _verify(
+    opened: Opened,
+    use: Use,
+    new: str,
+    changes: Sequence[Change],
+    read: Callable[[str], bytes],
+    again: Callable[[dict[str, bytes]], Opened],
+) -> None:
+    patched: dict[str, Patches] = {}
+    try:
+        for change in changes:
+            patches = patched.setdefault(change.file, Patches(read(change.file)))
+            patches.replace(change.span, change.text)
+        made = {file: patches.made() for file, patches in patched.items()}
+    except Unpatchable as why:
+        raise Refused(str(why)) from why
+    after = again(made)
+    if after.source.problems or len(after.topologies) != len(opened.topologies):
+        raise Refused(f"`{new}` would make the file unreadable")
+    for old, now in zip(opened.topologies, after.topologies, strict=True):
+        problem = next((one for one in now.problems if one not in old.problems), None)
+        if problem is not None and len(now.problems) > len(old.problems):
+            raise Refused(f"cannot rename to `{new}`: {problem.message}")
+        if not _says_the_same(old, now, use, new):
+            raise Refused(f"renaming to `{new}` would change the meaning of the topology")
+
+
+def _says_the_same(old: LoadedTopology, now: LoadedTopology, use: Use, new: str) -> bool:
+    before, after = old.topology, now.topology
+    if before is None or after is None:
+        return before is None and after is None
+
+    def renamed(names: Iterable[str], kind: str) -> list[str]:
+        return [new if kind == use.kind and name == use.name else name for name in names]
+
+    if renamed((one.id for one in before.brokers), "broker") != [one.id for one in after.brokers]:
+        return False
+    if renamed((one.name for one in before.topics), "topic") != [one.name for one in after.topics]:
+        return False
+    return _plain(before) == _plain(after) and _formulas(before) == _formulas(after) and _others(old, now, use, new)
+
+
+def _plain(value: Any) -> Any:
+    """Return a comparable form of a topology, without names and source locations."""
+    match value:
+        case Place():
+            return None
+        case dict():
+            return sorted((repr(_plain(key)), repr(_plain(one))) for key, one in value.items())
+        case list() | tuple() | range():
+            return [_plain(one) for one in value]
+        case Topology():
+            left_out = {"section_places", "takeover_places", "specs"}
+            return [_plain(getattr(value, one.name)) for one in fields(value) if one.name not in left_out]
+        case Broker() | Topic():
+            return [_plain(getattr(value, one.name)) for one in fields(value) if one.name not in ("id", "name")]
+        case Link():
+            return [_plain(getattr(value, one.name)) for one in fields(value) if one.name not in ("id", "connection")]
+        case _ if is_dataclass(value):
+            return [_plain(getattr(value, one.name)) for one in fields(value)]
+    return value
+
+
+def _formulas(topology: Topology) -> list[Any]:
+    """Return the specifications with names resolved to indices, and None for each invalid one."""
+    from momlint.analysers.routed.specs.parse import parse
+
+    names = names_of(topology)
+    found: list[Any] = []
+    for spec in topology.specs:
+        try:
+            found.append(resolve(parse(spec.text, spec.logic), names))
+        except FormulaError:
+            found.append(None)
+    return found
+
+
+def _others(old: LoadedTopology, now: LoadedTopology, use: Use, new: str) -> bool:
+    """Return whether the client, site and simulation sections are unchanged, except those naming a renamed topic."""
+    for before, after in zip(old.checked, now.checked, strict=True):
+        if (before.model is None) != (after.model is None):
+            return False
+        if before.model is None or after.model is None:
+            continue
+        for section in ("pubsub", "sites", "delivery", *_SECTIONS_WITH_NAMES):
+            one, other = getattr(before.model, section), getattr(after.model, section)
+            if section in _SECTIONS_WITH_NAMES and use.kind == "topic":
+                continue
+            if _entries(one) != _entries(other):
+                return False
+    return True
+
+
+def _entries(model: Any) -> Any:
+    """Convert a section model to plain values, because compiled models do not support `==`."""
+    if isinstance(model, dict):
+        return {key: _entries(one) for key, one in model.items()}
+    if isinstance(model, list | tuple):
+        return [_entries(one) for one in model]
+    if hasattr(model, "__pydantic_fields_set__"):
+        return {key: _entries(one) for key, one in vars(model).items()}
+    return model
+
+
+__all__ = ["Change", "Refused", "rename"]

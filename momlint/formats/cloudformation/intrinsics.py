@@ -1,0 +1,180 @@
+"""Evaluates CloudFormation's parameters, conditions and intrinsic functions."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Mapping, Sequence
+from typing import TypeAlias
+
+from momlint.formats.amazon_mq import ENDPOINTS
+from momlint.formats.config_services import symbolic_host
+from momlint.formats.strings import Located, concatenate, inserted, placeholder, separated
+from momlint.source.slicing import Slicer
+from momlint.source.values import Invalid, Scalar, Table, Value
+
+BROKER = "AWS::AmazonMQ::Broker"
+CONFIGURATION = "AWS::AmazonMQ::Configuration"
+#: Limits of one template. A step evaluates one value, or produces one piece of a string.
+MAX_STEPS = 1_000_000
+MAX_DEPTH = 64
+
+#: The entries of a table are not yet evaluated. An unknown value of any type is a placeholder.
+Result: TypeAlias = Located | list["Result"] | Table | None
+
+
+def long_form(tag: Scalar, value: Value) -> Value:
+    """Convert a YAML tag such as ``!Sub`` to the mapping that it abbreviates."""
+    name, table = tag.value[1:], Table()
+    table.put(tag.with_value(name if name in ("Ref", "Condition") else f"Fn::{name}"), value)
+    return table
+
+
+class Stack:
+    """A template with the parameter values of ``--var``. Methods raise `Invalid` for a malformed function."""
+
+    def __init__(self, template: Table, variables: Mapping[str, str]) -> None:
+        self._template, self._variables = template, variables
+        self._steps = self._depth = 0
+
+    def evaluate(self, value: Value) -> Result:
+        """Evaluate a value. ``Fn::Base64`` returns its argument, so that it keeps its locations."""
+        self._steps += 1
+        if isinstance(value, Scalar):
+            return Located([value])
+        if isinstance(value, list):
+            return [result for item in value if (result := self.evaluate(item)) is not None]
+        name = next(iter(value)) if value and len(value) == 1 else ""
+        if value is None or not (name in ("Ref", "Condition") or name.startswith("Fn::")):
+            return value
+        at, argument = value.at[name], value[name]
+        if self._depth >= MAX_DEPTH:
+            raise Invalid(at, f"its functions are nested more than {MAX_DEPTH} levels deep")
+        self._depth += 1
+        result = self._function(at, argument if isinstance(argument, list) else [argument])
+        self._depth -= 1
+        self.spend(len(result.pieces) + len(result) // 100 if isinstance(result, Located) else 0, at)
+        return result
+
+    def string(self, value: Value, at: Scalar) -> Located:
+        """Evaluate a value that must be a string. A missing value is empty."""
+        return _string(self.evaluate(value), at)
+
+    def condition(self, name: Scalar) -> Located:
+        """Evaluate a named condition to ``true``, ``false`` or a placeholder."""
+        return self.string(self._template.table("Conditions").get(name.value), name) or self._unknown(name.value, name)
+
+    def spend(self, steps: int, at: Scalar) -> None:
+        """Count evaluation steps. Raise `Invalid` beyond the limit."""
+        self._steps += steps
+        if self._steps > MAX_STEPS:
+            raise Invalid(at, f"its evaluation takes more than {MAX_STEPS:,} steps")
+
+    def _function(self, at: Scalar, arguments: Sequence[Value]) -> Result:
+        match at.value.removeprefix("Fn::"), arguments:
+            case "Ref" | "GetAtt", [_, *_]:
+                return self._reference(".".join(self.string(one, at) for one in arguments), at)
+            case "Base64", [text]:
+                return self.string(text, at)
+            case "Sub", [text]:
+                return self._substitute(self.string(text, at), Table())
+            case "Sub", [text, Table() as names]:
+                return self._substitute(self.string(text, at), names)
+            case "Condition", [Scalar() as name]:
+                return self.condition(name)
+            case "If", [Scalar() as name, chosen, otherwise]:
+                truth = self.condition(name)
+                return inserted(truth, at) if truth.unknown else self.evaluate(chosen if truth == "true" else otherwise)
+            case "Equals" | "Not" | "And" | "Or", [_, *_]:
+                return _logic(at, [self.string(one, at) for one in arguments])
+            case "Join" | "Select" | "Split", [first, second]:
+                return self._list_function(at, self.string(first, at), self.evaluate(second))
+            case "FindInMap", [_, _, _, *_]:
+                return self._find_in_map(at, arguments)
+            case "ImportValue", [export]:
+                return self._unknown(self.string(export, at), at)
+        return placeholder(re.sub(r"\W", "", at.value.removeprefix("Fn::"))[:100] + "()", at)
+
+    def _list_function(self, at: Scalar, first: Located, second: Result) -> Result:
+        for one in (first, second):
+            if isinstance(one, Located) and one.unknown:
+                return placeholder(one.unknown, at)
+        if at.value == "Fn::Split" and first and isinstance(second, Located):
+            self.spend(second.count(first), at)
+            return [inserted(part, at) for part in second.split(first)]
+        if at.value == "Fn::Join" and isinstance(second, list):
+            self.spend(len(first.pieces) * len(second), at)
+            return separated(first, (_string(one, at) for one in second))
+        if isinstance(second, list) and re.fullmatch("[0-9]{1,9}", first) and int(first) < len(second):
+            return second[int(first)]
+        raise Invalid(at, f"the arguments of `{at.value}` are not valid")
+
+    def _find_in_map(self, at: Scalar, arguments: Sequence[Value]) -> Result:
+        found: Value = self._template.table("Mappings")
+        for key in (self.string(one, at) for one in arguments[:3]):
+            if key.unknown:
+                return placeholder(key.unknown, at)
+            found = found.get(key) if isinstance(found, Table) else None
+        if found is None and isinstance(options := arguments[-1], Table):
+            found = options.get("DefaultValue")
+        return placeholder("FindInMap()", at) if found is None else self.evaluate(found)
+
+    def _substitute(self, text: Located, names: Table) -> Located:
+        parts, start = [], 0
+        slicer = Slicer(text.pieces[0]) if len(text.pieces) == 1 else None
+        for match in re.finditer(r"\$\{([^{}]*)\}", text):
+            at = slicer.cut(*match.span()) if slicer else text.cut(*match.span()).pieces[0]
+            name = match[1].strip()
+            if name.startswith("!"):
+                value = inserted(f"${{{name[1:]}}}", at)
+            else:
+                value = _string(self.evaluate(names[name]) if name in names else self._reference(name, at), at)
+            self.spend(len(text.pieces) + len(value.pieces), at)
+            parts += [text.cut(start, match.start()), inserted(value, at)]
+            start = match.end()
+        return concatenate([*parts, text.cut(start, len(text))])
+
+    def _reference(self, name: str, at: Scalar) -> Result:
+        if name == "AWS::NoValue":
+            return None
+        if name in self._template.table("Parameters"):
+            return self._parameter(name, at)
+        resource, _, attribute = name.partition(".")
+        kind, host = self._template.table("Resources").table(resource).string("Type"), symbolic_host(resource)
+        if kind == BROKER and attribute in (*ENDPOINTS, "IpAddresses"):
+            # An active broker and its standby share their state, so they count as one broker.
+            return [inserted(ENDPOINTS.get(attribute, "{}").format(host), at)] * 2
+        if kind in (BROKER, CONFIGURATION) and attribute in ("", "Id"):
+            return inserted(host, at)
+        return self._unknown(name, at)
+
+    def _parameter(self, name: str, at: Scalar) -> Result:
+        declared = self._template.table("Parameters").table(name)
+        kind, default = declared.string("Type"), declared.get("Default")
+        if name in self._variables:
+            default = at.with_value(self._variables[name])
+        elif not isinstance(default, Scalar) or kind.startswith("AWS::SSM::"):
+            return self._unknown(name, at)
+        if "List" in kind:
+            self.spend(default.value.count(","), at)
+            return [inserted(part.strip(), at) for part in default.value.split(",")]
+        return inserted(Located([default]), at)
+
+    def _unknown(self, name: str, at: Scalar) -> Located:
+        name = re.sub(r"[^\w.-]+", ".", name).strip(".")[:150] or "value"
+        return inserted(self._variables[name], at) if name in self._variables else placeholder(name, at)
+
+
+def _string(value: Result, at: Scalar) -> Located:
+    if isinstance(value, list | Table):
+        raise Invalid(at, "this value must be a string")
+    return Located(()) if value is None else value
+
+
+def _logic(at: Scalar, operands: Sequence[Located]) -> Located:
+    decisive = {"Fn::And": "false", "Fn::Or": "true"}.get(at.value)
+    if decisive is not None and decisive in operands:
+        return inserted(decisive, at)
+    if unknown := next((one.unknown for one in operands if one.unknown), ""):
+        return placeholder(unknown, at)
+    results = {"Fn::Equals": operands[0] == operands[-1], "Fn::Not": operands[0] != "true", "Fn::And": True}
+    return inserted(str(results.get(at.value, False)).lower(), at)

@@ -1,0 +1,89 @@
+"""Reads the image builds that one file declares."""
+
+from __future__ import annotations
+
+import posixpath
+import re
+from collections.abc import Iterator, Mapping
+
+from momlint.formats.compose.build_commands import Build, commands, constants, substitute
+from momlint.formats.compose.merging import normalise
+from momlint.source.value_parsing import parse
+from momlint.source.values import Scalar, Source, Table, Value
+
+NAME = re.compile(r"(?i).*\.(?:sh|bash|bat|cmd|ps1|mk|ya?ml)|(?:make|just|jenkins)file|readme.*|package\.json|build")
+KEYWORD = re.compile(rb"(?:docker|podman) (?:image )?build|build:|build-push-action|hub\.docker\.com/r/")
+
+
+def builds_in(source: Source) -> Iterator[Build]:
+    """Yield the builds in a file. Raise `Invalid` for malformed YAML."""
+    name, text = posixpath.basename(source.file).lower(), source.text.text
+    variables = constants(text)
+    if name.endswith((".yml", ".yaml")):
+        for root in parse(source):
+            yield from _nested(root, variables, ".")
+    else:
+        yield from commands(text, variables, keeps_folder=not name.endswith(("makefile", "justfile", ".mk", ".json")))
+
+
+def _nested(value: Value, variables: Mapping[str, str], folder: str) -> Iterator[Build]:
+    if isinstance(value, Table):
+        folder = _text(value, "working-directory") or _text(value, "defaults", "run", "working-directory") or folder
+        folder = _text(value, "dir") or folder
+        for build in _declared(value, variables):
+            texts = (substitute(one, variables) for one in (*build[:4], *build.arguments))
+            image, context, dockerfile, target, *arguments = texts
+            yield Build(image, context, dockerfile, target, tuple(arguments))
+        for item in value.values():
+            yield from _nested(item, variables, folder)
+    elif isinstance(value, list):
+        yield from commands("\n".join(map(_text, value)), variables, folder)
+        for item in value:
+            yield from _nested(item, variables, folder) if isinstance(item, Table) else ()
+    elif value and " build " in value.value:
+        yield from commands(value.value, variables, folder)
+
+
+def _declared(entry: Table, variables: Mapping[str, str]) -> Iterator[Build]:
+    """Yield the builds of a Compose service, a Skaffold file or a GitHub Actions step."""
+    build = entry.get("build")
+    if _text(entry, "image") and build:
+        yield from _service_build(entry)
+    elif isinstance(build, Table) and _text(entry, "apiVersion").startswith("skaffold/"):
+        for one in build.entries("artifacts"):
+            if isinstance(one, Table):
+                yield _in_context(one.string("image"), one.string("context"), one.table("docker"), "buildArgs")
+    elif _text(entry, "uses").startswith("docker/build-push-action"):
+        given = entry.table("with")
+        # docker/metadata-action supplies the tags of its `images`.
+        tags = re.sub(r"\$\{\{ *steps\.[\w-]+\.outputs\.tags *\}\}", "${images}:${TAG}", given.string("tags"))
+        arguments = tuple(given.string("build-args").splitlines())
+        for tag in re.findall(r"[^\s,]+", substitute(tags, variables)):
+            yield Build(tag, given.string("context") or ".", given.string("file"), given.string("target"), arguments)
+
+
+def _service_build(service: Table) -> Iterator[Build]:
+    path = _text(service, "build")
+    if posixpath.basename(path).startswith("Dockerfile"):  # Captain names the file instead of the context.
+        yield Build(service.string("image"), posixpath.dirname(path) or ".", path)
+        return
+    copy = Table()
+    for key in service.keys() & {"build", "dockerfile"}:
+        copy.put(service.at[key], service[key])
+    normalise(copy)
+    if "dockerfile_inline" not in (build := copy.table("build")):
+        yield _in_context(service.string("image"), build.string("context"), build, "args")
+
+
+def _in_context(image: str, context: str, options: Table, key: str) -> Build:
+    """Return a build whose Dockerfile is relative to its context. `key` names the build arguments in `options`."""
+    file, given = options.string("dockerfile"), options.table(key)
+    arguments = tuple(f"{one}={given.string(one) if given[one] else '$' + one}" for one in given)
+    return Build(image, context or ".", file and posixpath.join(context, file), options.string("target"), arguments)
+
+
+def _text(value: Value, *keys: str) -> str:
+    """Return the string at a path of keys, or an empty string if the file has another shape."""
+    for key in keys:
+        value = value.get(key) if isinstance(value, Table) else None
+    return value.value if isinstance(value, Scalar) else ""

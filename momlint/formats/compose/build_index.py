@@ -1,0 +1,109 @@
+"""Collects the image builds of a repository. Each folder is read once per run."""
+
+from __future__ import annotations
+
+import contextlib
+import os
+import re
+from collections import defaultdict, deque
+from collections.abc import Iterator
+from typing import NamedTuple
+
+from momlint.base.access import Access
+from momlint.base.read_cache import Parsed
+from momlint.formats.compose.build_commands import Build
+from momlint.formats.compose.build_files import KEYWORD, NAME, builds_in
+from momlint.formats.compose.dockerfile import default_name, is_dockerfile
+from momlint.formats.filesystem import exists, open_source
+from momlint.formats.searched_folders import is_searched
+from momlint.products.registry import PRODUCTS
+from momlint.source.values import Invalid, Source, folder_of, join
+
+#: The search opens no further folder after this many names.
+MAX_NAMES = 20_000
+
+BROKER_WORD = re.compile("|".join((*PRODUCTS, "mq", "rabbit", "broker", "mirror")))
+PRODUCT_WORD = re.compile("|".join((*PRODUCTS, "kafka")))
+
+
+class Stated(NamedTuple):
+    """A build with repository paths, and the file that states it."""
+
+    build: Build
+    file: str
+
+
+_INDEXES: Parsed[dict[str, list[Stated]]] = Parsed()
+
+
+def builds_below(folder: str, access: Access) -> dict[str, list[Stated]]:
+    """Return the builds below a folder by `short_name`. The result is empty if no Dockerfile mentions a broker."""
+    index = _INDEXES.get(folder, access.most)
+    if index is None:
+        index = defaultdict(list)
+        files = [*_files(folder)]
+        if any(mentions_product(file, access) for file in files if is_dockerfile(file)):
+            for file in files:
+                for build in _read(file, access):
+                    index[short_name(build.image)].append(Stated(build, file))
+        _INDEXES.put(folder, access.most, index)
+    return index
+
+
+def short_name(image: str) -> str:
+    """Return an image's name without its registry, namespace and tag."""
+    return re.split("[:@]", image.rpartition("/")[2])[0]
+
+
+def mentions_product(dockerfile: str, access: Access) -> bool:
+    """Return whether a Dockerfile is readable and names a broker product."""
+    try:
+        return PRODUCT_WORD.search(access.read(dockerfile).decode("latin-1").lower()) is not None
+    except OSError:
+        return False
+
+
+def _files(top: str) -> Iterator[str]:
+    pending, remaining = deque([top]), MAX_NAMES
+    while pending and remaining > 0:
+        folder = pending.popleft()
+        _, folders, names = next(os.walk(folder), (folder, [], []))
+        remaining -= len(folders) + len(names)
+        paths = (join(folder, name) for name in sorted(folders) if is_searched(name) and name != "vendor")
+        pending.extend(path for path in paths if not os.path.islink(path))
+        yield from (join(folder, name) for name in sorted(names) if NAME.fullmatch(name) or is_dockerfile(name))
+
+
+def _read(file: str, access: Access) -> Iterator[Build]:
+    # Without this file the image stays unknown, which the product's reader reports.
+    with contextlib.suppress(OSError, Invalid):
+        if KEYWORD.search(access.read(file)) and not access.excludes(file):
+            source = open_source(file, access)
+            builds = [*builds_in(source)] or _hub_build(source, access)
+            yield from filter(None, (_located(one, file, access) for one in builds))
+
+
+def _hub_build(source: Source, access: Access) -> list[Build]:
+    """Return the folder's own build if its Dockerfile extends a broker and a README links to one Docker Hub page."""
+    pages = set(re.findall(r"hub\.docker\.com/r/([\w.-]+/[\w.-]+)", source.text.text))
+    if len(pages) != 1 or not source.file.endswith(".md"):
+        return []
+    bases = re.findall(rb"(?im)^FROM +([^\s:]+)", access.read(join(source.folder, "Dockerfile")))
+    is_broker = bases and bases[-1] in (b"rabbitmq", b"nats", b"eclipse-mosquitto")
+    return [Build(f"{pages.pop()}:${{TAG}}", ".")] if is_broker else []
+
+
+def _located(build: Build, file: str, access: Access) -> Build | None:
+    """Resolve a build's paths in the file's folder. Scripts and workflows may also start up to two folders above."""
+    if not build.context:
+        return build
+    paths = build.context, build.dockerfile
+    if any(one.startswith("/") or "$" in one or not one.isprintable() for one in paths):
+        return None
+    for up in ("", "..", "../..") if file.endswith(".sh") or re.search(r"(?:^|/)\.\w+/", file) else ("",):
+        folder = join(folder_of(file), up)
+        context = join(folder, build.context)
+        dockerfile = join(folder, build.dockerfile) if build.dockerfile else join(context, default_name(context))
+        if exists(access, dockerfile):
+            return build._replace(context=context, dockerfile=dockerfile)
+    return None

@@ -1,0 +1,108 @@
+"""Selects the ``RUN`` instructions of a Dockerfile that may change a configuration file."""
+
+from __future__ import annotations
+
+import os
+import re
+from collections.abc import Iterator, Mapping, Sequence
+from fnmatch import fnmatchcase
+
+from momlint.findings import Problem
+from momlint.formats.compose.build_commands import substitute
+from momlint.formats.compose.dockerfile import Instruction, exec_form
+from momlint.formats.filesystem import Mount
+from momlint.formats.model import BuildStep
+from momlint.source.values import Scalar, join
+
+CONFIG_NAME = re.compile(r"(?<![\w.-])[\w.-]+\.(?:conf|cfg|config|hocon|json|properties|xml)\b")
+_WRITES = re.compile(r"\b(?:sed|awk|perl|envsubst|cp|mv|rm|ln|tee|patch|xmlstarlet|jq)\s|>")
+_EDITS_IN_PLACE = re.compile(r"\b(?:sed|perl)\b.{0,1000}? -(?:[a-zE]{0,3}i|-in-place)")
+_GENERATES = re.compile(r"\b(?:curl|wget|python[\d.]*|ruby|node|j2|envtpl|gomplate|dockerize)\s")
+_CREATES_ARTEMIS = re.compile(r"""\bartemis["',\s]+create\b""")
+_CHANGES_INSTANCE = re.compile(
+    r"(?:broker|\*)\.xml|\.py\b|\b(?:cp|mv) [^;&|]{0,300}[\w}]/etc/?(?![^\s;])"
+    r"|(?:xargs|-exec) [^;&|]{0,50}(?:sed|perl) "
+)
+_INSTALLS_MOSQUITTO = re.compile(r"\bapt(?:-get)? [^;&|]{0,100}install [^;&|]{0,1000}(?<!\S)mosquitto(?![\w-])")
+#: The effect of a link or an API call depends on the running container. `find` and `xargs` hide the edited file.
+_UNSUPPORTED = re.compile(r"\b(?:ln|find|xargs)\s|rabbitmq(?:ctl|admin)|/api/")
+
+
+def command_of(arguments: Scalar) -> list[Scalar]:
+    """Return the words of a command in exec form or shell form."""
+    words = exec_form(arguments)
+    return [arguments.with_value("/bin/sh"), arguments.with_value("-c"), arguments] if words is None else words
+
+
+def creates_instance(steps: Sequence[BuildStep]) -> bool:
+    """Return whether a step runs ``artemis create``. Any later step may change the generated ``broker.xml``."""
+    return any(_CREATES_ARTEMIS.search(" ".join(word.value for word in one.command)) for one in steps)
+
+
+def edit_command(
+    instruction: Instruction, copies: Sequence[Mount], variables: Mapping[str, str], *, has_instance: bool
+) -> list[Scalar]:
+    """Return the command of a ``RUN`` that may write a config file and can be evaluated, or else no words."""
+    at, script = instruction.arguments, _script(instruction)
+    called = re.findall(r"""(?:^|&&|[;\n]|\b(?:ba)?sh )[ "\[]*+(?:[\w./${}-]*/)?([\w.-]+\.sh)\b""", script)
+    may_write = _written_names(script, copies, variables) or any(_is_copied(name, copies) for name in called)
+    if not (may_write or has_instance or _CREATES_ARTEMIS.search(script)):
+        return []
+    if _UNSUPPORTED.search(script) or "mount" in instruction.flags:
+        return []
+    if not instruction.heredocs:
+        return command_of(at)
+    last = instruction.heredocs[-1].body
+    if re.fullmatch(r"<<\S+", at.value):
+        return [] if re.match(r"#!(?!.*sh\b)", last.value) else command_of(last)
+    return command_of(Scalar(script, at.source, at.start, last.end))
+
+
+def unread_edit(
+    instruction: Instruction, copies: Sequence[Mount], variables: Mapping[str, str], *, has_instance: bool
+) -> tuple[Problem, ...]:
+    """Return the problem to report if a ``RUN`` that may change or move a copied config file is not evaluated."""
+    script = _script(instruction)
+    name = next((one for one in _written_names(script, copies, variables) if _is_copied(one, copies)), None)
+    if name is None and not (has_instance and _CHANGES_INSTANCE.search(script)):
+        return ()
+    message = f"this `RUN` instruction may change or move `{name or 'broker.xml'}`, and momlint does not run it"
+    return (instruction.arguments.problem(message, "copy or mount the finished file at its final path"),)
+
+
+def installed_files(instruction: Instruction) -> Iterator[Mount]:
+    """Yield the configuration of Debian's Mosquitto package, reduced to its only routing setting."""
+    at = instruction.arguments
+    if _INSTALLS_MOSQUITTO.search(at.value):
+        for name, text in (("mosquitto.conf", "include_dir /etc/mosquitto/conf.d\n"), ("conf.d/README", "\n")):
+            # An unlisted file is read only if a command names it. Many images install the package for other reasons.
+            yield Mount(f"/etc/mosquitto/{name}", at, f"{at.source.file}#{name}", at.with_value(text), listed=False)
+
+
+def _is_copied(name: str, copies: Sequence[Mount]) -> bool:
+    return any(one.target.endswith(f"/{name}") or (one.name and os.path.isfile(join(one.name, name))) for one in copies)
+
+
+def _script(instruction: Instruction) -> str:
+    return "\n".join([instruction.arguments.value, *(one.body.value + one.name for one in instruction.heredocs)])
+
+
+def _written_names(script: str, copies: Sequence[Mount], variables: Mapping[str, str]) -> list[str]:
+    script = substitute(script, {name: value[-200:] for name, value in variables.items()})
+    commands = re.findall(r"""(?:"[^"]*"|'[^']*'|[^;&\n])+""", script)
+    writers = (one for one in commands if _WRITES.search(one) or _GENERATES.search(one))
+    names = [name for one in writers for name in CONFIG_NAME.findall(one)]
+    if any(_EDITS_IN_PLACE.search(one) and not CONFIG_NAME.search(one) for one in commands):
+        # The edited file may be in a shell variable, or match a pattern.
+        names += CONFIG_NAME.findall(script)
+        patterns = [one for one in re.findall(r"[\w./*-]+", script) if "*" in one and one.strip("./*")]
+        names += (name for one in copies for name in _matching_configs(one, patterns))
+    return names
+
+
+def _matching_configs(copy: Mount, patterns: Sequence[str]) -> Iterator[str]:
+    """Yield the names of the config files in a ``COPY`` whose paths end with one of the patterns."""
+    _, _, names = next(os.walk(copy.name), ("", [], []))
+    for path in [f"{copy.target.rstrip('/')}/{name}" for name in sorted(names)] or [copy.target]:
+        if any(fnmatchcase(path, "*/" + one.lstrip("./")) for one in patterns):
+            yield from CONFIG_NAME.findall(os.path.basename(path))

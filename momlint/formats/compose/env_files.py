@@ -1,0 +1,52 @@
+"""Reads ``.env`` files and the files under ``env_file``."""
+
+from __future__ import annotations
+
+import io
+import re
+from collections import ChainMap
+from collections.abc import Mapping
+
+from dotenv.parser import parse_stream
+
+from momlint.findings import Problem
+from momlint.formats.compose.interpolation import interpolate
+from momlint.source.values import Scalar, Source
+
+
+def read_env(
+    source: Source, variables: Mapping[str, str], problems: list[Problem], *, raw: bool = False
+) -> dict[str, Scalar]:
+    """Return the assignments in a file. References use `variables` first, then earlier lines.
+
+    With `raw`, quotes and dollar signs have no special meaning.
+    """
+    if raw:
+        lines = re.finditer(r"(?m)^[ \t]*([^\s#=]+)=([^\r\n]*)", source.text.text)
+        return {line[1]: Scalar(line[2], source, *line.span()) for line in lines}
+    found: dict[str, Scalar] = {}
+    earlier: dict[str, str] = {}
+    scope = ChainMap(dict(variables), earlier)
+    end = 0
+    for binding in parse_stream(io.StringIO(source.text.text, newline="")):
+        written = binding.original.string
+        end += len(written)
+        start = end - len(written.lstrip())
+        at = Scalar("", source, start, start + len(written.strip()))
+        # Compose also accepts `NAME: value`.
+        written, changed = re.subn(r"^(\s*(?:export +)?[\w.-]+ *):", r"\1=", written)
+        key, value, _, error = next(parse_stream(io.StringIO(written))) if changed else binding
+        if error:
+            problems.append(at.problem("this line is not a valid variable assignment", "write it as `NAME=value`"))
+        if key is None:
+            continue
+        quote = written.partition("=")[2].lstrip()[:1]
+        if value is None:
+            if key not in variables:
+                continue
+            value = variables[key]
+        elif quote != "'":
+            value = interpolate(at.with_value(value.replace("\\$", "$$") if quote == '"' else value), scope).value
+        found[key] = at.with_value(value)
+        earlier[key] = value
+    return found

@@ -1,0 +1,35 @@
+"""Adds an image that the repository builds to a container that Kubernetes or ``docker run`` starts."""
+
+from __future__ import annotations
+
+from momlint.formats.compose.images import Image, named_image
+from momlint.formats.compose.sources import Sources
+from momlint.formats.filesystem import ContainerFiles, Paths
+from momlint.formats.model import Project, Service
+from momlint.source.generated import embedded
+from momlint.source.values import Scalar
+
+
+def add_image(project: Project, service: Service, files: ContainerFiles, name: Scalar) -> ContainerFiles:
+    """Put the image `name` below a service's `files`, command and environment. Return the service's new files."""
+    sources = Sources(files.access)
+    image, container = named_image(name, sources), service.container
+    if image == Image(name.value):
+        return files
+    project.texts.update(sources.texts)
+    project.origins.update((one.name, embedded(one.name, one.content)[1]) for one in image.copies if one.content)
+    folder = image.working_dir if files.working_dir == "/" else files.working_dir
+    service.files = files = ContainerFiles([*files.mounts, *reversed(image.copies)], folder, files.access)
+    service.problems += image.problems
+    service.build = image.steps
+    unknown = (one for one in image.copies if one.unknown and not files.find(one.target))
+    service.container = container._replace(
+        image=image.base,
+        is_built=True,
+        entrypoint=container.entrypoint or [word.sourced() for word in image.entrypoint],
+        command=container.command or [word.sourced() for word in image.command if not container.entrypoint],
+        environment={**{key: value.sourced() for key, value in image.environment.items()}, **container.environment},
+        paths=Paths(files, service.problems),
+        opaque=[*container.opaque, *(one.at.with_value(one.target).sourced() for one in unknown)],
+    )
+    return files

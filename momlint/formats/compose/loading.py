@@ -1,0 +1,183 @@
+"""Loads a list of Compose files into one model, following ``extends`` and ``include``."""
+
+from __future__ import annotations
+
+import os
+import re
+from collections.abc import Mapping, Sequence
+
+from momlint.base.access import Access
+from momlint.findings import Problem
+from momlint.formats.compose.env_files import read_env
+from momlint.formats.compose.interpolation import interpolate, interpolate_table
+from momlint.formats.compose.merging import merge, normalise
+from momlint.formats.compose.sources import Sources
+from momlint.formats.filesystem import exists
+from momlint.source.decoding import Text
+from momlint.source.value_parsing import parse
+from momlint.source.values import Invalid, Scalar, Source, Table, folder_of, join, table_of
+
+#: The longest chain of ``extends`` or ``include``, and the most includes in one project.
+MAX_CHAIN = 32
+MAX_INCLUDES = 2_000
+
+
+class Model:
+    """The merged content of Compose files. A malformed file leaves `root` empty and adds to `problems`.
+
+    `overrides` are the variables from the command line. `start` is the folder in which Compose runs. `scopes` holds the
+    variables of each included service. `included` and `extended` record the other files and services that were used.
+    """
+
+    def __init__(self, files: Sequence[str], access: Access, overrides: Mapping[str, str], start: str = "") -> None:
+        self.files = tuple(files)
+        self.folder = folder_of(files[0])
+        self.start = start or self.folder
+        self.overrides = overrides
+        self.sources = Sources(access)
+        self.problems: list[Problem] = []
+        self.variables = dict(overrides)
+        self.scopes: dict[str, Mapping[str, str]] = {}
+        self.included: set[str] = set()
+        self.extended: set[tuple[str, str]] = set()
+        self.name = ""
+        self.root = Table()
+        self._includes = 0
+        self._parsed: dict[Source, list[Table]] = {}
+        try:
+            sources = [self._open(file, self.folder) for file in files]
+            for folder in dict.fromkeys((self.start, self.folder)):
+                self.variables = self._with_env(self._dot_env(folder), self.variables)
+            self.name = self._project_name(sources)
+            self.root = self._load(sources, {**self.variables, "COMPOSE_PROJECT_NAME": self.name}, ())
+        except Invalid as error:
+            self.problems.append(error.problem)
+
+    @property
+    def services(self) -> Table:
+        """Return the service definitions by name."""
+        return self.root.table("services")
+
+    def _open(self, file: str, folder: str) -> Source:
+        try:
+            return self.sources.open(file, folder)
+        except OSError as error:
+            text = self.sources.texts[file] = Text("")
+            raise Invalid(Scalar("", Source(file, text, folder)), error.strerror or str(error)) from error
+
+    def _dot_env(self, folder: str) -> list[Source]:
+        file = join(folder, ".env")
+        return [self._open(file, folder)] if exists(self.sources.access, file) else []
+
+    def _scope(self, source: Source, variables: Mapping[str, str]) -> dict[str, str]:
+        return {
+            "PWD": "." if source.folder == self.start else f"./{os.path.relpath(self.start, source.folder)}",
+            **variables,
+        }
+
+    def _with_env(self, files: Sequence[Source], variables: Mapping[str, str]) -> dict[str, str]:
+        values: dict[str, str] = {}
+        for source in files:
+            found = read_env(source, self._scope(source, {**values, **variables}), self.problems)
+            values.update((name, value.value) for name, value in found.items())
+        return {**values, **variables}
+
+    def _parse(self, source: Source) -> list[Table]:
+        if source not in self._parsed:
+            self._parsed[source] = [_upgrade(document) for document in parse(source)]
+        return self._parsed[source]
+
+    def _project_name(self, sources: Sequence[Source]) -> str:
+        name = os.path.basename(os.path.abspath(self.folder))
+        for source in sources:
+            for document in self._parse(source):
+                if (given := document.scalar("name")) and not (given := interpolate(given, self.variables)).unset:
+                    name = given.value or name
+        return re.sub(r"[^a-z0-9_-]", "", (self.variables.get("COMPOSE_PROJECT_NAME") or name).lower()).lstrip("_-")
+
+    def _documents(self, source: Source, variables: Mapping[str, str]) -> list[Table]:
+        documents = [interpolate_table(document, self._scope(source, variables)) for document in self._parse(source)]
+        for document in documents:
+            services = document.table("services")
+            for name in services:
+                normalise(services.table(name))
+        return documents
+
+    def _load(self, sources: Sequence[Source], variables: Mapping[str, str], chain: tuple[str, ...]) -> Table:
+        root = Table()
+        for source in sources:
+            for own in self._documents(source, variables):
+                included = Table()
+                for entry in own.entries("include"):
+                    included = merge(included, self._include(entry, variables, (*chain, source.file)))
+                own.pop("include", None)
+                document = merge(included, own)
+                services = document.table("services")
+                files = {source.file: services}
+                for name in services:
+                    self._extend(source.file, name, files, variables, 0)
+                root = merge(root, document)
+        return root
+
+    def _follow(self, paths: Sequence[Scalar], what: str) -> list[Source]:
+        return [source for path in paths if (source := self.sources.follow(path, what, self.problems))]
+
+    def _include(self, entry: Scalar | Table, variables: Mapping[str, str], chain: tuple[str, ...]) -> Table:
+        entry = table_of(path=entry) if isinstance(entry, Scalar) else entry
+        sources = self._follow(entry.scalars("path"), "included Compose file")
+        if not sources:
+            return Table()
+        self._includes += 1
+        if any(source.file in chain for source in sources):
+            raise Invalid(entry.at["path"], "`include` forms a cycle")
+        if len(chain) > MAX_CHAIN or self._includes > MAX_INCLUDES:
+            raise Invalid(entry.at["path"], f"`include` exceeds {MAX_CHAIN} levels or {MAX_INCLUDES:,} files")
+        self.included.update(source.file for source in sources)
+        given = entry.scalar("project_directory")
+        folder = given.path() if given else sources[0].folder
+        if folder is None:
+            raise Invalid(entry.at["project_directory"], "`project_directory` is not a known path in the repository")
+        paths = entry.scalars("env_file")
+        scope = self._with_env(self._follow(paths, "environment file") if paths else self._dot_env(folder), variables)
+        root = self._load([source._replace(folder=folder) for source in sources], scope, chain)
+        for name in root.table("services"):
+            self.scopes.setdefault(name, scope)
+        return root
+
+    def _extend(self, file: str, name: str, files: dict[str, Table], variables: Mapping[str, str], depth: int) -> Table:
+        """Resolve ``extends`` for one service. `files` caches the services of each file."""
+        service = files[file].table(name)
+        extends = service.table("extends")
+        if not extends:
+            return service
+        if depth > MAX_CHAIN:
+            raise Invalid(service.at["extends"], f"`extends` forms a cycle or exceeds {MAX_CHAIN} levels")
+        other, parent = file, extends.string("service")
+        if path := extends.scalar("file"):
+            source = self.sources.follow(path, "extended Compose file", self.problems)
+            if source is None:
+                return service
+            other = source.file
+            self.extended.add((other, parent))
+            if other not in files:
+                files[other] = Table()
+                for document in self._documents(source, variables):
+                    files[other] = merge(files[other], document.table("services"), ("services",))
+        if parent not in files[other]:
+            raise Invalid(service.at["extends"], f"the extended service `{parent}` is not defined")
+        merged = merge(self._extend(other, parent, files, variables, depth + 1), service, ("services", name))
+        del merged["extends"]
+        files[file][name] = merged
+        return merged
+
+
+def _upgrade(document: Table) -> Table:
+    """Convert a version 1 file, whose services are at the top level."""
+    services = [value for key, value in document.items() if isinstance(value, Table) and not key.startswith("x-")]
+    if "services" in document or len(services) < len(document):
+        return document
+    if not any(isinstance(service.get("image") or service.get("build"), Scalar) for service in services):
+        return document
+    upgraded = Table()
+    upgraded.put(next(iter(document.at.values())).with_value("services"), document)
+    return upgraded

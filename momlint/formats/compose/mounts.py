@@ -1,0 +1,75 @@
+"""Collects the volumes, configs and secrets of a service."""
+
+from __future__ import annotations
+
+import posixpath
+
+from momlint.findings import Problem
+from momlint.formats.compose.checkout import in_checkout
+from momlint.formats.compose.loading import Model
+from momlint.formats.compose.networks import service_named
+from momlint.formats.filesystem import Mount, host_mount
+from momlint.source.values import Scalar, Table
+
+
+def mounts_of(model: Model, name: str, problems: list[Problem]) -> list[Mount]:
+    """Return the mounts of a service. A nested mount comes before the mount that contains it."""
+    mounts: dict[str, Mount] = {}
+    for owner in reversed(_volume_owners(model, name, problems)):
+        volumes = model.services.table(owner).table("volumes")
+        mounts.update((target, _volume(model, volumes.at[target], volumes.table(target))) for target in volumes)
+    for section in ("configs", "secrets"):
+        uses = model.services.table(name).table(section)
+        for target in uses:
+            mounts[target] = _config(model, name, section, uses.at[target], uses.table(target).string("source"))
+    for target, mount in mounts.items():
+        if (path := mount.at.with_value(target)).unset:
+            problems.append(path.unknown("the target of this mount"))
+    return sorted(mounts.values(), key=lambda mount: -len(mount.target))
+
+
+def _volume_owners(model: Model, name: str, problems: list[Problem]) -> list[str]:
+    """Return the service and the services that it reaches through ``volumes_from``, highest precedence first."""
+    owners = [name]
+    for owner in owners:
+        for entry in reversed(model.services.table(owner).scalars("volumes_from")):
+            other = service_named(model, entry.value.removesuffix(":ro").removesuffix(":rw"))
+            if other is None:
+                message = f"the volumes of `{entry.value}` are unknown, because it is not in this Compose project"
+                problems.append(entry.problem(message, "mount the broker's config files under `volumes`"))
+            elif other not in owners:
+                owners.append(other)
+    return owners
+
+
+def _volume(model: Model, target: Scalar, volume: Table) -> Mount:
+    source, kind = volume.scalar("source"), volume.string("type")
+    if source is None:
+        return Mount(target.value, target, hides=kind == "tmpfs")
+    if kind == "bind":
+        return host_mount(target.value, in_checkout(source, model.sources.access), model.sources.access)
+    options = model.root.table("volumes").table(source.value).table("driver_opts")
+    if "bind" in options.string("o") and (device := options.scalar("device")):
+        path = posixpath.join(device.value, volume.table("volume").string("subpath"))
+        return host_mount(target.value, device.with_value(path), model.sources.access)
+    # Docker fills a new volume with the image's files, unless `nocopy` is set.
+    hides = kind != "volume" or volume.table("volume").string("nocopy") == "true"
+    return Mount(target.value, source, unknown=f"it is in the volume `{source.value}`", hides=hides)
+
+
+def _config(model: Model, service: str, section: str, target: Scalar, name: str) -> Mount:
+    definition = model.root.table(section).table(name)
+    content = definition.scalar("content")
+    if variable := definition.scalar("environment"):
+        value = model.scopes.get(service, model.variables).get(variable.value)
+        if value is None:
+            return Mount(target.value, target, unknown=f"it comes from `${{{variable.value}}}`, which has no value")
+        content = variable.with_value(value)
+    if content is not None:
+        suffix = posixpath.splitext(target.value)[1]
+        return Mount(
+            target.value, target, f"{content.source.file}#{section}.{name.removesuffix(suffix)}{suffix}", content
+        )
+    if file := definition.scalar("file"):
+        return host_mount(target.value, in_checkout(file, model.sources.access), model.sources.access)
+    return Mount(target.value, target, unknown=f"`{name}` under `{section}` is external or undefined")

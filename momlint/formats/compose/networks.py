@@ -1,0 +1,149 @@
+"""Works out the names, networks and ports through which services reach each other."""
+
+from __future__ import annotations
+
+import re
+
+from momlint.findings import Problem
+from momlint.formats.compose.loading import Model
+from momlint.formats.model import Service
+from momlint.source.values import Scalar, Table
+
+#: The number of replicas that get a generated container name.
+MAX_REPLICAS = 100
+
+
+def connect(model: Model, service: Service) -> None:
+    """Fill in the network attributes of a service."""
+    definition = model.services.table(service.name)
+    service.extra_hosts = _extra_hosts(definition, service.problems)
+    mode = definition.scalar("network_mode") or definition.scalar("net")
+    if mode and mode.unset:
+        service.problems.append(mode.unknown("the network mode"))
+    if mode is None or mode.unset or not mode.value:
+        service.networks = _networks(model, service.name, service.problems)
+    elif mode.value.startswith(("service:", "container:")):
+        service.shares_network = service_named(model, mode.value)
+        if service.shares_network is None:
+            message = f"the network of `{mode.value}` is unknown, because it is not in this Compose project"
+            service.problems.append(mode.problem(message, "list the broker's `hosts` in a momlint manifest"))
+    elif mode.value in ("bridge", "default"):
+        # Docker's default bridge has no name resolution. Only `links` provide names on it.
+        service.networks = {"bridge": frozenset()}
+    elif mode.value != "none":
+        service.networks = {mode.value: frozenset(_host_names(model, service.name, service.problems))}
+    if "host" in service.networks:
+        service.networks, service.shares_network = {}, "host"
+    else:
+        service.published = _published(definition, service.problems)
+
+
+def service_named(model: Model, reference: str) -> str | None:
+    """Return the service that ``NAME``, ``service:NAME`` or ``container:NAME`` refers to."""
+    name = reference.rpartition(":")[2]
+    if name in model.services:
+        return name
+    return next((service for service in model.services if name in _container_names(model, service)), None)
+
+
+def replicas(definition: Table) -> Scalar | None:
+    """Return the declared number of containers of a service."""
+    return definition.scalar("scale") or definition.table("deploy").scalar("replicas")
+
+
+def _container_names(model: Model, name: str) -> list[str]:
+    definition = model.services.table(name)
+    if given := definition.string("container_name"):
+        return [given]
+    declared = replicas(definition)
+    count = min(int(declared.value), MAX_REPLICAS) if declared and re.fullmatch(r"\d{1,9}", declared.value) else 1
+    # Compose 1 joins the parts with underscores, and later versions use hyphens.
+    return [sign.join((model.name, name, str(number + 1))) for number in range(count) for sign in "-_"]
+
+
+def _known(values: list[Scalar], what: str, problems: list[Problem]) -> list[str]:
+    problems.extend(value.unknown(what) for value in values if value.unset)
+    return [value.value.lower() for value in values if value.value and not value.unset]
+
+
+def _host_names(model: Model, name: str, problems: list[Problem]) -> set[str]:
+    definition = model.services.table(name)
+    at = definition.scalar("container_name") or model.services.at[name]
+    names = [at.with_value(value) for value in (name, *_container_names(model, name))]
+    if "deploy" in definition:  # Swarm adds these names. The stack is assumed to be named like the project.
+        stacked = f"{model.name}_{name}"
+        names += map(at.with_value, (stacked, f"tasks.{name}", f"tasks.{stacked}"))
+    if host := definition.scalar("hostname"):
+        names += [host, *(at.with_value(f"{host.value}.{at.value}") for at in definition.scalars("domainname"))]
+    return set(_known(names, "a host name of this service", problems))
+
+
+def _networks(model: Model, name: str, problems: list[Problem]) -> dict[str, frozenset[str]]:
+    common = _host_names(model, name, problems)
+    attached = model.services.table(name).table("networks")
+    _known(list(attached.at.values()), "a network of this service", problems)
+    networks: dict[str, frozenset[str]] = {}
+    for key in attached or ("default",):
+        options = attached.table(key)
+        network = _network_id(model, key)
+        names = common.union(_known(options.scalars("aliases"), "this alias", problems))
+        # Docker's DNS server also answers for NAME.NETWORK.
+        names |= {f"{host}.{network.rpartition('/')[2].lower()}" for host in names}
+        for attribute in ("ipv4_address", "ipv6_address"):
+            names.update(_known(options.scalars(attribute), "this address", problems))
+        networks[network] = networks.get(network, frozenset()) | names
+    return networks
+
+
+def _network_id(model: Model, key: str) -> str:
+    """Return the real name of a shared network, or ``FOLDER/NAME`` for a network that is private to the project."""
+    definition = model.root.table("networks").table(key)
+    external = definition.get("external")
+    if isinstance(external, Table):
+        return external.string("name") or key
+    is_external = definition.string("external").lower() in ("true", "yes", "on")
+    return definition.string("name") or (key if is_external else f"{model.folder}/{model.name}_{key}")
+
+
+def _extra_hosts(definition: Table, problems: list[Problem]) -> dict[str, str]:
+    hosts = {}
+    links = definition.scalars("links") + definition.scalars("external_links")
+    _known(links, "this link", problems)
+    is_bridged = definition.string("network_mode") in ("bridge", "default")
+    for link in links:
+        target, _, alias = link.value.partition(":")
+        if not link.unset and (alias or is_bridged):
+            hosts[(alias or target).lower()] = target
+    for entry in reversed(_known(definition.scalars("extra_hosts"), "this host entry", problems)):
+        host, _, address = entry.partition("=" if "=" in entry else ":")
+        hosts[host.strip()] = address.strip("[] ")
+    return hosts
+
+
+def _published(definition: Table, problems: list[Problem]) -> dict[int, int]:
+    published: dict[int, int] = {}
+    for entry in definition.entries("ports"):
+        if isinstance(entry, Table):
+            at = entry.scalar("published") or definition.at["ports"]
+            host, target, protocol = (entry.string(key) for key in ("published", "target", "protocol"))
+        else:
+            at = entry
+            ports, _, protocol = entry.value.partition("/")
+            host, target = f":{ports}".split(":")[-2:]
+        if protocol.lower() in ("udp", "sctp") or host in ("", "0"):
+            continue
+        outer, inner = _port_range(host), _port_range(target)
+        if (both := at.with_value(f"{host}:{target}")).unset:
+            problems.append(both.unknown("this published port"))
+        elif not outer or len(inner) not in (1, len(outer)):
+            problems.append(at.problem("this port mapping is not valid", "write it as `HOST_PORT:CONTAINER_PORT`"))
+        else:
+            published.update((port, inner[index % len(inner)]) for index, port in enumerate(outer))
+    return published
+
+
+def _port_range(text: str) -> range:
+    match = re.fullmatch(r"(\d{1,5})(?:-(\d{1,5}))?", text.strip())
+    if match is None or (last := int(match[2] or match[1])) > 65_535:
+        return range(0)
+    return range(int(match[1]), last + 1)

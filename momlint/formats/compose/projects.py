@@ -1,0 +1,67 @@
+"""Reads the Docker Compose projects of a repository."""
+
+from __future__ import annotations
+
+import os
+from collections import defaultdict
+from collections.abc import Mapping, Sequence
+
+from momlint.base.access import Access
+from momlint.formats.compose import profiles, replicas, selection
+from momlint.formats.compose.services import read_services
+from momlint.formats.model import Project
+from momlint.source.origin import Origin
+from momlint.source.values import Invalid
+
+
+def read(files: Sequence[str], access: Access, variables: Mapping[str, str]) -> list[Project]:
+    """Return the projects that the Compose `files` define. `variables` take precedence over the repository's values.
+
+    A malformed file gives a project with a problem and no services. Reading only the Compose files in the `texts` of
+    a project gives that project again, possibly among others.
+    """
+    projects = []
+    for file, variant, model in selection.select(files, access, variables):
+        origins: dict[str, Origin] = {}
+        problems = list(dict.fromkeys(model.problems))
+        try:
+            groups = profiles.select(model, read_services(model, origins))
+        except Invalid as error:
+            groups = {"": []}
+            problems.append(error.problem)
+        for profile, services in groups.items():
+            name = "+".join(part for part in (variant, profile) if part)
+            project = Project(
+                file, name, [*replicas.expand(model, services)], model.sources.texts, origins, model.variables, problems
+            )
+            project.compose_name, project.compose_files = model.name, model.files
+            projects.append(project)
+    _attach_external_networks(projects)
+    return projects
+
+
+def _attach_external_networks(projects: list[Project]) -> None:
+    """Add services on an external network such as ``hub_default`` to the private network that has this real name.
+
+    If several projects create such a network, the projects in the nearest folder are used.
+    """
+    owners: defaultdict[str, dict[str, Project]] = defaultdict(dict)
+    for project in projects:
+        for network in {network for service in project.services for network in service.networks if "/" in network}:
+            owners[network.rpartition("/")[2]].setdefault(network, project)
+    for project in projects:
+        for service in project.services:
+            networks = dict(service.networks)
+            for name in sorted(networks.keys() & owners.keys()):
+                hosts = networks.pop(name)
+                shared = {network: _shared_length(project.file, owner.file) for network, owner in owners[name].items()}
+                nearest = max(shared.values())
+                for network, owner in owners[name].items():
+                    if shared[network] == nearest:
+                        networks[network] = hosts
+                        project.texts.update(owner.texts | project.texts)
+            service.networks = networks
+
+
+def _shared_length(first: str, second: str) -> int:
+    return len(os.path.commonpath([os.path.abspath(first), os.path.abspath(second)]))

@@ -1,0 +1,86 @@
+"""Finds the Dockerfile of an image that the repository builds outside the service that runs it."""
+
+from __future__ import annotations
+
+import os
+import re
+
+from momlint.formats.compose.build_commands import Build
+from momlint.formats.compose.build_index import BROKER_WORD, Stated, builds_below, mentions_product, short_name
+from momlint.formats.compose.sources import Sources
+from momlint.source.values import Scalar, Table, join, table_of
+
+#: A build replaces one of these public images only for the files in its own folder.
+OFFICIAL = re.compile(r"(?:rabbitmq|nats|emqx|eclipse-mosquitto)(?:[:@].*)?")
+#: An unset variable does not stand for these namespaces, because a repository cannot push to them.
+_VENDORS = re.compile(r"(?:.*/)?(?:library|apache|bitnami(?:legacy)?|emqx|vernemq|synadia|confluentinc|artemiscloud)")
+_UNKNOWN = re.compile(r"\$\{\w*\}")
+
+
+def known_build(image: Scalar, sources: Sources) -> Table | None:
+    """Return the Compose `build` section of a broker's image, if the nearest files state one way to build it."""
+    name, folder, access = short_name(image.value), image.source.folder, sources.access
+    if not name or "$" in name:
+        return None
+    root = access.root_for(image.source.file)
+    root = root if os.path.isabs(image.source.file) else join("", os.path.relpath(root))
+    # The folder has its own search, because the search of a large repository may not reach it.
+    found = _matching(image, folder, sources)
+    if OFFICIAL.fullmatch(image.value):
+        found = [one for one in found if one.file in (join(folder, "Makefile"), join(folder, "build.sh"))]
+    elif not found and os.path.dirname(root) != root:
+        found = _matching(image, root, sources)
+    ranks = [_rank(one, image) for one in found]
+    highest = max(ranks, default=None)
+    best = [one for one, rank in zip(found, ranks, strict=True) if rank == highest]
+    if len({one.build[1:] for one in best}) != 1 or not best[0].build.context:
+        return None
+    if not BROKER_WORD.search(image.value) and not mentions_product(best[0].build.dockerfile, access):
+        return None
+    try:
+        sources.open(best[0].file)
+    except OSError:
+        return None  # It is not a text file.
+    return _section(best[0].build, image)
+
+
+def _matching(image: Scalar, folder: str, sources: Sources) -> list[Stated]:
+    stated = builds_below(folder, sources.access).get(short_name(image.value), ()) if sources.access.has(folder) else ()
+    if _VENDORS.fullmatch(namespace := _parts(image.value)[0]):
+        stated = [one for one in stated if _parts(one.build.image)[0] == namespace]
+    return [one for one in stated if all(map(_may_equal, _parts(one.build.image), _parts(image.value)))]
+
+
+def _parts(image: str) -> tuple[str, str]:
+    """Return the namespace with its registry, and the tag."""
+    namespace, _, name = image.partition("@")[0].removeprefix("docker.io/").rpartition("/")
+    return namespace, name.partition(":")[2] or "latest"
+
+
+def _may_equal(first: str, second: str) -> bool:
+    """Return whether two texts are equal, or the unknown part of one can be filled to give the other."""
+    for pattern, text in ((first, second), (second, first)):
+        start, *rest = _UNKNOWN.split(pattern)
+        if rest and text and text.startswith(start) and text.endswith(rest[-1]):
+            return True
+    return first == second
+
+
+def _rank(stated: Stated, image: Scalar) -> tuple[int, bool, bool, bool]:
+    """Prefer a near file, then an exact name, then the same folder, then anything but a document."""
+    first, second = (os.path.dirname(os.path.abspath(one)) for one in (stated.file, image.source.file))
+    is_exact = _parts(_UNKNOWN.sub("$", stated.build.image)) == _parts(_UNKNOWN.sub("$", image.value))
+    return len(os.path.commonpath([first, second])), is_exact, first == second, not stated.file.endswith(".md")
+
+
+def _section(build: Build, at: Scalar) -> Table:
+    section = table_of(
+        context=at.with_value(os.path.relpath(build.context, at.source.folder)),
+        dockerfile=at.with_value(os.path.relpath(build.dockerfile, build.context)),
+        target=at.with_value(build.target),
+    )
+    arguments = Table()
+    for name, _, value in (one.partition("=") for one in build.arguments):
+        arguments.put(at.with_value(name.strip()), at.with_value(value))
+    section.put(at.with_value("args"), arguments)
+    return section

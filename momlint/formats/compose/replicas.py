@@ -1,0 +1,65 @@
+"""Expands a service with several replicas to one service for each container."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator
+from dataclasses import replace
+
+from momlint.formats.compose.loading import Model
+from momlint.formats.compose.networks import replicas
+from momlint.formats.model import Service
+from momlint.source.origin import Sourced
+
+MAX_EXPANDED = 32
+
+#: Each replica of these products is a broker. The replicas of other products may form a cluster that acts as one.
+_SEPARATE = re.compile(r"mosquitto|nats|nanomq|activemq|artemis")
+_TEMPLATE = re.compile(r"(?i)\{\{ *\.(Task\.Slot|Service\.Name|Task\.Name|Task\.ID) *\}\}")
+
+
+def expand(model: Model, services: list[Service]) -> Iterator[Service]:
+    """Yield the replicas of each service. A service that cannot be expanded gets a problem."""
+    shared = {one.shares_network for one in services}
+    for service in services:
+        count = replicas(model.services.table(service.name))
+        if count is None or count.value == "1":
+            yield service
+            continue
+        container = service.container
+        words = " ".join([container.image_name, *(one.value for one in (*container.entrypoint, *container.command))])
+        slots = range(1, int(count.value) + 1 if re.fullmatch(r"[0-9]{1,3}", count.value) else 0)
+        is_free = service.name not in shared and all(f"{service.name}-{one}" not in model.services for one in slots)
+        if 0 < len(slots) <= MAX_EXPANDED and is_free and _SEPARATE.search(words):
+            yield from (_replica(model.name, service, slot) for slot in slots)
+        else:
+            message = f"`{service.name}` runs {count.value} replicas, but momlint checks it as one broker"
+            problem = count.problem(message, "list each replica as a broker in a momlint manifest")
+            service.problems += [] if problem in service.problems else [problem]
+            yield service
+
+
+def _replica(project: str, service: Service, slot: int) -> Service:
+    """Return one replica. A connection to a shared name or port reaches one replica, and the first stands for all."""
+    qualified = f"{project}_{service.name}"
+    fields = {"task.slot": str(slot), "service.name": qualified}
+    numbered = re.compile(rf"{re.escape(project)}[-_]{re.escape(service.name.lower())}[-_](\d+)(?:\..+)?")
+
+    def fill(text: str) -> str:
+        return _TEMPLATE.sub(lambda match: fields.get(match[1].lower(), f"{qualified}.{slot}"), text)
+
+    def filled(value: Sourced) -> Sourced:
+        return value._replace(value=fill(value.value))
+
+    def answers_to(host: str) -> bool:
+        match = numbered.fullmatch(host)
+        return match[1] == str(slot) if match else slot == 1 or ".task." in host
+
+    environment = {name: filled(value) for name, value in service.container.environment.items()}
+    return replace(
+        service,
+        name=f"{service.name}-{slot}",
+        container=service.container._replace(environment=environment),
+        networks={key: frozenset(map(fill, filter(answers_to, hosts))) for key, hosts in service.networks.items()},
+        published=service.published if slot == 1 else {},
+    )

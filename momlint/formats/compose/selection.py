@@ -1,0 +1,234 @@
+"""Decides which Compose files are main files, overrides, alternatives or only parts of other projects."""
+
+from __future__ import annotations
+
+import os
+import re
+from collections import defaultdict
+from collections.abc import Iterator, Mapping, Sequence
+from typing import NamedTuple
+
+from momlint.base.access import Access
+from momlint.formats.compose.env_files import read_env
+from momlint.formats.compose.loading import Model
+from momlint.formats.compose.sources import Sources
+from momlint.formats.filesystem import exists
+from momlint.products.labels import VARIANT_WORDS
+from momlint.products.registry import PRODUCTS
+from momlint.source.values import Invalid, Scalar, Table, folder_of, join
+
+#: The names that Compose looks for, in its order of preference.
+MAIN_NAMES = ("compose.yaml", "compose.yml", "docker-compose.yml", "docker-compose.yaml")
+OVERRIDE_NAMES = (
+    "compose.override.yml",
+    "compose.override.yaml",
+    "docker-compose.override.yml",
+    "docker-compose.override.yaml",
+)
+#: The number of parent folders that are searched for the base of an override file.
+MAX_PARENTS = 3
+
+
+class Selection(NamedTuple):
+    """One way to start the project whose main file is `file`."""
+
+    file: str
+    variant: str
+    model: Model
+
+
+def select(files: Sequence[str], access: Access, variables: Mapping[str, str]) -> list[Selection]:
+    """Return the combinations of files that Compose would be started with."""
+    return _Selector(sorted({join("", file) for file in files}), access, variables).run()
+
+
+class _Selector:
+    def __init__(self, files: list[str], access: Access, variables: Mapping[str, str]) -> None:
+        self._files = files
+        self._access = access
+        self._variables = variables
+        self._models: dict[tuple[tuple[str, ...], str], Model] = {}
+        self._defaults: dict[str, tuple[str, ...]] = {}
+        self._roots: defaultdict[str, list[str]] = defaultdict(list)
+
+    def run(self) -> list[Selection]:
+        defaults: dict[str, Model] = {}
+        for file in self._files:
+            for folder in reversed(list(self._folders(file))):
+                if file in self._default_files(folder):
+                    defaults[file] = self._load(self._default_files(folder), folder)
+                    break
+        models = {file: defaults.get(file) or self._load((file,)) for file in self._files}
+        roots = _without_parts(models)
+        for file in roots:
+            self._roots[folder_of(file)].append(file)
+        selections = {}
+        for file in roots:
+            selection = Selection(models[file].files[0], "", models[file]) if file in defaults else self._other(file)
+            selections[selection.file, selection.variant] = selection
+        return [selections[key] for key in sorted(selections)]
+
+    def _load(self, files: tuple[str, ...], start: str = "") -> Model:
+        key = (files, start or folder_of(files[0]))
+        if key not in self._models:
+            self._models[key] = Model(files, self._access, self._variables, start)
+        return self._models[key]
+
+    def _folders(self, file: str) -> Iterator[str]:
+        folder = folder_of(file)
+        for _ in range(MAX_PARENTS + 1):
+            if not self._access.has(folder):
+                return
+            yield folder
+            folder = join(folder, "..")
+
+    def _first(self, folder: str, names: Sequence[str]) -> tuple[str, ...]:
+        return tuple(file for name in names if exists(self._access, file := join(folder, name)))[:1]
+
+    def _default_files(self, folder: str) -> tuple[str, ...]:
+        """Return the files that ``docker compose up`` uses in a folder."""
+        if folder not in self._defaults:
+            main = self._first(folder, MAIN_NAMES)
+            self._defaults[folder] = self._listed(folder) or (main and main + self._first(folder, OVERRIDE_NAMES))
+        return self._defaults[folder]
+
+    def _listed(self, folder: str) -> tuple[str, ...]:
+        """Return the files in ``COMPOSE_FILE``, if the first of them exists."""
+        try:
+            found = read_env(Sources(self._access).open(join(folder, ".env")), {"PWD": ".", **self._variables}, [])
+        except (OSError, Invalid):
+            found = {}  # `Model` reports a `.env` file that exists but cannot be read.
+        values = {name: at.value for name, at in found.items()} | dict(self._variables)
+        separator = re.escape(values.get("COMPOSE_PATH_SEPARATOR", "")) or "[:;]"
+        names = [name for name in re.split(separator, values.get("COMPOSE_FILE", "")) if name]
+        if not self._first(folder, names[:1]) or any(map(os.path.isabs, names)):
+            return ()
+        return tuple(join(folder, name) for name in names)
+
+    def _bases(self, file: str, folder: str) -> Iterator[str]:
+        """Yield the files in a folder that may be the base of `file`, most likely first."""
+        yield from self._default_files(folder)[:1]
+        for other in sorted(
+            self._roots[folder], key=lambda name: (not file.startswith(name.rpartition(".")[0] + "."), name)
+        ):
+            if other != file and not _is_partial(self._load((other,))):
+                yield other
+
+    def _other(self, file: str) -> Selection:
+        """Classify a file that Compose does not load by default."""
+        model = self._load((file,))
+        missing = _undefined(model)
+        if _is_partial(model):
+            for folder in self._folders(file):
+                for base in self._bases(file, folder):
+                    merged = self._load((base, file))
+                    if merged.services and (not missing or missing - _undefined(merged)):
+                        return self._variant(base, file, self._complete(merged))
+        folder = folder_of(file)
+        earlier = [other for other in self._roots[folder] if _rank(other) < _rank(file)]
+        for base in (*self._default_files(folder)[:1], *sorted(earlier, key=_rank)):
+            other = self._load((base,))
+            if _are_alternatives(model, other) and not _is_partial(other):
+                model.sources.texts.setdefault(base, other.sources.texts[base])
+                return Selection(base, os.path.basename(file), model)
+        return Selection(file, "", model)
+
+    def _variant(self, base: str, file: str, model: Model) -> Selection:
+        return Selection(base, join("", os.path.relpath(file, folder_of(base))), model)
+
+    def _complete(self, model: Model) -> Model:
+        """Insert the other files that an override needs, such as the file that adds a service that it changes."""
+        for other in dict.fromkeys((*self._default_files(model.folder), *self._roots[model.folder])):
+            if other not in model.files and (missing := _undefined(model)):
+                merged = self._load((*model.files[:-1], other, model.files[-1]))
+                if merged.services and _undefined(merged) < missing:
+                    model = merged
+        return model
+
+
+def _are_alternatives(one: Model, other: Model) -> bool:
+    """Return whether two projects have a service in common, unless their networks or brokers show that both run."""
+    networks = [_keys(model.root, "networks") for model in (one, other)]
+    is_joined = any(
+        "external" in _keys(own, key) for key in networks[0].keys() & networks[1].keys() for own in networks
+    )
+    if one.services.keys().isdisjoint(other.services) or _have_different_brokers(one, other):
+        return False
+    differing = _identity(one, other) ^ _identity(other, one)
+    return not (is_joined and differing and differing.isdisjoint(VARIANT_WORDS))
+
+
+def _have_different_brokers(one: Model, other: Model) -> bool:
+    """Return whether both projects run brokers, and these share no service name or port mapping."""
+    first, second = set(_broker_claims(one)), set(_broker_claims(other))
+    is_shared = first & {*second, *other.services} or second & {*one.services}
+    return bool(first and second) and not is_shared
+
+
+def _broker_claims(model: Model) -> Iterator[str]:
+    for name in model.services:
+        service = _keys(model.services, name)
+        image, ports = service.get("image"), service.get("ports")
+        if any(word in f"{name} {image.value if isinstance(image, Scalar) else ''}" for word in PRODUCTS):
+            yield name
+            yield from (one.value for one in ports if isinstance(one, Scalar)) if isinstance(ports, list) else ()
+
+
+def _identity(model: Model, other: Model) -> set[str]:
+    """Return the words in a project's name, and in the container names that both projects set."""
+    named = (name for name in model.services if "container_name" in _keys(other.services, name))
+    values = (_keys(model.services, name).get("container_name") for name in named)
+    return set(re.split("[-_.]", "-".join([model.name, *(one.value for one in values if isinstance(one, Scalar))])))
+
+
+def _rank(file: str) -> tuple[int, str]:
+    return len(file), file
+
+
+def _without_parts(models: dict[str, Model]) -> list[str]:
+    """Return the Compose files that are projects themselves, not just targets of ``include`` or ``extends``."""
+    users: defaultdict[str, list[Model]] = defaultdict(list)
+    for model in models.values():
+        for file in model.included.union(file for file, _ in model.extended).difference(model.files):
+            if model.services:
+                users[file].append(model)
+
+    def is_part(file: str) -> bool:
+        used = {other for other, _ in models[file].extended} | models[file].included
+        parents = [model for model in users[file] if used.isdisjoint(model.files)]
+        if not parents or os.path.basename(file) not in MAIN_NAMES:
+            return bool(parents)
+        parents = [model for model in parents if model.folder != folder_of(file)]
+        extended = {name for model in parents for other, name in model.extended if other == file}
+        return any(file in model.included for model in parents) or extended.issuperset(models[file].services)
+
+    return [file for file in models if not is_part(file)]
+
+
+def _is_partial(model: Model) -> bool:
+    services = model.services
+    has_tags = services.replaced or any(services.table(name).replaced for name in services if not model.extended)
+    return bool(_undefined(model) or has_tags or (model.root and not services))
+
+
+def _undefined(model: Model) -> set[tuple[str, str]]:
+    """Return the services without an image, and the referenced services, networks and configs without a definition."""
+    missing = set()
+    for name in model.services:
+        service = model.services.table(name)
+        if not any(key in service for key in ("image", "build", "extends", "provider")):
+            missing.add(("services", name))
+        used = [("services", key) for key in _keys(service, "depends_on")]
+        used += [("networks", key) for key in _keys(service, "networks") if key != "default"]
+        for section in ("configs", "secrets"):
+            uses = service.table(section)
+            sources = (uses.table(target).get("source") for target in uses)
+            used += [(section, source.value) for source in sources if isinstance(source, Scalar)]
+        missing.update((section, key) for section, key in used if key not in _keys(model.root, section))
+    return missing
+
+
+def _keys(parent: Table, key: str) -> Table:
+    """Return the mapping under `key`. Values of other types are reported when the services are read."""
+    value = parent.get(key)
+    return value if isinstance(value, Table) else Table()

@@ -1,0 +1,122 @@
+"""Converts the service definitions of a loaded Compose model to `Service` records."""
+
+from __future__ import annotations
+
+import re
+
+from momlint.findings import Problem
+from momlint.formats.compose.env_files import read_env
+from momlint.formats.compose.images import Image, build_image
+from momlint.formats.compose.loading import Model
+from momlint.formats.compose.mounts import mounts_of
+from momlint.formats.compose.networks import connect, replicas
+from momlint.formats.filesystem import ContainerFiles, Paths
+from momlint.formats.model import Service
+from momlint.products.commands import starts_broker
+from momlint.products.context import Container
+from momlint.source.generated import embedded
+from momlint.source.origin import Origin
+from momlint.source.values import Scalar, Table
+
+
+def read_services(model: Model, origins: dict[str, Origin]) -> list[Service]:
+    """Return the services of all profiles, and add their embedded texts to `origins`. May raise `Invalid`."""
+    definitions = {name: model.services.table(name) for name in model.services}
+    builders = {_tag(one): one for one in definitions.values() if one.get("build") and one.get("image")}
+    services = []
+    for name, definition in definitions.items():
+        count = replicas(definition)
+        if count and count.value == "0":
+            continue
+        builder = definition if definition.get("build") else builders.get(_tag(definition), definition)
+        services.append(_service(model, name, builder, origins))
+    for service in services:
+        service.init = [one for one in services if _prepares(one, service, definitions[service.name])]
+    return services
+
+
+def _prepares(first: Service, second: Service, definition: Table) -> bool:
+    """Return whether `first` runs to completion before `second` starts, and shares a volume with it."""
+    dependencies = definition.get("depends_on")
+    entry = dependencies.get(first.name) if isinstance(dependencies, Table) else None
+    completes = isinstance(entry, Table) and entry.string("condition") == "service_completed_successfully"
+    return completes and first is not second and not {*first.volumes.values()}.isdisjoint(second.volumes.values())
+
+
+def _tag(definition: Table) -> str:
+    return definition.string("image").removesuffix(":latest")
+
+
+def _service(model: Model, name: str, builder: Table, origins: dict[str, Origin]) -> Service:
+    """Return one service. `builder` is the definition that builds or names its image."""
+    definition = model.services.table(name)
+    image = build_image(builder, model.sources, model.scopes.get(name, model.variables))
+    problems = list(image.problems)
+    mounts = [*mounts_of(model, name, problems), *reversed(image.copies)]
+    for mount in mounts:
+        if content := mount.content:
+            origins[mount.name] = embedded(mount.name, content)[1]
+    files = ContainerFiles(mounts, definition.string("working_dir") or image.working_dir, model.sources.access)
+    env_problems: list[Problem] = []
+    environment = image.environment | _environment(model, name, env_problems)
+    if hostname := definition.scalar("hostname"):
+        environment.setdefault("HOSTNAME", hostname)
+    # Setting `entrypoint` also discards the image's command.
+    default_command = image.command if definition.get("entrypoint") is None else []
+    container = Container(
+        service=model.services.at[name].sourced(),
+        image=image.base,
+        is_built=bool(builder.get("build")) or image != Image(image.base),
+        entrypoint=[word.sourced() for word in _words(definition, "entrypoint", image.entrypoint)],
+        command=[word.sourced() for word in _words(definition, "command", default_command)],
+        environment={
+            key: at.with_value(model.overrides.get(key, at.value)).sourced() for key, at in environment.items()
+        },
+        paths=Paths(files, problems),
+        opaque=[
+            mount.at.with_value(mount.target).sourced()
+            for mount in mounts
+            if mount.unknown and not files.find(mount.target)
+        ],
+    )
+    # One of several files could also override a value that another file sets.
+    if env_problems and (len(definition.table("env_file")) > 1 or container.is_built or _uses_environment(container)):
+        problems += env_problems
+    service = Service(name, container, files, problems=problems, environment_known=not env_problems, build=image.steps)
+    volumes = definition.table("volumes")
+    sources = {target: volumes.table(target).string("source") for target in volumes}
+    service.volumes = {target: source.replace("/", ":") for target, source in sources.items() if source}
+    hooks = [one for one in definition.entries("post_start") if isinstance(one, Table)]
+    service.post_start = [word.sourced() for word in _words(hooks[0], "command", [])] if len(hooks) == 1 else []
+    connect(model, service)
+    return service
+
+
+def _uses_environment(container: Container) -> bool:
+    """Return whether a variable can affect a container even if its configuration file does not refer to it."""
+    words = [word.value for word in (*container.entrypoint, *container.command)]
+    is_direct = not words or words[0].startswith("-") or starts_broker(words)
+    is_stock = re.fullmatch(r"(?:docker\.io/)?(?:library/)?(?:nats|eclipse-mosquitto)", container.repository)
+    return not (is_stock and is_direct) or any(path.endswith("/docker-entrypoint.sh") for path in container.paths)
+
+
+def _words(definition: Table, key: str, default: list[Scalar]) -> list[Scalar]:
+    value = definition.get(key)
+    if value is None:
+        return default
+    return value.words() if isinstance(value, Scalar) else definition.scalars(key)
+
+
+def _environment(model: Model, name: str, problems: list[Problem]) -> dict[str, Scalar]:
+    variables = model.scopes.get(name, model.variables)
+    definition = model.services.table(name)
+    table, files = definition.table("environment"), definition.table("env_file")
+    declared = {key: table.scalar(key) or table.at[key].with_value(variables.get(key, f"${{{key}}}")) for key in table}
+    values: dict[str, Scalar] = {}
+    for entry in map(files.table, files):
+        (path,) = entry.scalars("path")
+        is_optional = entry.string("required").lower() == "false" and not path.unset
+        if source := model.sources.follow(path, "environment file", [] if is_optional else problems):
+            scope = {key: at.value for key, at in (values | declared).items()} | dict(variables)
+            values |= read_env(source, scope, problems, raw=entry.string("format") == "raw")
+    return values | declared

@@ -1,0 +1,49 @@
+"""Opens the packaging files of one project and records their texts."""
+
+from __future__ import annotations
+
+import errno
+
+from momlint.base.access import Access
+from momlint.findings import Problem
+from momlint.formats.compose.checkout import in_checkout
+from momlint.source.decoding import Text, decode
+from momlint.source.values import Scalar, Source, folder_of
+
+
+class Sources:
+    """The files that one project has opened."""
+
+    def __init__(self, access: Access) -> None:
+        self.access = access
+        self.texts: dict[str, Text] = {}
+
+    def open(self, file: str, folder: str | None = None) -> Source:
+        """Read a file whose relative paths start at `folder` (by default, its own). Raise `OSError` on failure."""
+        if file not in self.texts:
+            text, _, is_text = decode(self.access.read(file))
+            if not is_text:
+                raise OSError(errno.EINVAL, "it is not a text file")
+            self.texts[file] = text
+        return Source(file, self.texts[file], folder or folder_of(file))
+
+    def follow(self, path: Scalar, what: str, problems: list[Problem], start: str | None = None) -> Source | None:
+        """Read the file that `path` names, relative to `start` if given. On failure, add a problem about `what`."""
+        if path.unset:
+            problems.append(path.unknown(f"the path of the {what}"))
+            return None
+        why = "it is not in the repository"
+        if file := in_checkout(path, self.access).path(start):
+            try:
+                return self.open(file)
+            except FileNotFoundError:
+                why = "it does not exist"
+            except OSError as error:
+                why = error.strerror or str(error)
+        problems.append(
+            path.problem(
+                f"the {what} `{path.value}` was not read: {why}",
+                "provide the file at a relative path before you run momlint; `--root` widens the readable folder",
+            )
+        )
+        return None

@@ -1,0 +1,38 @@
+"""Builds the service for a broker whose configuration Terraform or CloudFormation renders."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterable, Sequence
+
+from momlint.base.access import Access
+from momlint.formats.filesystem import ContainerFiles, Mount
+from momlint.formats.model import Project, Service
+from momlint.formats.strings import Located
+from momlint.products.context import Container
+from momlint.products.labels import reserve
+from momlint.source.values import Scalar
+
+
+def symbolic_host(name: str) -> str:
+    """Return the host name that stands for the future address of a resource."""
+    return re.sub(r"[^a-z0-9]+", "-", name.lower()).strip("-") + ".computed"
+
+
+def rendered_mount(project: Project, path: str, content: Located, at: Scalar) -> Mount:
+    """Return a mount of rendered text, and record in `project` where the text comes from."""
+    name = f"{project.file}#{len(project.origins)}{path}"
+    project.origins[name] = (content or Located([at.with_value("\n")])).origin(name)
+    return Mount(path, at, name, at.with_value(str(content)))
+
+
+def add_service(
+    project: Project, name: Scalar, kind: str, mounts: Sequence[Mount], hosts: Iterable[str], access: Access
+) -> Service:
+    """Add a broker whose configuration is the first of `mounts`."""
+    unique = reserve(name.value, {one.name for one in project.services})
+    paths = [mount.target for mount in mounts]
+    container = Container(name.with_value(unique).sourced(), kind, (), (), {}, paths, (), kind, config=paths[0])
+    networks = {project.file: frozenset(host.lower() for host in hosts if host)}
+    project.services.append(Service(unique, container, ContainerFiles(mounts, "/", access), networks))
+    return project.services[-1]

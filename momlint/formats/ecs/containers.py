@@ -1,0 +1,74 @@
+"""Converts one container definition to a service."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator
+
+from momlint.base.access import Access
+from momlint.findings import Problem
+from momlint.formats.ecs.resources import known, tables
+from momlint.formats.filesystem import ContainerFiles, Mount, container_path
+from momlint.formats.model import Service
+from momlint.products.context import Container
+from momlint.source.origin import Sourced
+from momlint.source.values import Scalar, Table
+
+#: The lists of mappings that can change what a broker reads, and the key that identifies an entry.
+_LISTS = {"environment": "name", "secrets": "name", "mountPoints": "containerpath", "extraHosts": "hostname"}
+_UNREAD = {
+    "environmentFiles": "list the variables in `environment`",
+    "volumesFrom": "share a named volume through `mountPoints`",
+}
+
+
+def service_of(definition: Table, name: Scalar, fill: Callable[[Scalar], Scalar], access: Access) -> Service:
+    """Return a service without host names. `fill` completes a string. Raise `Invalid` for a malformed definition."""
+
+    def words(key: str) -> list[Sourced]:
+        return [fill(one).sourced() for one in definition.scalars(key)]
+
+    volumes = {
+        path.with_value(container_path("/", path.value)): one.string("sourcevolume")
+        for one in tables(definition, "mountpoints")
+        if (path := one.scalar("containerpath"))
+    }
+    image = definition.scalar("image")
+    container = Container(
+        name.sourced(),
+        fill(image).value if image else "",
+        words("entrypoint"),
+        words("command"),
+        {key: fill(value).sourced() for key, value in _environment(definition)},
+        (),
+        [path.sourced() for path in volumes],
+    )
+    mounts = [Mount(path.value, path, unknown="it is on a volume of the task") for path in volumes]
+    files = ContainerFiles(mounts, definition.string("workingdirectory") or "/", access)
+    service = Service(name.value, container, files, problems=list(_gaps(definition)))
+    service.volumes = {path.value: volume for path, volume in volumes.items()}
+    service.extra_hosts = {one.string("hostname"): one.string("ipaddress") for one in tables(definition, "extrahosts")}
+    # An unknown value of the template looks like a shell variable, and must not expand to nothing.
+    has_placeholder = any("${" in word.value for word in (*container.entrypoint, *container.command))
+    service.environment_known = not (service.problems or has_placeholder)
+    return service
+
+
+def _environment(definition: Table) -> Iterator[tuple[str, Scalar]]:
+    if hostname := definition.scalar("hostname"):
+        yield "HOSTNAME", hostname
+    for entry in tables(definition, "environment"):
+        if name := entry.scalar("name"):
+            yield name.value, entry.scalar("value") or name.with_value("")
+    for entry in tables(definition, "secrets"):
+        if name := entry.scalar("name"):
+            yield name.value, name.with_value(f"${{{name.value}}}")
+
+
+def _gaps(definition: Table) -> Iterator[Problem]:
+    for key, identifier in _LISTS.items():
+        if not all(isinstance(one, Table) and known(one, identifier) for one in definition.entries(key.lower())):
+            message = f"the `{key}` list of this container is not fully known"
+            yield definition.at[key.lower()].problem(message, "pass the missing values with `--var`")
+    for key, help_ in _UNREAD.items():
+        if definition.get(key.lower()):
+            yield definition.at[key.lower()].problem(f"momlint does not read the `{key}` of this container", help_)

@@ -1,0 +1,46 @@
+"""Builds a project for each JSON task definition, in the form that the AWS CLI reads or prints."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Mapping, Sequence
+
+from momlint.base.access import Access
+from momlint.formats.ecs import has_broker_image
+from momlint.formats.ecs.resources import REFERENCE, AwsResource, known, normalised, tables
+from momlint.formats.ecs.tasks import add_tasks, is_evaluated
+from momlint.formats.filesystem import open_source
+from momlint.formats.leftovers import leftovers
+from momlint.formats.model import Project
+from momlint.source.json_values import parse_json
+from momlint.source.values import Invalid, Scalar, Source, Table
+
+
+def read(files: Sequence[str], access: Access, variables: Mapping[str, str]) -> list[Project]:
+    """Return a project for each file."""
+    projects = []
+    for file in files:
+        source = open_source(file, access)
+        project = Project(file, texts={file: source.text}, covers={file})
+        try:
+            task = _task(source, variables)
+            if not (task and add_tasks(project, [task], access) and is_evaluated(task)):
+                project.problems += leftovers(file, source.text, [])
+        except Invalid as error:
+            is_broker = has_broker_image(source.text.text)
+            project.problems += [error.problem] if is_broker else leftovers(file, source.text, [])
+        projects.append(project)
+    return projects
+
+
+def _task(source: Source, variables: Mapping[str, str]) -> AwsResource | None:
+    def filled(value: Scalar) -> Scalar:
+        text = REFERENCE.sub(lambda match: variables.get(match[1], match[0]), value.value)
+        return value if text == value.value else value.with_value(text)
+
+    root = normalised(parse_json(source.whole()), filled)
+    task = next(iter(tables(root, "taskdefinition")), root) if isinstance(root, Table) else Table()
+    if "containerdefinitions" not in task:
+        return None
+    name = known(task, "family") or os.path.basename(source.file).partition(".")[0]
+    return AwsResource("task", name, task.at["containerdefinitions"].with_value(name), task)

@@ -1,0 +1,120 @@
+"""The AWS resources that run ECS tasks and name them, independent of the format that declares them."""
+
+from __future__ import annotations
+
+import re
+from collections import defaultdict
+from collections.abc import Callable, Iterable
+from dataclasses import dataclass, field
+
+from momlint.findings import Problem
+from momlint.formats.model import Project
+from momlint.formats.strings import Located
+from momlint.source.decoding import Text
+from momlint.source.values import Scalar, Source, Table, Value, walk
+
+#: The properties that are read, as `property_name` spells them.
+_PROPERTIES = """
+family networkmode containerdefinitions name image entrypoint command workingdirectory hostname environment value
+environmentfiles mountpoints sourcevolume containerpath volumesfrom dependson containername condition links extrahosts
+secrets ipaddress portmappings containerport taskdefinition desiredcount serviceregistries registryarn loadbalancers
+targetgrouparn serviceconnectconfiguration enabled namespace services portname discoveryname clientaliases dnsname port
+dnsconfig namespaceid loadbalancerarn defaultactions forward targetgroups arn alias records zoneid recordsets
+"""
+_SYNONYMS = {
+    "loadbalancer": "loadbalancers",
+    "service": "services",
+    "clientalias": "clientaliases",
+    "defaultaction": "defaultactions",
+    "forwardconfig": "forward",
+    "targetgroup": "targetgroups",
+    "aliastarget": "alias",
+    "resourcerecords": "records",
+    "repositoryname": "name",
+}
+_NAMES = {name: name for name in _PROPERTIES.split()} | _SYNONYMS
+REFERENCE = re.compile(r"\$\{([\w.-]+)\}")
+
+
+def property_name(key: str) -> str:
+    """Return the name that all formats share for a property, or an empty string if it is not read."""
+    return _NAMES.get(key.replace("_", "").lower(), "")
+
+
+def normalised(value: Value, convert: Callable[[Scalar], Scalar]) -> Value:
+    """Keep the properties that are read, under their shared names. Apply `convert` to each key and string."""
+    if isinstance(value, list):
+        return [normalised(one, convert) for one in value]
+    if not isinstance(value, Table):
+        return None if value is None else convert(value)
+    table = Table()
+    for key in filter(property_name, value):
+        table.put(convert(value.at[key]).with_value(property_name(key)), normalised(value[key], convert))
+    return table
+
+
+def scalar_of(text: Located, project: Project) -> Scalar:
+    """Convert a non-empty string. One with several pieces becomes an embedded text, so that each keeps its location."""
+    if len(text.pieces) == 1 and not text.pieces[0].edits:
+        return text.pieces[0]
+    name = f"{project.file}#{len(project.origins)}"
+    project.origins[name] = text.origin(name)
+    return Source(name, Text(str(text)), text.pieces[0].source.folder).whole()
+
+
+@dataclass(eq=False)
+class AwsResource:
+    """A resource to which others refer as ``${ADDRESS}`` or ``${ADDRESS.attribute}``.
+
+    `kind` is task, service, registry, namespace, balancer, listener, group, record, zone or repository. `problems`
+    says that the resource may not exist.
+    """
+
+    kind: str
+    address: str
+    name: Scalar
+    properties: Table
+    problems: list[Problem] = field(default_factory=list)
+
+
+class Resources:
+    """Follows the references between resources in both directions."""
+
+    def __init__(self, resources: Iterable[AwsResource]) -> None:
+        self._by_address = {one.address: one for one in resources}
+        self._referrers: dict[tuple[AwsResource, str], list[AwsResource]] = defaultdict(list)
+        for one in self._by_address.values():
+            for target in self.referenced(one.properties):
+                self._referrers[target, one.kind].append(one)
+
+    def all(self, kind: str) -> list[AwsResource]:
+        """Return the resources of one kind."""
+        return [one for one in self._by_address.values() if one.kind == kind]
+
+    def find(self, reference: str) -> AwsResource | None:
+        """Return the resource for the name in a placeholder."""
+        return self._by_address.get(reference) or self._by_address.get(reference.rpartition(".")[0])
+
+    def referenced(self, value: Value) -> list[AwsResource]:
+        """Return the resources that a value refers to."""
+        found = (self.find(name) for _, one in walk(value) for name in REFERENCE.findall(one.value))
+        return list(dict.fromkeys(filter(None, found)))
+
+    def referrers(self, target: AwsResource, kind: str) -> list[AwsResource]:
+        """Return the resources of one kind that refer to `target`."""
+        return self._referrers[target, kind]
+
+
+def tables(parent: Table, key: str) -> list[Table]:
+    """Return the known mappings under a key."""
+    return [one for one in parent.entries(key) if isinstance(one, Table)]
+
+
+def known(parent: Table, key: str) -> str:
+    """Return a string without a placeholder, or else an empty string."""
+    return "" if "${" in parent.string(key) else parent.string(key)
+
+
+def integer(parent: Table, key: str) -> int | None:
+    """Return a port or a count, or None if it is absent or unknown."""
+    return int(parent.string(key)) if re.fullmatch("[0-9]{1,9}", parent.string(key)) else None

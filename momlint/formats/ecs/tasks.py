@@ -1,0 +1,203 @@
+"""Adds the containers of ECS tasks to a project."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from functools import partial
+from typing import NamedTuple
+
+from momlint.base.access import Access
+from momlint.findings import Problem
+from momlint.formats import unread
+from momlint.formats.ecs import has_broker_image, mentions_broker
+from momlint.formats.ecs.containers import service_of
+from momlint.formats.ecs.host_names import HostName, host_names, with_attributes
+from momlint.formats.ecs.resources import AwsResource, Resources, integer, known, tables
+from momlint.formats.model import Project, Service
+from momlint.products.context import Context
+from momlint.products.form import NativeFile
+from momlint.products.labels import reserve
+from momlint.products.reading import read_container
+from momlint.source.values import Invalid, Scalar, Table, walk
+
+MAX_REPLICAS = 32
+MAX_CONTAINERS = 2_000
+#: The replicas of these products form one cluster, which acts as one broker.
+_CLUSTERED = ("rabbitmq", "emqx", "vernemq", "mm2")
+
+
+class _Workload(NamedTuple):
+    """A task definition and the ECS service that runs it. A definition without a service is its own `owner`."""
+
+    task: AwsResource
+    owner: AwsResource
+    names: Sequence[HostName]
+
+
+def add_tasks(project: Project, declared: Iterable[AwsResource], access: Access) -> bool:
+    """Add all containers if one of them configures a broker, and return whether it does. May raise `Invalid`.
+
+    The project then accounts for each task that `is_evaluated`.
+    """
+    resources = Resources(declared)
+    workloads = list(_workloads(resources))
+    hosts = {one.name for workload in workloads for one in workload.names}
+    reader = _Reader(project, partial(with_attributes, resources=resources, hosts=hosts), access)
+    for workload in workloads:
+        reader.add(workload)
+    if reader.has_broker:
+        project.services += reader.services
+        project.problems += reader.problems
+    return reader.has_broker
+
+
+def is_evaluated(task: AwsResource) -> bool:
+    """Return whether all containers of a task are known, with their lists of arguments and variables."""
+    containers = task.properties.get("containerdefinitions")
+    keys = "entrypoint", "command", "environment"
+    return isinstance(containers, list) and all(
+        isinstance(one, Table) and not any(isinstance(one.get(key), Scalar) for key in keys) for one in containers
+    )
+
+
+def _workloads(resources: Resources) -> Iterator[_Workload]:
+    by_family: dict[str, list[AwsResource]] = {}
+    for service in resources.all("service"):
+        family = service.properties.string("taskdefinition").rpartition("/")[2].partition(":")[0]
+        by_family.setdefault(family, []).append(service)
+    for task in resources.all("task"):
+        family = task.properties.string("family")
+        services = dict.fromkeys([*resources.referrers(task, "service"), *by_family.get(family or task.address, ())])
+        for owner in services or [task]:
+            names = list(host_names(owner, task, resources))
+            yield _Workload(task, owner, names or [HostName(f"{family}.${{domain}}")])
+
+
+class _Reader:
+    def __init__(self, project: Project, fill: Callable[[Scalar], Scalar], access: Access) -> None:
+        self._network, self._fill, self._access = project.file, fill, access
+        self._taken = {one.name for one in project.services}
+        self.services: list[Service] = []
+        self.problems: list[Problem] = []
+        self.has_broker = False
+
+    def add(self, workload: _Workload) -> None:
+        task, owner, _ = workload
+        count = integer(owner.properties, "desiredcount")
+        if count == 0:
+            return
+        services = self._replica(workload, owner.name.value, workload.names)
+        brokers = [(one, native) for one in services if (native := _broker(one))]
+        for broker, native in brokers:
+            if _is_configured(broker, native):
+                self.has_broker = True
+            elif not native.problems:
+                message = "the broker's configuration is inside a custom image"
+                broker.problems.append(task.name.problem(message, "state the configuration in the task definition"))
+        read = {one.name for broker, _ in brokers for one in (broker, *broker.init)}
+        others = (one for service in services for one in (service, *service.init) if one.name not in read)
+        self.problems += [problem for one in others for problem in _unread_links(one)]
+        if not is_evaluated(task) and not brokers and _may_run_broker(task):
+            message = "the containers of this task definition are not fully known"
+            self.problems.append(task.name.problem(message, "pass the missing values with `--var`"))
+        if any(native.kind not in _CLUSTERED for _, native in brokers):
+            self.problems += _count_problems(owner)
+            # A connection reaches one replica, and the first stands for all.
+            for number in range(2, min(count or 1, MAX_REPLICAS) + 1):
+                self._replica(workload, f"{owner.name.value}-{number}", ())
+
+    def _replica(self, workload: _Workload, name: str, names: Sequence[HostName]) -> list[Service]:
+        """Add the containers of one running task."""
+        task, owner, _ = workload
+        definitions = tables(task.properties, "containerdefinitions")
+        if len(self._taken) + len(definitions) > MAX_CONTAINERS:
+            raise Invalid(task.name, f"it starts more than {MAX_CONTAINERS:,} containers")
+        finished = {first for one in definitions for first in _awaited(one)}
+        running = [one for one in definitions if one.string("name") not in finished]
+
+        def service(definition: Table, *, is_alone: bool = False) -> Service:
+            own = reserve(name if is_alone else f"{name}-{definition.string('name')}", self._taken)
+            return service_of(definition, task.name.with_value(own), self._fill, self._access)
+
+        inits = {one.string("name"): service(one) for one in definitions if one.string("name") in finished}
+        services = [service(one, is_alone=len(running) == 1) for one in running]
+        shares_stack = task.properties.string("networkmode") not in ("", "bridge")
+        for one, definition in zip(services, running, strict=True):
+            one.init = list(inits.values()) if _awaited(definition) else []
+            one.problems += owner.problems or task.problems
+            one.shares_network = services[0].name if shares_stack and one is not services[0] else None
+            self._connect(one, definition, names)
+            one.networks = {**one.networks, f"{self._network}#{services[0].name}": _aliases(definition, running)}
+        self.services += services
+        return services
+
+    def _connect(self, service: Service, definition: Table, names: Sequence[HostName]) -> None:
+        # No host has a name with a slash. It puts the container on the network, and lets MOM815 find similar addresses.
+        hosts, labels = {f"{service.name.lower()}/"}, set()
+        ports: dict[str, dict[int, int | None]] = {}
+        for name, port, target in names:
+            if "${" not in name:
+                hosts.add(name.lower())
+                ports.setdefault(name.lower(), {}).update({port: target} if port else {})
+            elif label := re.match(r"([\w-]+)\.", name):
+                labels.add(label[1].lower())
+        service.networks, service.ports = {self._network: frozenset(hosts)}, ports
+        service.first_labels = frozenset(labels)
+        if labels:
+            own = (integer(one, "containerport") for one in tables(definition, "portmappings"))
+            forwarded = {port: target for _, port, target in names if port and target}
+            service.published = {port: port for port in own if port} | forwarded
+
+
+def _awaited(definition: Table) -> list[str]:
+    """Return the containers that exit before this one starts."""
+    entries = tables(definition, "dependson")
+    return [one.string("containername") for one in entries if known(one, "condition") in ("COMPLETE", "SUCCESS")]
+
+
+def _aliases(definition: Table, siblings: Sequence[Table]) -> frozenset[str]:
+    """Return the names of a container within its task. The `links` of other containers may add some."""
+    name = definition.string("name").lower()
+    links = (link.value.lower().split(":") for one in siblings for link in one.scalars("links"))
+    return frozenset(["/", *(link[-1] for link in links if link[0] == name)])
+
+
+def _broker(service: Service) -> NativeFile | None:
+    environment = {name: one.value for name, one in service.container.environment.items()}
+    return read_container(service.container, Context(service.name, service.files, environment))
+
+
+def _is_configured(service: Service, native: NativeFile) -> bool:
+    """Return false for a private image that starts unchanged. Its configuration is checked where it is built."""
+    container = service.container
+    is_private = "dkr.ecr." in container.image or container.image.startswith("${")
+    return not is_private or any((container.entrypoint, container.command, service.init, [*native.addresses()]))
+
+
+def _may_run_broker(task: AwsResource) -> bool:
+    texts = [task.name, *(one for path, one in walk(task.properties) if path[-1] in ("family", "image"))]
+    is_named = mentions_broker(" ".join(one.value for one in texts).encode(errors="replace"))
+    return is_named or any(has_broker_image(one.value) for _, one in walk(task.properties))
+
+
+def _unread_links(service: Service) -> list[Problem]:
+    """Search a container that no product reads for signs of links."""
+    container, at = service.container, service.container.service
+    command = " ".join(word.value for word in (*container.entrypoint, *container.command))
+    if re.match(r"\S*\b(?:ba)?sh -\w*c ", command):
+        command = ""  # The shell evaluator reads it, and reports what it cannot follow.
+    variables = (f"{name}={one.value}\n{one.value}" for name, one in container.environment.items())
+    text = "\n".join([f"image: {container.image}", command, *variables]).encode(errors="replace")
+    message = f"momlint does not read the container `{service.name}`, which may define links"
+    found = unread.find("task.yaml", text) or unread.find("task.sh", text)
+    return [Scalar.of(at).problem(message, one.help) for one in found[:1]]
+
+
+def _count_problems(service: AwsResource) -> Iterator[Problem]:
+    written, count = service.properties.scalar("desiredcount"), integer(service.properties, "desiredcount")
+    if written and count is None:
+        yield written.problem("the number of replicas is unknown, so one is checked", "set it with `--var`")
+    elif written and count and count > MAX_REPLICAS:
+        message = f"only the first {MAX_REPLICAS} replicas are checked"
+        yield written.problem(message, "describe the replicas in a momlint topology file")

@@ -1,0 +1,235 @@
+"""Presents mounts and copied files as the file system of a container."""
+
+from __future__ import annotations
+
+import errno
+import os
+import posixpath
+from collections import deque
+from collections.abc import Iterator, Sequence
+from fnmatch import fnmatchcase
+from functools import cached_property
+from typing import NamedTuple, overload
+
+from momlint.base.access import Access, Refused
+from momlint.findings import Problem
+from momlint.source.decoding import decode
+from momlint.source.files import MAX_INCLUDED, File
+from momlint.source.values import Scalar, Source, folder_of, join
+
+#: The number of names that `Paths` examines below one mount. Files beyond this limit can still be read.
+MAX_LISTED = 2_000
+_UNLISTED = frozenset((".git", ".venv", "node_modules", "__pycache__"))
+
+
+class Ignored(NamedTuple):
+    """The patterns of the ``.dockerignore`` file of a build context."""
+
+    context: str = ""
+    patterns: tuple[str, ...] = ()
+
+    def excludes(self, file: str) -> bool:
+        """Return whether the build cannot see a repository file. The last matching pattern decides."""
+        parts = os.path.relpath(file, self.context).split(os.sep) if self.patterns else []
+        for pattern in reversed(self.patterns):
+            positions = {0}
+            for word in posixpath.normpath(pattern.lstrip("!/")).split("/"):
+                if word == "**" and positions:
+                    positions = set(range(min(positions), len(parts) + 1))
+                else:
+                    positions = {at + 1 for at in positions if at < len(parts) and fnmatchcase(parts[at], word)}
+            if positions:
+                return not pattern.startswith("!")
+        return False
+
+
+class Mount(NamedTuple):
+    """A file or folder at the container path `target`, declared at `at`.
+
+    `name` is its repository path, or the name of the embedded `content`. Without a name, the mount is empty or
+    `unknown` says why its content is unknown. `hides` says whether it hides the image's files below `target`.
+    `listed` is false for an unlikely target, which can be read but is not offered to product readers.
+    """
+
+    target: str
+    at: Scalar
+    name: str = ""
+    content: Scalar | None = None
+    unknown: str = ""
+    hides: bool = True
+    listed: bool = True
+    ignored: Ignored = Ignored()
+
+
+def below(path: str, folder: str) -> str | None:
+    """Return `path` relative to `folder`: empty if they are equal, None if the path is outside."""
+    prefix = folder.rstrip("/") + "/"
+    return "" if path == folder else path[len(prefix) :] if path.startswith(prefix) else None
+
+
+def host_mount(target: str, source: Scalar, access: Access, folder: str | None = None) -> Mount:
+    """Return the mount of the host path `source`, which is relative to `folder` if given."""
+    name = source.path(folder)
+    if source.unset:
+        why = f"its source depends on `${{{source.unset}}}`, which has no value"
+    elif name is None or not access.has(name):
+        why = f"its source `{source.value}` is outside the checked folder"
+    elif exists(access, name) or os.path.isdir(name):
+        return Mount(target, source, name)
+    else:
+        why = f"its source `{source.value}` does not exist"
+    return Mount(target, source, unknown=why)
+
+
+class ContainerFiles:
+    """Reads files as a container sees them. `mounts` are ordered by precedence, highest first.
+
+    A relative path starts at the container folder of its parent file, or at the working directory without a parent.
+    """
+
+    def __init__(self, mounts: Sequence[Mount], working_dir: str, access: Access) -> None:
+        self.mounts = mounts
+        self.working_dir = working_dir
+        self.access = access
+        self._read_at: dict[str, str] = {}
+
+    def read(self, parent: str, path: str) -> File:
+        """Read the file at `path`."""
+        path = self._absolute(parent, path)
+        found = self.find(path)
+        if found is None:
+            raise self._missing(path)
+        mount, name = found
+        self._read_at[name] = path
+        return File(name, mount.content.value.encode("utf-8", "replace") if mount.content else self.access.read(name))
+
+    def folder(self, parent: str, path: str, suffix: str) -> list[File]:
+        """Read the files in the folder `path` whose names end with `suffix`, sorted by name."""
+        path = self._absolute(parent, path)
+        names = self.entries("", path)
+        paths = [posixpath.join(path, name) for name in names if name.endswith(suffix) and name[0] != "."]
+        if len(paths) > MAX_INCLUDED:
+            raise Refused(f"it has more than {MAX_INCLUDED:,} files")
+        unknown = {mount.target for mount in self.mounts if mount.unknown}
+        own = self._read_at.get(parent)
+        return [self.read("", file) for file in paths if file != own and (file in unknown or self.find(file))]
+
+    def entries(self, parent: str, path: str) -> list[str]:
+        """Return the sorted names of the files and folders in the folder `path`."""
+        path = self._absolute(parent, path)
+        mounted = {rest for mount in self.mounts if (rest := below(mount.target, path))}
+        names = {name.partition("/")[0] for name in mounted}
+        is_known = bool(mounted)
+        for mount, name in self._covering(path):
+            if mount.unknown and mount.hides:
+                raise self._missing(path)
+            if name and os.path.isdir(name):
+                self.access.check(name)
+                names.update(os.listdir(name))
+                is_known = True
+        if not is_known:
+            raise self._missing(path)
+        return sorted(names)
+
+    def find(self, path: str) -> tuple[Mount, str] | None:
+        """Return the mount that provides the file at an absolute path, and the file's name."""
+        for mount, name in self._covering(path):
+            if mount.content:
+                if path == mount.target:
+                    return mount, name
+            elif name and not mount.ignored.excludes(name):
+                # Links that are broken or leave the root count as files, so that reading them reports the reason.
+                is_file = os.path.lexists(name) and not os.path.isdir(name)
+                if is_file or self.access.content_instead(name) is not None:
+                    return mount, name
+        return None
+
+    def hides(self, path: str) -> bool:
+        """Return whether the mounts replace or hide the file that a lower layer has at an absolute path."""
+        return self.find(path) is not None or any(mount.hides for mount, _ in self._covering(path))
+
+    def _covering(self, path: str) -> Iterator[tuple[Mount, str]]:
+        for mount in self.mounts:
+            if (rest := below(path, mount.target)) is not None:
+                # The name of embedded text is a key of the origins, and must not be normalised like a path.
+                yield mount, mount.name if mount.content and not rest else mount.name and join(mount.name, rest)
+                if mount.hides:
+                    return
+
+    def _missing(self, path: str) -> OSError:
+        reasons = (mount.unknown for mount, _ in self._covering(path) if mount.unknown)
+        return FileNotFoundError(errno.ENOENT, next(reasons, "no mount or `COPY` provides it"))
+
+    def _absolute(self, parent: str, path: str) -> str:
+        folder = posixpath.dirname(self._read_at[parent]) if parent in self._read_at else self.working_dir
+        return container_path(folder, path)
+
+
+class Paths(Sequence[str]):
+    """Lists a container's files on first use, and adds to `problems` if a mounted folder is too large to list."""
+
+    def __init__(self, files: ContainerFiles, problems: list[Problem]) -> None:
+        self._files = files
+        self._problems = problems
+
+    def __contains__(self, path: object) -> bool:
+        found = self._files.find(path) if isinstance(path, str) else None
+        return found is not None and found[0].listed
+
+    def __iter__(self) -> Iterator[str]:
+        return iter(self._paths)
+
+    def __len__(self) -> int:
+        return len(self._paths)
+
+    @overload
+    def __getitem__(self, index: int) -> str: ...
+    @overload
+    def __getitem__(self, index: slice) -> Sequence[str]: ...
+    def __getitem__(self, index: int | slice) -> str | Sequence[str]:
+        return self._paths[index]
+
+    @cached_property
+    def _paths(self) -> list[str]:
+        candidates = {path for mount in self._files.mounts if mount.name for path in self._walk(mount)}
+        return sorted(path for path in candidates if path in self)
+
+    def _walk(self, mount: Mount) -> Iterator[str]:
+        if not os.path.isdir(mount.name):
+            yield mount.target
+            return
+        folders = deque([(mount.name, mount.target)])
+        remaining = MAX_LISTED
+        while folders:
+            folder, target = folders.popleft()
+            try:
+                with os.scandir(folder) as scan:
+                    entries = sorted((entry.name, entry.is_dir(follow_symlinks=False)) for entry in scan)
+            except OSError:
+                # Data folders often belong to the container's user. Reading a config file in one reports the error.
+                continue
+            for name, is_folder in entries[:remaining]:
+                if not is_folder:
+                    yield posixpath.join(target, name)
+                elif name not in _UNLISTED:
+                    folders.append((join(folder, name), posixpath.join(target, name)))
+            remaining -= len(entries)
+            if remaining < 0:
+                message = f"only the first {MAX_LISTED:,} names in `{mount.target}` were searched for config files"
+                self._problems.append(mount.at.problem(message, "mount a smaller folder, or check a clean checkout"))
+                return
+
+
+def container_path(folder: str, path: str) -> str:
+    """Return the normalised absolute path in a container."""
+    return posixpath.normpath("/" + posixpath.join(folder, path).lstrip("/"))
+
+
+def exists(access: Access, file: str) -> bool:
+    """Return whether a file exists below the root, on disk or as unsaved editor text."""
+    return (os.path.isfile(file) or access.content_instead(file) is not None) and access.has(file)
+
+
+def open_source(file: str, access: Access) -> Source:
+    """Read a text file. Raise `OSError` on failure."""
+    return Source(file, decode(access.read(file))[0], folder_of(file))

@@ -1,0 +1,13 @@
+"""Recognises Helm charts. `momlint.formats.helm.releases` reads them."""
+
+from __future__ import annotations
+
+import os
+from typing import Final
+
+CHART: Final = "Chart.yaml"
+
+
+def detect(name: str, _data: bytes) -> bool:
+    """Return whether a file is the main file of a chart."""
+    return name.endswith(CHART) and os.path.basename(name) == CHART

@@ -1,0 +1,176 @@
+"""Expands a Flux or Argo CD release of the generic bjw-s ``app-template`` chart to the objects that it renders."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from momlint.formats.kubernetes.mappings import build, is_on, merged, pick, section
+from momlint.formats.kubernetes.objects import Budget, Resource, rewritten, substituted, tables
+from momlint.formats.kubernetes.relevance import mentions_broker
+from momlint.source.values import Invalid, Scalar, Table, Value, walk
+
+MAX_ITEMS = 50
+_KINDS = {"statefulset": "StatefulSet", "daemonset": "DaemonSet", "job": "Job", "cronjob": "Job"}
+#: These supply further values, change the rendered objects or add others.
+_UNREAD = ("valuesFrom", "postRenderers", "valueFiles", "parameters", "rawResources", "defaultContainerOptions")
+
+
+def expand(release: Resource) -> list[Resource]:
+    """Return the objects of a release that runs a broker, or nothing for any other release."""
+    spec = release.spec
+    if release.kind == "HelmRelease":
+        chart = section(spec, "chart.spec").scalar("chart") or spec.table("chartRef").scalar("name")
+        options, values, namespace = spec, spec.table("values"), spec.string("targetNamespace")
+        default = "-".join(filter(None, [namespace, release.name.value]))
+    else:
+        chart, options = spec.table("source").scalar("chart"), section(spec, "source.helm")
+        values, namespace = options.table("valuesObject"), spec.table("destination").string("namespace")
+        default = release.name.value
+    images = (one for path, one in walk(values.get("controllers")) if path[1::3] == ("containers", "repository"))
+    has_broker = any(mentions_broker(f"image: {one.value}") for one in images)
+    # A `chartRef` names a source and not the chart, so only the layout of the values identifies the chart.
+    if not (has_broker and chart and (chart.value == "app-template" or "chartRef" in spec)):
+        return []
+    _reject_unread(options, values, *_enabled(values, "controllers").values())
+    name, budget = options.string("releaseName") or default, Budget()
+    values = rewritten(
+        values, lambda _, one: budget.spend(substituted(one, r"\{\{ *\.Release\.Name *\}\}", lambda _: name))
+    )
+    place, has_namespace = namespace or release.namespace, bool(namespace) or release.has_namespace
+    return [
+        Resource(body.string("kind"), "v1", own, place, body, has_namespace, generated_from=(release.name, chart))
+        for own, body in _Chart(release.name.with_value(name), values).objects()
+    ]
+
+
+def _reject_unread(*places: Table) -> None:
+    for table in places:
+        for key in pick(table, *_UNREAD):
+            if key != "defaultContainerOptions" or table.table(key).keys() - {"securityContext", "resources"}:
+                raise Invalid(table.at[key], f"momlint does not apply `{key}` to the `app-template` chart")
+
+
+def _enabled(table: Table, key: str) -> dict[str, Table]:
+    items = {name: table.table(key).table(name) for name in table.table(key)}
+    if len(items) > MAX_ITEMS:
+        raise Invalid(table.at[key], f"`{key}` has more than {MAX_ITEMS} entries")
+    return {name: one for name, one in items.items() if "enabled" not in one or is_on(one)}
+
+
+class _Chart:
+    def __init__(self, release: Scalar, values: Table) -> None:
+        self._at, self._values = release, values
+        names = values.table("global")
+        short = names.string("nameOverride")
+        own = release.value if short in release.value else f"{release.value}-{short}"
+        self._name = names.string("fullnameOverride") or own
+
+    def objects(self) -> Iterator[tuple[Scalar, Table]]:
+        """Yield the name and body of each object."""
+        at, controllers = self._at, _enabled(self._values, "controllers")
+        for key, controller in controllers.items():
+            yield at.with_value(self._names("controllers", key)[-1]), self._workload(key, controller)
+        for field, kind in (("configMaps", "ConfigMap"), ("secrets", "Secret")):
+            for key, store in _enabled(self._values, field).items():
+                body = merged(build(at, kind=kind), pick(store, "data", "stringData", "binaryData"))
+                yield at.with_value(self._names(field, key)[0]), body
+        for key, service in _enabled(self._values, "service").items():
+            ports: list[Value] = [
+                pick(one, "port", "targetPort", "nodePort") for one in _enabled(service, "ports").values()
+            ]
+            selector = self._labels(service.string("controller") or next(iter(controllers), ""))
+            spec = merged(
+                pick(service, "clusterIP", "loadBalancerIP", "externalIPs", "externalName"),
+                build(at, ports=ports, selector=selector),
+            )
+            body = build(at, kind="Service", metadata=pick(service, "annotations"), spec=spec)
+            yield from ((at.with_value(name), body) for name in self._names("service", key))
+
+    def _names(self, field: str, key: str) -> list[str]:
+        """Return an object's possible names. The chart's versions differ in when they append the key."""
+        items = _enabled(self._values, field)
+        item = items[key]
+        if forced := item.string("forceRename"):
+            return [forced]
+        long = self._name if key == self._name else f"{self._name}-{item.string('nameOverride') or key}"
+        names = [long, self._name] if len(items) == 1 or is_on(item, "primary") else [long]
+        return [
+            "-".join(filter(None, (item.string("prefix"), one, item.string("suffix")))) for one in dict.fromkeys(names)
+        ]
+
+    def _labels(self, controller: str) -> Table:
+        own = {"name": self._at.value, "instance": self._at.value, "controller": controller, "component": controller}
+        return build(self._at, **{f"app.kubernetes.io/{key}": value for key, value in own.items()})
+
+    def _workload(self, key: str, controller: Table) -> Table:
+        at, volumes = self._at, _enabled(self._values, "persistence")
+        for claim in tables(controller.table("statefulset"), "volumeClaimTemplates")[:MAX_ITEMS]:
+            mounts = build(at, **{key: claim.get("advancedMounts")})
+            volumes[claim.string("name")] = build(at, globalMounts=claim.get("globalMounts"), advancedMounts=mounts)
+        pod = pick(merged(self._values.table("defaultPodOptions"), controller.table("pod")), "hostAliases", "hostname")
+        pod.put(at.with_value("volumes"), [self._volume(name, one) for name, one in volumes.items()])
+        for field in ("containers", "initContainers"):
+            containers = sorted(_enabled(controller, field).items())
+            pod.put(at.with_value(field), [self._container(key, name, one, volumes) for name, one in containers])
+        template = build(at, metadata=build(at, labels=self._labels(key)), spec=pod)
+        spec = build(at, replicas=controller.get("replicas"), serviceName=self._name, template=template)
+        return build(at, kind=_KINDS.get(controller.string("type"), "Deployment"), spec=spec)
+
+    def _store(self, field: str, reference: Table) -> str:
+        """Return the name of the ConfigMap or Secret that a `name` or an `identifier` refers to."""
+        name = reference.string("name")
+        for key in _enabled(self._values, field):
+            if name in self._names(field, key) or (not name and key == reference.string("identifier")):
+                return self._names(field, key)[0]
+        return name
+
+    def _volume(self, name: str, volume: Table) -> Table:
+        at, kind = self._at, volume.string("type")
+        if kind not in ("configMap", "secret"):
+            return merged(volume.table("volumeSpec"), build(at, name=name))
+        return build(
+            at, name=name, **{kind: build(at, name=self._store(f"{kind}s", volume), items=volume.get("items"))}
+        )
+
+    def _container(self, controller: str, name: str, container: Table, volumes: dict[str, Table]) -> Table:
+        at, image = self._at, container.table("image")
+        mounts: list[Value] = []
+        for key, volume in volumes.items():
+            listed = [*tables(volume, "globalMounts"), *tables(volume.table("advancedMounts").table(controller), name)]
+            for one in listed if pick(volume, "globalMounts", "advancedMounts") else [Table()]:
+                path = one.get("path") or volume.get("hostPath") or f"/{key}"
+                mounts.append(merged(pick(one, "subPath", "subPathExpr"), build(at, name=key, mountPath=path)))
+        repository = image.scalar("repository") or at
+        generated = build(
+            at,
+            name=name,
+            image=repository.with_value(f"{repository.value}:{image.string('tag')}"),
+            volumeMounts=mounts,
+            env=[*_variables(container)],
+            envFrom=[*self._sources(container)],
+        )
+        return merged(
+            pick(container, "command", "args", "workingDir", "ports", "lifecycle", "restartPolicy"), generated
+        )
+
+    def _sources(self, container: Table) -> Iterator[Table]:
+        at = self._at
+        for source in tables(container, "envFrom"):
+            kind = "secret" if pick(source, "secret", "secretRef") else "configMap"
+            short = source.string(kind)
+            name = self._store(f"{kind}s", source.table(f"{kind}Ref") or build(at, identifier=short)) or short
+            yield build(at, prefix=source.get("prefix"), **{f"{kind}Ref": build(at, name=name)})
+
+
+def _variables(container: Table) -> Iterator[Table]:
+    """Convert ``env``, which is a mapping or a list, to Kubernetes' own entries."""
+    for entry in tables(container, "env"):
+        if "name" in entry and isinstance(container["env"], list):
+            yield entry
+            continue
+        for key, value in entry.items():
+            at = entry.at[key]
+            given = (
+                pick(value, "value", "valueFrom") or build(at, valueFrom=value) if isinstance(value, Table) else None
+            )
+            yield merged(build(at, name=at), given or build(at, value=value))

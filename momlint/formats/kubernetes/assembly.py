@@ -1,0 +1,114 @@
+"""Builds the project for a set of objects that are applied together."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Mapping, Sequence
+
+from momlint.base.access import Access
+from momlint.formats.kubernetes import STORES, WORKLOADS
+from momlint.formats.kubernetes.cluster import Cluster, Pod
+from momlint.formats.kubernetes.containers import start
+from momlint.formats.kubernetes.coverage import Coverage
+from momlint.formats.kubernetes.manifests import Manifest
+from momlint.formats.kubernetes.mirror_sites import mirror_sites
+from momlint.formats.kubernetes.networks import Selection, connect
+from momlint.formats.kubernetes.objects import Resource
+from momlint.formats.kubernetes.registry import OPERATORS
+from momlint.formats.kubernetes.relevance import is_relevant, references
+from momlint.formats.kubernetes.unmounted import unmounted_brokers
+from momlint.formats.kubernetes.workloads import pods_of, selector
+from momlint.formats.model import Project, Service
+from momlint.products.labels import reserve
+from momlint.products.product import load
+
+
+def assemble(
+    project: Project,
+    manifests: Sequence[Manifest],
+    resources: Sequence[Resource],
+    access: Access,
+    variables: Mapping[str, str],
+) -> None:
+    """Add the services, set-ups and problems of `resources`, which come from `manifests`, to a project."""
+    cluster = Cluster(_unique(resources, project), project, access, variables)
+    _add_pods(cluster)
+    coverage = Coverage(cluster)
+    services = _start(cluster, cluster.pods, coverage)
+    services |= _start(cluster, _unmounted(cluster, coverage), coverage)
+    services |= _start(cluster, _unknown_backends(cluster, [*services]), coverage)
+    _name(services)
+    connect(cluster, services, {each for one in manifests for each in one.exposures})
+    project.services += services.values()
+    for manifest in manifests:
+        project.texts[manifest.file] = manifest.source.text
+        project.covers.add(manifest.file)
+        project.problems += [*manifest.problems, *coverage.gaps(manifest)]
+    project.problems += coverage.file_gaps()
+
+
+def _unique(resources: Sequence[Resource], project: Project) -> list[Resource]:
+    """Keep the last definition of each object, as ``kubectl apply`` does."""
+    sites = mirror_sites(resources)
+    keys = {one: (one.key, one.file if one in sites else "") for one in resources}
+    last = {key: one for one, key in keys.items()}
+    for one in resources:
+        if last[keys[one]] is not one and is_relevant(one) and one.digest != last[keys[one]].digest:
+            message = f"this {one.kind} is not checked, because a later one has the same name"
+            project.problems.append(one.name.problem(message, "move alternatives to separate files"))
+    return [*last.values()]
+
+
+def _add_pods(cluster: Cluster) -> None:
+    configs = {(one.kind, one.name.value) for one in cluster.of_kind(*STORES) if is_relevant(one)}
+    for workload in cluster.of_kind(*WORKLOADS):
+        if is_relevant(workload) or not configs.isdisjoint(references(workload)):
+            with cluster.reading(workload):
+                cluster.pods += [*pods_of(workload)]
+    for operator in OPERATORS:
+        if found := cluster.of_kind(*operator.kinds, group=operator.group):
+            with cluster.reading(found[0]):
+                load(f"{__package__}.operators.{operator.read}")(cluster)
+
+
+def _start(cluster: Cluster, pods: Sequence[Pod], coverage: Coverage) -> dict[Pod, Service]:
+    services = {}
+    for pod in pods:
+        with cluster.reading(pod.owner):
+            started = start(cluster, pod)
+            coverage.add(pod, started)
+            services[pod] = started.service
+    return services
+
+
+def _unmounted(cluster: Cluster, coverage: Coverage) -> list[Pod]:
+    selection = Selection(coverage.brokers)
+    idle = [one for one in cluster.of_kind("Service") if not selection.of(one)]
+    pods = []
+    for store in cluster.of_kind(*STORES):
+        with cluster.reading(store):
+            found = [*unmounted_brokers(cluster, store, coverage.unclaimed(store), idle)]
+            if len(found) == 1 and (user := coverage.user_of(store)):
+                # A container with an unknown image mounts the config, so its Services lead to the broker.
+                found[0].labels, found[0].hostname, found[0].subdomain = user.labels, user.hostname, user.subdomain
+            pods += found
+    return pods
+
+
+def _unknown_backends(cluster: Cluster, pods: Sequence[Pod]) -> list[Pod]:
+    """Return a pod for each Service that leads to none. It may be a proxy, so its address is not external."""
+    selection = Selection(pods)
+    named = {(pod.owner.namespace, name) for pod in pods for name in pod.services}
+    return [
+        Pod(one, f"service/{one.name.value}", services=[one.name.value])
+        for one in cluster.of_kind("Service")
+        if selector(one) and "externalName" not in one.spec and not selection.of(one) and one.key[1:] not in named
+    ]
+
+
+def _name(services: Mapping[Pod, Service]) -> None:
+    """Make the names unique. A name that several namespaces use gets the namespace as a suffix."""
+    uses = Counter(name for name, _ in {(pod.name, pod.owner.namespace) for pod in services})
+    taken: set[str] = set()
+    for pod, service in sorted(services.items(), key=lambda item: not item[0].product):
+        service.name = reserve(f"{pod.name}.{pod.owner.namespace}" if uses[pod.name] > 1 else pod.name, taken)

@@ -1,0 +1,119 @@
+"""A set of Kubernetes objects that are applied together, and the pods that they start."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Iterator, Mapping, Sequence
+from contextlib import contextmanager
+from dataclasses import dataclass, field, replace
+from functools import cached_property
+
+from momlint.base.access import Access
+from momlint.findings import Problem
+from momlint.formats.kubernetes.objects import Resource
+from momlint.formats.model import Project
+from momlint.products.context import Request
+from momlint.source.generated import TextBuilder
+from momlint.source.values import Invalid, Scalar, Table
+
+
+@dataclass(eq=False)
+class Pod:
+    """One container of a workload or custom resource. It becomes a `Service` after all operators have run.
+
+    `container` and `spec` are a container and a pod spec in Kubernetes' own schema. They supply the image, command,
+    ``env``, ``envFrom``, ports and volumes. `files` (by absolute path), `environment` and `command` take precedence.
+
+    `services` names the Services that an operator creates for the pod. `hostname` and `subdomain` give the DNS name
+    ``HOSTNAME.SUBDOMAIN``. The user's own Services select the pod by its `labels`. `hosts` are further names inside
+    the namespace, such as those of other replicas that this pod stands for. `main` is the first container of
+    the same pod. An `unmanaged` pod is started outside the repository.
+    """
+
+    owner: Resource
+    name: str
+    product: str = ""
+    image: str = ""
+    files: dict[str, Scalar | TextBuilder] = field(default_factory=dict)
+    environment: dict[str, Scalar] = field(default_factory=dict)
+    command: list[Scalar] = field(default_factory=list)
+    requests: list[Request] = field(default_factory=list)
+    labels: dict[str, str] = field(default_factory=dict)
+    services: Sequence[str] = ()
+    hostname: str = ""
+    subdomain: str = ""
+    hosts: Sequence[str] = ()
+    container: Table = field(default_factory=Table)
+    spec: Table = field(default_factory=Table)
+    problems: list[Problem] = field(default_factory=list)
+    annotations: dict[str, str] = field(default_factory=dict)
+    main: Pod | None = None
+    unmanaged: bool = False
+    #: Whether the pod stands for several replicas.
+    is_replicated: bool = False
+    #: The hosts of the Routes and Ingresses that an operator creates for the pod.
+    routes: Sequence[str] = ()
+
+
+class Cluster:
+    """Looks up objects. Operators append to `pods`, and to the setups and problems of `project`."""
+
+    def __init__(
+        self, resources: Sequence[Resource], project: Project, access: Access, variables: Mapping[str, str]
+    ) -> None:
+        self.resources = resources
+        self.project = project
+        self.access = access
+        self.variables = variables
+        self.pods: list[Pod] = []
+        #: The ConfigMaps and Secrets that an operator has looked up.
+        self.used: set[Resource] = set()
+        self._named: dict[tuple[str, str], dict[str, Resource]] = defaultdict(dict)
+        self._open = {one.namespace for one in resources if not one.has_namespace}
+        for one in resources:
+            self._named[one.kind, one.name.value][one.namespace] = one
+
+    def of_kind(self, *kinds: str, group: str = "") -> list[Resource]:
+        """Return the objects that have one of `kinds` and whose ``apiVersion`` contains `group`."""
+        return [one for one in self.resources if one.kind in kinds and group in one.api_version]
+
+    @cached_property
+    def services(self) -> list[Resource]:
+        """Return the Services."""
+        return self.of_kind("Service")
+
+    def find(self, kind: str, name: str, namespace: str) -> Resource | None:
+        """Return an object, or None if the repository does not define it."""
+        named = self._named.get((kind, name), {})
+        if namespace in named:
+            return named[namespace]
+        # An object without a namespace is applied to the namespace of the objects that it works with.
+        found = [one for one in named.values() if not one.has_namespace or namespace in self._open]
+        return found[0] if len(found) == 1 else None
+
+    def data(self, kind: str, name: str, namespace: str) -> Mapping[str, Scalar] | None:
+        """Return the decoded values of a ``ConfigMap`` or ``Secret``, or None if the repository does not define it."""
+        resource = self.find(kind, name, namespace)
+        if resource is None:
+            return None
+        self.used.add(resource)
+        return resource.data
+
+    def value(self, kind: str, name: str, namespace: str, key: str) -> Scalar | None:
+        """Return one decoded value of a ``ConfigMap`` or ``Secret``, or None if it is unknown."""
+        return (self.data(kind, name, namespace) or {}).get(key)
+
+    @contextmanager
+    def reading(self, resource: Resource) -> Iterator[None]:
+        """Report `Invalid` as a problem of one object, so that the other objects are still read."""
+        try:
+            yield
+        except Invalid as error:
+            problem = replace(error.problem, message=f"this {resource.kind} was not read: {error}")
+            if problem not in self.project.problems:
+                self.project.problems.append(problem)
+
+
+def dns_names(name: str, namespace: str) -> frozenset[str]:
+    """Return the names of a Service, or of ``POD.SERVICE``, that work in every namespace."""
+    return frozenset(f"{name}.{namespace}{suffix}".lower() for suffix in ("", ".svc", ".svc.cluster.local"))

@@ -1,0 +1,106 @@
+"""Finds the scripts, Makefiles and READMEs near a manifest, and evaluates them without running anything."""
+
+from __future__ import annotations
+
+import contextlib
+import os
+import re
+from collections.abc import Iterator, Mapping
+from itertools import filterfalse
+
+from momlint.base.access import Access
+from momlint.formats.filesystem import open_source
+from momlint.formats.kubernetes.commands.kubectl import Commands, is_document, read_commands
+from momlint.formats.kubernetes.commands.shell_code import code_blocks, recipes
+from momlint.formats.scripts.runs import repository_disk
+from momlint.formats.scripts.shell.interpreter import Interpreter
+from momlint.formats.scripts.shell.state import Jump, Shell, State, Variable
+from momlint.formats.scripts.shell.strings import Str
+from momlint.source.values import Invalid, Source, folder_of, join
+
+MAX_CHARACTERS = 200_000
+#: The number of folders above a manifest that are searched.
+MAX_LEVELS = 3
+_NAME = re.compile(r"(?i).*\.(?:sh|bash)|makefile|readme(?:\.md|\.adoc)?|setup|deploy|install")
+#: CI files are not evaluated. They are searched for further instances of a manifest.
+_CI_FILE = re.compile(r"(?:^|/)(?:\.github/workflows/.+\.ya?ml|\.gitlab-ci\.yml|Jenkinsfile)$")
+_SUBFOLDERS = ("", "scripts", "hack", "bin", ".github/workflows")
+_TOOL = re.compile(r"kubectl|KUBECTL|\boc |skupper ")
+_SUPPLIES = re.compile(r"envsubst|\bsed | process | new-app |--from-file|skupper")
+
+
+class Scripts:
+    """Evaluates each file at most once. `variables` are the environment of the commands."""
+
+    def __init__(self, access: Access, variables: Mapping[str, str]) -> None:
+        self._access, self._variables = access, variables
+        self._sources: dict[str, list[Source]] = {}
+        self._commands: dict[str, Commands] = {}
+        self._near: dict[str, list[Commands]] = {}
+
+    def near(self, file: str) -> list[Commands]:
+        """Return the commands that may deploy a manifest. A script that another script runs is part of its caller."""
+        folder = folder_of(file)
+        if folder not in self._near:
+            levels = os.path.relpath(file, self._access.root_for(file)).count(os.sep)
+            places = (
+                join(folder, "../" * up + sub) for up in range(min(levels, MAX_LEVELS) + 1) for sub in _SUBFOLDERS
+            )
+            sources = [one for place in dict.fromkeys(places) for one in self._in(place)]
+            found = [*map(self._read, _deploying(sources))]
+            called = {name for one in found if not is_document(one.source) for name in one.called}
+            self._near[folder] = [one for one in found if one.source.file not in called]
+        return self._near[folder]
+
+    def _in(self, folder: str) -> list[Source]:
+        if folder not in self._sources:
+            self._sources[folder] = []
+            _, _, names = next(os.walk(folder), ("", [], [])) if self._access.has(folder) else ("", [], [])
+            files = (join(folder, one) for one in names if _NAME.fullmatch(one) or _CI_FILE.search(f"{folder}/{one}"))
+            for file in sorted(filterfalse(self._access.excludes, files)):
+                # An unreadable file supplies no values, and the missing values are reported.
+                with contextlib.suppress(OSError):
+                    source = open_source(file, self._access)
+                    if len(source.text.text) <= MAX_CHARACTERS:
+                        self._sources[folder].append(source)
+        return self._sources[folder]
+
+    def _read(self, source: Source) -> Commands:
+        if source.file not in self._commands:
+            self._commands[source.file] = read_commands(source, _evaluate(source, self._access, self._variables))
+        return self._commands[source.file]
+
+
+def _deploying(sources: list[Source]) -> Iterator[Source]:
+    """Yield the files that may supply values to ``kubectl``, and the scripts that mention those files."""
+    direct = {one.file for one in sources if _TOOL.search(one.text.text) and _SUPPLIES.search(one.text.text)}
+    names = {os.path.basename(file) for file in direct if file.endswith("sh")}
+    for one in sources:
+        if one.file in direct or (not is_document(one) and any(name in one.text.text for name in names)):
+            yield one
+
+
+def _evaluate(source: Source, access: Access, variables: Mapping[str, str]) -> Shell:
+    text = Str.of(source.whole())
+    disk, path = repository_disk(source.whole(), access)
+    given = {**variables, "0": path, "BASH_SOURCE": path, "IFS": " \t\n"}
+    environment = {name: Variable({"0": text.with_value(one)}, name in variables) for name, one in given.items()}
+    shell = Interpreter(State(environment, disk.files.working_dir), disk, text, variables)
+    for part in _shell_code(source, text, variables):
+        done = len(shell.calls)
+        try:
+            with contextlib.suppress(Jump):  # `exit` ends the part.
+                shell.evaluate(part)
+        except (Invalid, RecursionError):
+            # A block may hold a program's output. `read_commands` finds the commands that are lost with it.
+            del shell.calls[done:]
+    return shell
+
+
+def _shell_code(source: Source, text: Str, variables: Mapping[str, str]) -> Iterator[Str]:
+    if is_document(source):
+        yield from code_blocks(text)
+    elif source.file.lower().endswith("makefile"):
+        yield from recipes(text, variables)
+    elif not _CI_FILE.search(source.file):
+        yield text

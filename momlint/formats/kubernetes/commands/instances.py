@@ -1,0 +1,136 @@
+"""Applies the values, namespaces and objects of deployment commands to manifests."""
+
+from __future__ import annotations
+
+import os
+import re
+from collections import defaultdict
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import replace
+
+from momlint.formats.kubernetes import STORES
+from momlint.formats.kubernetes.commands.kubectl import Application, Commands, is_document
+from momlint.formats.kubernetes.manifests import Manifest, Supplied, read_manifest
+from momlint.formats.kubernetes.objects import Resource
+from momlint.formats.kubernetes.relevance import references
+from momlint.formats.model import Project
+from momlint.products.placeholders import unknown_names
+from momlint.source.values import Scalar, folder_of, join
+
+MAX_INSTANCES = 32
+#: What a README writes in place of a value that the reader must supply.
+_BLANK = re.compile(r"(?i:^$|\.\.\.|…|xxx|^your|change.?me|^todo$)|^\[[\w -]+\]$|^[A-Z_]+_(?:HOST|PORT|URL|NAME|HERE)$")
+
+
+def deployed(manifest: Manifest, nearby: Sequence[Commands], variables: Mapping[str, str]) -> Manifest:
+    """Return the objects of each instance that the commands create. A script takes precedence over a README."""
+    if manifest.relevant and any(
+        join("", manifest.file) in one.edited for one in nearby if not is_document(one.source)
+    ):
+        return _with_gap(manifest, "replace the edited text with a placeholder, or check the finished manifest")
+    found = {one: uses for one in nearby if _is_informative(one) and (uses := _applications(manifest, one))}
+    found = {one: uses for one, uses in found.items() if not is_document(one.source)} or found
+    if not found:
+        return manifest
+    is_example = any(is_document(one.source) for one in found)
+    uses = [*{repr(use): use for own in found.values() for use in own}.values()]
+    relevant = (one for one in nearby if is_example or not is_document(one.source))
+    if any(os.path.basename(manifest.file) in one.missed for one in relevant):
+        has_values = any(one.replaced or one.parameters for one in uses)
+        if has_values and manifest.relevant and not (is_example or variables):
+            return _with_gap(manifest, "pass the values with `--var`, or check the finished manifests")
+        return manifest
+    filled = {one.namespace for one in uses if one.replaced}
+    uses = [one for one in uses if one.replaced or one.parameters or one.namespace not in filled]
+    result = Manifest(manifest.source, suppliers=[source for one in found for source in one.inputs])
+    result.exposures = [each for one in found for each in one.exposures]
+    for use in map(_without_blanks, uses[:MAX_INSTANCES]) if is_example else uses[:MAX_INSTANCES]:
+        supplied = Supplied(dict(_replaced(use, manifest, variables, is_example)), use.parameters or {}, is_example)
+        instance = read_manifest(manifest.source, variables, supplied)
+        for resource in instance.resources:
+            result.resources.append(resource.placed(use.namespace))
+            result.relevant.update(result.resources[-1:] if resource in instance.relevant else ())
+        result.problems += [one for one in instance.problems if one not in result.problems]
+        result.is_broken |= instance.is_broken
+        if is_example:
+            result.examples |= {*supplied.replaced.values(), *supplied.parameters.values()} - {*variables.values()}
+    if len(uses) > MAX_INSTANCES:
+        message = f"only the first {MAX_INSTANCES} instances of this manifest are checked"
+        result.problems.append(Scalar("", manifest.source).problem(message, "check the finished manifests"))
+    return result
+
+
+def _with_gap(manifest: Manifest, help_: str) -> Manifest:
+    message = "some values that the deployment commands supply to this manifest are unknown"
+    problem = Scalar("", manifest.source).problem(message, help_)
+    return replace(manifest, problems=[*manifest.problems, problem])
+
+
+def _is_informative(commands: Commands) -> bool:
+    """Return whether a script does more than apply finished files, which users may apply to any namespace."""
+    has_values = any(one.replaced or one.parameters for one in commands.applications)
+    configs = {one.key for one in commands.stores if one.kind == "ConfigMap"}
+    return has_values or bool(commands.exposures) or len(configs) > len({name for *_, name in configs})
+
+
+def _applications(manifest: Manifest, commands: Commands) -> list[Application]:
+    file = join("", manifest.file)
+    uses = [one for one in commands.applications if one.file == file]
+    # Applying a template only stores it.
+    is_template = uses and re.search(r"""kind["']? *: *["']?Template\b""", manifest.source.text.text)
+    return [one for one in uses if one.parameters is not None or not is_template]
+
+
+def _without_blanks(use: Application) -> Application:
+    def real(values: Mapping[str, str]) -> dict[str, str]:
+        return {name: value for name, value in values.items() if not _BLANK.search(value)}
+
+    return use._replace(replaced=real(use.replaced), parameters=real(use.parameters or {}))
+
+
+def _replaced(
+    use: Application, manifest: Manifest, variables: Mapping[str, str], is_example: bool
+) -> Iterator[tuple[str, str]]:
+    """Yield the replacements. ``--var`` overrides each one, and a container's own variable overrides an example."""
+    own = re.findall(r"""name: *["']?(\w+)["']?\s+value(?:From|: *+["']?+[^$])""", manifest.source.text.text)
+    for old, new in use.replaced.items():
+        name, *others = unknown_names(old) or [old]
+        if name in variables and not others:
+            yield old, variables[name]
+        elif variables.keys().isdisjoint([name, *others]) and not (is_example and name in own):
+            yield old, new
+
+
+def placed_resources(manifests: Sequence[Manifest]) -> list[Resource]:
+    """Return all objects. One that no command applies gets the namespace that commands use for its neighbours."""
+    used = defaultdict(set)
+    for manifest in manifests:
+        for one in manifest.resources if manifest.suppliers else ():
+            for folder in (folder_of(manifest.file), "") if one.has_namespace else ():
+                used[folder].add(one.namespace)
+    resources = []
+    for manifest in manifests:
+        namespace, *others = used[folder_of(manifest.file)] or used[""] or {""}
+        resources += [one.placed("" if others else namespace) for one in manifest.resources]
+    return resources
+
+
+def created_stores(project: Project, resources: Sequence[Resource], nearby: Sequence[Commands]) -> Iterator[Resource]:
+    """Yield each missing ConfigMap or Secret on whose files the commands agree, and record its script."""
+    defined = {(one.kind, one.name.value) for one in resources}
+    missing = {key for one in resources for key in references(one) if key[0] in STORES} - defined
+    creators = defaultdict(list)
+    for commands in nearby:
+        for store in commands.stores:
+            if (store.kind, store.name.value) in missing:
+                creators[store.key].append((store, commands))
+    supplied: set[Scalar] = set()
+    for found in creators.values():
+        (store, commands), *others = [one for one in found if not is_document(one[1].source)] or found
+        if all(other.digest == store.digest for other, _ in others):
+            project.texts.update((one.file, one.text) for one in commands.inputs)
+            supplied.update(store.data.values())
+            yield store
+    for commands in nearby:
+        if commands.written and not commands.unread and all(one.scalar() in supplied for one in commands.written):
+            project.covers.add(commands.source.file)

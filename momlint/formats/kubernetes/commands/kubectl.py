@@ -1,0 +1,204 @@
+"""Interprets the evaluated ``kubectl``, ``oc`` and ``skupper`` calls of one script."""
+
+from __future__ import annotations
+
+import os
+import re
+from collections.abc import Iterator, Mapping
+from dataclasses import dataclass, field
+from typing import NamedTuple
+
+from momlint.findings import Problem
+from momlint.formats.env_variables import parse_env
+from momlint.formats.kubernetes.commands.missed import edits_links, fills_placeholders, missed_manifests
+from momlint.formats.kubernetes.commands.replacements import replacements
+from momlint.formats.kubernetes.objects import Exposure, Resource, store_of
+from momlint.formats.leftovers import leftovers
+from momlint.formats.scripts import SUFFIXES
+from momlint.formats.scripts.leftovers import copied_file, unread_files
+from momlint.formats.scripts.shell.options import Options
+from momlint.formats.scripts.shell.state import Call, Shell
+from momlint.formats.scripts.shell.strings import Str
+from momlint.source.files import MAX_INCLUDED
+from momlint.source.values import Scalar, Source
+
+_VALUED = (
+    "f filename file n namespace p param v param-file o output l labels context kubeconfig cluster server token as "
+    "from-file from-literal from-env-file template name e env address port target-port protocol"
+)
+_MANIFESTS = (".yaml", ".yml", ".json")
+
+
+class Application(NamedTuple):
+    """One use of a manifest. `parameters` is None unless the command processes an OpenShift template."""
+
+    file: str
+    namespace: str
+    replaced: Mapping[str, str]
+    parameters: Mapping[str, str] | None = None
+
+
+@dataclass(eq=False)
+class Commands:
+    """What one file deploys. `called` names the scripts that it runs, and `inputs` the files that supply values."""
+
+    source: Source
+    called: set[str]
+    inputs: list[Source]
+    applications: list[Application] = field(default_factory=list)
+    stores: list[Resource] = field(default_factory=list)
+    exposures: list[Exposure] = field(default_factory=list)
+    #: The base names of the manifests whose instances are not all known.
+    missed: set[str] = field(default_factory=set)
+    #: The manifests in which a command changes a literal address or topic.
+    edited: set[str] = field(default_factory=set)
+    #: The values of `stores` that the script itself writes, and the script's other link definitions.
+    written: list[Str] = field(default_factory=list)
+    unread: list[Problem] = field(default_factory=list)
+
+
+def is_document(source: Source) -> bool:
+    """Return whether a file is a README, whose values may be mere examples."""
+    return os.path.basename(source.file).lower().startswith("readme")
+
+
+def read_commands(source: Source, shell: Shell) -> Commands:
+    """Interpret the calls of an evaluated file."""
+    scripts = {piece.source.file: piece.source for one in shell.scripts for piece in one.pieces[:1]}
+    reader = _Reader(Commands(source, scripts.keys() - {source.file}, [source, *scripts.values()]), shell)
+    for call in shell.calls:
+        if call.program in ("kubectl", "oc", "skupper"):
+            reader.read(call)
+        elif call.stdin:
+            # An unknown program may deploy the filled manifest that it receives.
+            filled = (one for one in _sources(call.stdin) if replacements(call.stdin, one))
+            reader.commands.missed.update(os.path.basename(one.file) for one in filled)
+    commands = reader.commands
+    commands.missed |= missed_manifests(source, reader.applied)
+    if commands.written:
+        pieces = (piece for one in commands.written for piece in one.pieces)
+        used = [(one.start, one.end) for one in pieces if one.text == source.text.text[one.start : one.end]]
+        commands.unread += leftovers(source.file, source.text, used)
+        commands.unread += unread_files(shell, {one.value for one in commands.written})
+    return commands
+
+
+def _sources(content: Str) -> list[Source]:
+    """Return the manifests from which a text was built."""
+    return [*{one.source.file: one.source for one in content.pieces if one.source.file.endswith(_MANIFESTS)}.values()]
+
+
+class _Reader:
+    def __init__(self, commands: Commands, shell: Shell) -> None:
+        self.commands, self._disk = commands, shell.disk
+        #: Each call that applies something, with the base names of its known manifests.
+        self.applied: list[tuple[Call, set[str]]] = []
+        self._namespace = ""
+        #: What the previous call has printed for the next one to apply.
+        self._printed: list[Application | Resource] = []
+
+    def read(self, call: Call) -> None:
+        options = Options(call.words[1:], _VALUED)
+        printed, self._printed = self._printed, []
+        namespace = _literal(options.text("n namespace", self._namespace))
+        match [one.text for one in options.operands]:
+            case ["project" | "new-project", name, *_]:
+                self._namespace = name
+            case ["config", "set-context", *_]:
+                self._namespace = namespace
+            case ["config", "use-context", *_] | ["login", *_]:
+                self._namespace = ""
+            case ["process", *_]:
+                self._printed = [*self._process(call, options)]
+            case ["new-app", *_]:
+                self._add(call, [*self._process(call, options)], namespace)
+            case ["apply" | "create" | "replace"] if not options.get("dry-run"):
+                applied = [one for name in options.all("f filename") for one in self._manifests(call, name.value)]
+                self._add(call, [*applied] or printed, namespace)
+            case ["create", "configmap" | "cm", _] | ["create", "secret", "generic", _]:
+                self._printed = [*self._store(call, options)]
+                if not options.get("dry-run"):
+                    self._add(call, self._printed, namespace)
+                    self._printed = []
+            case ["annotate" | "expose", *words]:
+                self._expose(call, options, " ".join(words), namespace)
+
+    def _add(self, call: Call, objects: list[Application | Resource], namespace: str) -> None:
+        self.applied.append((call, {os.path.basename(one.file) for one in objects if isinstance(one, Application)}))
+        for one in objects:
+            if isinstance(one, Application):
+                self.commands.applications.append(one._replace(namespace=namespace))
+            else:
+                self.commands.stores.append(one.placed(namespace))
+
+    def _files(self, call: Call, name: str) -> dict[str, Str]:
+        """Return standard input, a file or the files of a folder, by base name."""
+        if content := call.stdin if name in ("-", "/dev/stdin") else call.state.read(name, self._disk):
+            return {os.path.basename(name): content}
+        names = sorted(self._disk.names(self._disk.locate(call.state.path(name))))
+        names = names if len(names) <= MAX_INCLUDED else []
+        return {one: content for one in names if (content := call.state.read(f"{name}/{one}", self._disk))}
+
+    def _manifests(self, call: Call, name: str) -> Iterator[Application]:
+        for content in self._files(call, name).values():
+            for source in _sources(content):
+                replaced = replacements(content, source)
+                if not replaced and (content.doubt or fills_placeholders(content, source)):
+                    self.commands.missed.add(os.path.basename(source.file))
+                elif not replaced and edits_links(content, source):
+                    self.commands.edited.add(source.file)
+                yield Application(source.file, "", replaced)
+
+    def _process(self, call: Call, options: Options) -> Iterator[Application]:
+        parameters: dict[str, str] = {}
+        for name in options.all("param-file"):
+            content = call.state.read(name.value, self._disk)
+            if content is None or content.doubt:
+                return
+            self.commands.inputs.append(content.pieces[0].source)
+            parameters |= parse_env(content.text.encode("utf-8", "replace"))[0]
+        verb, *operands = options.operands
+        # For `new-app`, an operand sets an environment variable instead.
+        for word in (*options.all("p param v"), *(operands if verb.value == "process" else ())):
+            if pair := re.fullmatch(r"(?s)=?(\w+)=(.*)", word.text):
+                parameters[pair[1]] = f"${{{pair[1]}}}" if word.doubt else pair[2]
+        for name in options.all("f filename file") or [one for one in operands if one.value.endswith(_MANIFESTS)]:
+            yield from (one._replace(parameters=parameters) for one in self._manifests(call, name.value))
+
+    def _store(self, call: Call, options: Options) -> Iterator[Resource]:
+        """Yield the ConfigMap or Secret of a command whose sources are unchanged files or text from the script."""
+        values: dict[str, Scalar] = {}
+        for argument in options.all("from-file"):
+            key, _, path = argument.value.rpartition("=")
+            files = self._files(call, path)
+            known = {key or name: value for name, one in files.items() if (value := self._value(one))}
+            if not files or len(known) < len(files):
+                return
+            values |= known
+        if values and not options.get("from-literal from-env-file"):
+            kind = "Secret" if options.operands[1].value == "secret" else "ConfigMap"
+            yield store_of(kind, options.operands[-1].scalar(), _literal(options.text("n namespace")), values)
+
+    def _value(self, content: Str) -> Scalar | None:
+        if copied_file(content):
+            return content.pieces[0].source.whole()
+        file = self.commands.source.file
+        if content.doubt or not file.endswith(SUFFIXES) or any(one.source.file != file for one in content.pieces):
+            return None
+        self.commands.written.append(content)
+        return content.scalar()
+
+    def _expose(self, call: Call, options: Options, operands: str, namespace: str) -> None:
+        target = re.match(r"(service|svc|deployment|statefulset)s?[ /]([\w-]+)(?!\S)", operands)
+        annotation = re.search(r"skupper\.io/address=(\S+)", operands)
+        if target and (annotation or call.program == "skupper"):
+            address = annotation[1] if annotation else options.text("address", target[2])
+            new = Exposure(target[1] in ("service", "svc"), target[2], namespace, address)
+            # Without `--overwrite`, a second annotation of the same object fails.
+            is_repeated = namespace and any(one[:3] == new[:3] for one in self.commands.exposures)
+            if not (annotation and is_repeated) or options.get("overwrite"):
+                self.commands.exposures.append(new)
+
+
+def _literal(namespace: str) -> str:
+    return namespace if re.fullmatch(r"[a-z0-9-]+", namespace) else ""

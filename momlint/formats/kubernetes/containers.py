@@ -1,0 +1,71 @@
+"""Converts a pod's container to a `Service`."""
+
+from __future__ import annotations
+
+from typing import NamedTuple
+
+from momlint.formats.compose.layering import add_image
+from momlint.formats.filesystem import ContainerFiles, Paths
+from momlint.formats.kubernetes.cluster import Cluster, Pod
+from momlint.formats.kubernetes.environment import Environment
+from momlint.formats.kubernetes.objects import tables
+from momlint.formats.kubernetes.volumes import Volumes
+from momlint.formats.kubernetes.workloads import is_sidecar
+from momlint.formats.model import Service
+from momlint.products.context import Container
+from momlint.source.values import Scalar, Table
+
+
+class Started(NamedTuple):
+    """A service, and the ConfigMap and Secret values that it or its init containers get as files or variables."""
+
+    service: Service
+    files: dict[str, Scalar]
+    variables: list[Scalar]
+
+
+def start(cluster: Cluster, pod: Pod) -> Started:
+    """Build the service of a container, without its network. May raise `Invalid`."""
+    started = _container(cluster, pod, pod.container)
+    service = started.service
+    service.container = service.container._replace(
+        command=[word.sourced() for word in pod.command] or service.container.command,
+        product=pod.product,
+        requests=pod.requests,
+    )
+    service.problems += pod.problems
+    service.unmanaged = pod.unmanaged
+    hook = pod.container.table("lifecycle").table("postStart").table("exec")
+    service.post_start = [word.sourced() for word in hook.scalars("command")]
+    before = [_container(cluster, pod, one) for one in tables(pod.spec, "initContainers") if not is_sidecar(one)]
+    service.init = [one.service for one in before]
+    for one in before:
+        started.files.update(one.files)
+        started.variables.extend(one.variables)
+    return started
+
+
+def _container(cluster: Cluster, pod: Pod, definition: Table) -> Started:
+    environment = Environment(cluster, pod, definition)
+    volumes = Volumes(cluster, pod, definition, environment.expand)
+    files = ContainerFiles(volumes.mounts, definition.string("workingDir") or "/", cluster.access)
+    hostname = {"HOSTNAME": pod.owner.name.with_value(pod.hostname)} if pod.hostname else {}
+    image = (pod.image if definition is pod.container else "") or definition.string("image")
+    container = Container(
+        service=pod.owner.name.with_value(pod.name).sourced(),
+        image=image,
+        is_replicated=pod.is_replicated,
+        entrypoint=[environment.expand(word).sourced() for word in definition.scalars("command")],
+        command=[environment.expand(word).sourced() for word in definition.scalars("args")],
+        environment={name: value.sourced() for name, value in (hostname | environment.values).items()},
+        paths=Paths(files, pod.problems),
+        opaque=[
+            one.at.with_value(one.target).sourced()
+            for one in volumes.mounts
+            if one.unknown and not files.find(one.target)
+        ],
+    )
+    service = Service(pod.name, container, files, volumes=volumes.writable)
+    if definition is pod.container and not pod.product:
+        add_image(cluster.project, service, files, pod.owner.name.with_value(image))
+    return Started(service, volumes.sources, environment.sources)

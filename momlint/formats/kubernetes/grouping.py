@@ -1,0 +1,129 @@
+"""Groups plain manifests into the sets that are applied together.
+
+The manifests of a folder belong together, and references join folders. Files or folders that define the same object
+are alternatives, so each of them gets a set of its own.
+"""
+
+from __future__ import annotations
+
+import os
+import re
+from collections import defaultdict
+from collections.abc import Iterator, Sequence
+from typing import NamedTuple
+
+from momlint.formats.kubernetes import ROUTES, STORES
+from momlint.formats.kubernetes.joins import Definitions, Joins, Path, clash
+from momlint.formats.kubernetes.manifests import Manifest
+from momlint.products.labels import VARIANT_WORDS, reserve
+
+
+class _Choice(NamedTuple):
+    """Manifests without a clash. `words` are those of their paths below the current folder."""
+
+    manifests: list[Manifest]
+    definitions: Definitions
+    words: frozenset[str]
+
+
+def groups(manifests: Sequence[Manifest]) -> dict[str, dict[str, list[Manifest]]]:
+    """Return the sets by main file and variant.
+
+    A project is read again from its own files only. Each result is therefore computed from exactly those files.
+    """
+    found: dict[str, dict[str, list[Manifest]]] = {}
+    pending, seen = [frozenset(manifests)], set()
+    for files in pending:
+        for main, sets in _partition(sorted(files, key=lambda one: one.file)).items():
+            used = frozenset(one for members in sets for one in members)
+            if used == files:
+                found.setdefault(main, _variants(sets))
+            elif used not in seen:
+                seen.add(used)
+                pending.append(used)
+    return found
+
+
+def _partition(manifests: Sequence[Manifest]) -> dict[str, list[list[Manifest]]]:
+    joins = Joins(manifests)
+    sets = defaultdict(list)
+    for component in _components(manifests, joins):
+        for choice in _choices(component, 0, joins):
+            if mains := [one for one in choice.manifests if one.relevant or one.is_broken]:
+                main = min(mains, key=lambda one: (all(each.kind in STORES for each in one.relevant), one.file))
+                sets[main.file].append(sorted(choice.manifests, key=lambda one: one.file))
+    return sets
+
+
+def _components(manifests: Sequence[Manifest], joins: Joins) -> Iterator[list[Manifest]]:
+    folders: dict[Path, list[Manifest]] = defaultdict(list)
+    for one in manifests:
+        if one.problems or any(each in joins.members or each.kind in ("Service", *ROUTES) for each in one.resources):
+            folders[joins.paths[one.file][:-1]].append(one)
+    neighbours = defaultdict(list)
+    for first, second in joins.edges:
+        neighbours[first].append(second)
+        neighbours[second].append(first)
+    while folders:
+        component: list[Manifest] = []
+        pending = [next(iter(folders))]
+        for folder in pending:
+            component += folders.pop(folder, ())
+            pending += neighbours.pop(folder, ())
+        yield sorted(component, key=lambda one: one.file)
+
+
+def _choices(manifests: list[Manifest], depth: int, joins: Joins) -> list[_Choice]:
+    """Return sets without a clash that together contain every manifest. The paths share their first `depth` parts."""
+    if len(manifests) == 1:
+        words = _words("/".join(joins.paths[manifests[0].file][depth:]))
+        return [_Choice(manifests, joins.definitions(manifests[0]), words)]
+    children = defaultdict(list)
+    for one in manifests:
+        children[joins.paths[one.file][depth]].append(one)
+    parts = [
+        choice._replace(words=choice.words | _words(name))
+        for name, members in children.items()
+        for choice in _choices(members, depth + 1, joins)
+    ]
+    return [*_combine(parts)]
+
+
+def _combine(parts: Sequence[_Choice]) -> Iterator[_Choice]:
+    """Extend each part that no set has yet. Similar names go together, such as ``a-prod`` and ``b-prod``."""
+    definers = defaultdict(set)
+    for part in parts:
+        for key, value in part.definitions.items():
+            definers[key].add(value)
+    rivals = [index for index, part in enumerate(parts) if any(len(definers[key]) > 1 for key in part.definitions)]
+    environments = VARIANT_WORDS & {word for index in rivals for word in parts[index].words}
+    used: set[int] = set()
+    for first in (*rivals, *range(len(parts))):
+        if first in used:
+            continue
+        own = parts[first].words
+        chosen: list[_Choice] = []
+        definitions: Definitions = {}
+        ranks = [(index != first, -len(own & one.words), len(one.words), index) for index, one in enumerate(parts)]
+        for *_, index in sorted(ranks):
+            part = parts[index]
+            is_foreign = own & environments and part.words & environments and not own & part.words & environments
+            if not is_foreign and not clash(definitions, part.definitions):
+                chosen.append(part)
+                definitions |= part.definitions
+                used.add(index)
+        manifests = [*dict.fromkeys(one for part in chosen for one in part.manifests)]
+        yield _Choice(manifests, definitions, own if rivals else frozenset())
+
+
+def _words(path: str) -> frozenset[str]:
+    return frozenset(re.findall(r"[^\W_]+", os.path.splitext(path)[0].lower()))
+
+
+def _variants(sets: Sequence[list[Manifest]]) -> dict[str, list[Manifest]]:
+    """Name each set after the words that distinguish its files from those of the other sets."""
+    shared = set(sets[0]).intersection(*sets)
+    words = [{word for one in members if one not in shared for word in _words(one.file)} for members in sets]
+    common = words[0].intersection(*words)
+    taken: set[str] = set()
+    return {reserve("-".join(sorted(own - common)[:3]), taken): one for own, one in zip(words, sets, strict=True)}

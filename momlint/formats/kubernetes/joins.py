@@ -1,0 +1,129 @@
+"""Finds the folders whose manifests refer to each other."""
+
+from __future__ import annotations
+
+import os
+import re
+from collections import defaultdict
+from collections.abc import Callable, Iterator, Sequence
+from functools import partial
+from pathlib import PurePath
+from typing import TypeAlias
+
+from momlint.formats.kubernetes import BUILT_IN, ROUTES, STORES, WORKLOADS
+from momlint.formats.kubernetes.manifests import Manifest
+from momlint.formats.kubernetes.mirror_sites import mirror_sites
+from momlint.formats.kubernetes.objects import Resource
+from momlint.formats.kubernetes.relevance import references
+from momlint.formats.kubernetes.workloads import POD_INDEX, POD_NAME, pod_labels, selector
+from momlint.source.values import walk
+
+Path: TypeAlias = tuple[str, ...]
+#: Maps the key of each object to a value that differs between definitions that cannot be applied together.
+Definitions: TypeAlias = dict[tuple[str, ...], object]
+
+
+def clash(one: Definitions, other: Definitions) -> bool:
+    """Return whether two sets of objects are alternatives or copies."""
+    return any(one[key] != other[key] for key in one.keys() & other.keys())
+
+
+class Joins:
+    """Follows the references of the objects that concern brokers, each to the nearest folder that resolves it.
+
+    `members` are the objects that concern brokers directly or through a reference. `edges` are pairs of folders.
+    """
+
+    def __init__(self, manifests: Sequence[Manifest]) -> None:
+        self.paths = {one.file: PurePath(os.path.abspath(one.file)).parts for one in manifests}
+        self.members = {resource for one in manifests for resource in one.relevant}
+        self.edges: list[tuple[Path, Path]] = []
+        resources = [resource for one in manifests for resource in one.resources]
+        self._sites = mirror_sites(resources)
+        self._index: dict[tuple[Path, object], list[Resource]] = defaultdict(list)
+        self._workloads: dict[Path, set[object]] = defaultdict(set)
+        for resource in resources:
+            keys = [*self._keys(resource)]
+            for folder in self._folders(resource):
+                for key in keys:
+                    self._index[folder, key].append(resource)
+                if resource in self.members and resource.kind not in STORES:
+                    self._workloads[folder].add(resource.key)
+        self._relevant = configs = frozenset(self.members)
+        for resource in sorted(resources, key=lambda one: (one.kind in ROUTES, one.kind == "Service")):
+            targets = [*self._targets(resource)]
+            if resource in configs or not (configs if resource.kind in WORKLOADS else self.members).isdisjoint(targets):
+                self.members.update(targets, [resource])
+                self.edges += [(self.paths[resource.file][:-1], self.paths[one.file][:-1]) for one in targets]
+
+    def definitions(self, manifest: Manifest) -> Definitions:
+        """Return the members in a file. Identical ConfigMaps, Secrets and Services may be repeated in other files."""
+        members = filter(self.members.__contains__, manifest.resources)
+        return {
+            (*one.key, self._sites.get(one, "")): one.digest if one.kind in (*STORES, "Service") else one.file
+            for one in members
+        }
+
+    def _keys(self, resource: Resource) -> Iterator[object]:
+        yield resource.kind if resource.kind in BUILT_IN else "", resource.name.value
+        if resource.kind in WORKLOADS:
+            yield from (("label", *label) for label in pod_labels(resource).items())
+            yield from (("uses", key) for key in references(resource))
+        if resource in self.members:
+            yield "member"
+
+    def _folders(self, resource: Resource) -> list[Path]:
+        path = self.paths[resource.file]
+        return [path[:depth] for depth in range(len(path) - 1, 0, -1)]
+
+    def _targets(self, resource: Resource) -> Iterator[Resource]:
+        for key in dict.fromkeys(references(resource)):
+            # A custom resource refers to its cluster, which may be in another namespace.
+            yield from self._nearest(resource, key, partial(_share_namespace, resource) if key[0] else _is_cluster)
+        if resource.kind != "Service":
+            return
+        wanted = selector(resource)
+        shared = {label for label in wanted.items() if label[0] not in (POD_NAME, POD_INDEX)}
+
+        def is_selected(one: Resource) -> bool:
+            return one.kind in WORKLOADS and _share_namespace(resource, one) and shared <= pod_labels(one).items()
+
+        if "externalName" in resource.spec:
+            yield from self._nearest(resource, "member", partial(_mentions, resource.name.value))
+        elif POD_NAME in wanted:
+            yield from self._nearest(resource, ("StatefulSet", wanted[POD_NAME].rpartition("-")[0]), is_selected)
+        elif shared:
+            found = self._nearest(resource, ("label", *min(shared)), is_selected)
+            # Operators label their pods with the name of the custom resource.
+            yield from found or (one for _, name in shared for one in self._nearest(resource, ("", name), _is_cluster))
+
+    def _nearest(self, source: Resource, key: object, accept: Callable[[Resource], bool]) -> list[Resource]:
+        own = self.paths[source.file]
+        for folder in self._folders(source):
+            found = [one for one in self._index.get((folder, key), ()) if one is not source and accept(one)]
+            if found:
+                beside = [one for one in found if self.paths[one.file][:-1] == own[:-1]]
+                return beside or [one for one in found if self._may_join(source, one, len(folder) + 1)]
+        return []
+
+    def _may_join(self, source: Resource, target: Resource, depth: int) -> bool:
+        """Return whether an object may use one in another folder. Their paths first differ at `depth`."""
+        here, there = self.paths[source.file][:depth], self.paths[target.file][:depth]
+        # A config that its own folder mounts belongs to another application.
+        if target in self._relevant and (there, ("uses", (target.kind, target.name.value))) in self._index:
+            return False
+        # A folder with the same workloads is another environment.
+        return self._workloads[here].isdisjoint(self._workloads[there])
+
+
+def _share_namespace(one: Resource, other: Resource) -> bool:
+    return one.may_be_in(other.namespace) or not other.has_namespace
+
+
+def _is_cluster(resource: Resource) -> bool:
+    return all(kind for kind, _ in references(resource))
+
+
+def _mentions(host: str, resource: Resource) -> bool:
+    values = resource.data.values() if resource.kind in STORES else (one for _, one in walk(resource.body))
+    return any(re.search(rf"(?<![\w.-]){re.escape(host)}(?![\w-])", one.value) for one in values)

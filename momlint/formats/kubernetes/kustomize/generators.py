@@ -1,0 +1,53 @@
+"""Evaluates ``configMapGenerator`` and ``secretGenerator`` entries."""
+
+from __future__ import annotations
+
+import posixpath
+import re
+from collections.abc import Iterator
+
+from momlint.formats.filesystem import open_source
+from momlint.formats.kubernetes.kustomize.tree import Tree, file_of
+from momlint.formats.kubernetes.objects import Resource, store_of, unknown
+from momlint.source.values import Edit, Invalid, Scalar, Table
+
+
+def generate(tree: Tree, kind: str, entry: Table, resources: list[Resource]) -> None:
+    """Add the generated object to `resources`, or merge it into an earlier one.
+
+    The name gets no hash suffix. Kustomize adds the suffix to all references too, so it changes no link.
+    """
+    name, namespace, behaviour = entry.scalar("name"), entry.string("namespace"), entry.string("behavior")
+    if name is None:
+        return
+    values: dict[str, Scalar] = {}
+    if behaviour in ("merge", "replace"):
+        same = [one for one in resources if (one.kind, one.name.value) == (kind, name.value)]
+        same = [one for one in same if namespace in ("", one.namespace)]
+        if len(same) != 1:
+            raise Invalid(name, f"its bases do not have exactly one {kind} with this name")
+        resources.remove(same[0])
+        namespace = same[0].namespace if same[0].has_namespace else ""
+        values |= same[0].data if behaviour == "merge" else {}
+    if any(path in tree.missing for path in _env_files(entry)):
+        return  # Its keys are unknown, like those of an object that is not in the repository.
+    resources.append(store_of(kind, name, namespace, values | dict(_values(tree, entry))))
+
+
+def _env_files(entry: Table) -> list[Scalar]:
+    return [*entry.scalars("envs"), *entry.scalars("env")]
+
+
+def _values(tree: Tree, entry: Table) -> Iterator[tuple[str, Scalar]]:
+    for path in _env_files(entry):
+        source = open_source(tree.targets[path], tree.access)
+        for match in re.finditer(r"(?m)^[ \t]*([\w.-]+)=?([^\r\n]*)", source.text.text):
+            yield match[1], Scalar(match[2], source, *match.span(2), match[2])
+    for literal in entry.scalars("literals"):
+        key, _, value = literal.value.partition("=")
+        is_quoted = len(value) > 1 and value[0] == value[-1] and value[0] in "\"'"
+        prefix = Edit(0, len(key) + 1 + is_quoted, 0)
+        yield key, literal._replace(value=value[1:-1] if is_quoted else value, edits=(prefix,))
+    for item in entry.scalars("files"):
+        key, file = posixpath.basename(item.value.partition("=")[0]), tree.targets.get(file_of(item))
+        yield key, open_source(file, tree.access).whole() if file else unknown(item, key)

@@ -1,0 +1,115 @@
+"""Loads a kustomization and every file that it refers to, and finds what ``kustomize`` must not be given."""
+
+from __future__ import annotations
+
+import os
+import re
+from collections.abc import Iterator
+
+from momlint.base.access import Access
+from momlint.findings import Problem
+from momlint.formats.filesystem import exists, open_source
+from momlint.formats.kubernetes import KUSTOMIZATIONS
+from momlint.source.value_parsing import parse
+from momlint.source.values import Invalid, Scalar, Table, join, walk
+
+MAX_DEPTH = 32
+GENERATORS = {"configMapGenerator": "ConfigMap", "secretGenerator": "Secret"}
+_BASES = ("resources", "bases", "components")
+_FILE_LISTS = (*_BASES, "crds", "configurations", "patchesStrategicMerge", "patches", "transformers")
+_WITH_PATH = ("patches", "patchesJson6902", "replacements", "openapi")
+#: The fields that name no file.
+_SETTINGS = (
+    "apiVersion", "kind", "metadata", "namespace", "namePrefix", "nameSuffix", "commonLabels", "labels", "images",
+    "commonAnnotations", "imageTags", "replicas", "vars", "generatorOptions", "sortOptions", "buildMetadata",
+)  # fmt: skip
+#: The built-in transformers that load no file.
+_TRANSFORMER = r"builtin/(?:Label|Annotations|Namespace|Prefix|Suffix|PrefixSuffix|ImageTag|ReplicaCount)Transformer"
+_REMOTE = r"(?i)\s*(?:https?:|\w+://|git::|[\w.-]+@[\w.-]+:|(?:github|gitlab)\.com[/:]|bitbucket\.org/)"
+_SAVE = "save the output of `kustomize build` where momlint can check it, then exclude this folder"
+
+
+class Tree:
+    """The files of a kustomization, an overlay before its bases.
+
+    `documents` holds the parsed kustomizations and transformers. `targets` maps each path in them to its file.
+    `missing` reports the paths that were not read, and `problems` reports malformed files and plugins.
+    """
+
+    def __init__(self, file: str, access: Access) -> None:
+        self.file, self.access = file, access
+        self.files = {file: access.read(file)}
+        self.documents: dict[str, list[Table]] = {}
+        self.targets: dict[Scalar, str] = {}
+        self.missing: dict[Scalar, Problem] = {}
+        self.problems: list[Problem] = []
+        self._root = access.root_for(file)
+        self._load(file, (file,))
+
+    def relative(self, file: str) -> str:
+        """Return the path of a file from the root."""
+        return os.path.relpath(file, self._root)
+
+    def _load(self, file: str, parents: tuple[str, ...]) -> None:
+        try:
+            (body,) = self.documents[file] = parse(open_source(file, self.access), unique_keys=False)[:1] or [Table()]
+            for key in body:
+                if body[key] and key not in (*_FILE_LISTS, *_WITH_PATH, *GENERATORS, *_SETTINGS):
+                    self.problems.append(body.at[key].problem(f"momlint does not run Kustomize with `{key}`", _SAVE))
+            for field, path in sorted(_paths(body), key=lambda entry: entry[0] in _BASES):
+                target = self._open(path)
+                if target is None:
+                    continue
+                if field == "transformers":
+                    self._load_transformers(path, target)
+                elif os.path.basename(target) in KUSTOMIZATIONS:
+                    if target in parents or len(parents) >= MAX_DEPTH:
+                        raise Invalid(path, f"its bases form a cycle or are more than {MAX_DEPTH} levels deep")
+                    if target not in self.documents:
+                        self._load(target, (*parents, target))
+        except Invalid as error:
+            self.problems.append(error.problem)
+
+    def _load_transformers(self, path: Scalar, file: str) -> None:
+        documents = parse(open_source(file, self.access))
+        kinds = (f"{one.string('apiVersion')}/{one.string('kind')}" for one in documents)
+        if os.path.basename(file) not in KUSTOMIZATIONS and all(re.fullmatch(_TRANSFORMER, kind) for kind in kinds):
+            self.documents[file] = documents
+        else:
+            self.problems.append(path.problem("momlint does not run this Kustomize transformer", _SAVE))
+
+    def _open(self, path: Scalar) -> str | None:
+        file = path.path()
+        help_ = "copy it into the repository"
+        if re.match(_REMOTE, path.value):
+            why = "momlint downloads nothing"
+        elif file is None or join(self.relative(path.source.folder), path.value).split("/")[0] == os.pardir:
+            why, help_ = "it is outside the root", "check a parent folder, or allow one with `--root`"
+        else:
+            names = [join(file, name) for name in KUSTOMIZATIONS] if os.path.isdir(file) else [file]
+            file = next((name for name in names if exists(self.access, name)), names[0])
+            try:
+                self.files[file] = self.access.read(file)
+            except OSError as error:
+                why = "it does not exist" if isinstance(error, FileNotFoundError) else error.strerror or str(error)
+            else:
+                self.targets[path] = file
+                return file
+        self.missing[path] = path.problem(f"this part of the kustomization was not read: {why}", help_)
+        return None
+
+
+def file_of(entry: Scalar) -> Scalar:
+    """Return the path in a generator's ``[KEY=]PATH`` entry."""
+    return entry.with_value(entry.value.split("=", 1)[-1])
+
+
+def _paths(body: Table) -> Iterator[tuple[str, Scalar]]:
+    """Yield each path with its top-level field. Like Kustomize, ignore the case of nested keys."""
+    for (field, *rest), value in walk(body):
+        key = ".".join(rest).casefold()
+        is_inline = field.startswith("patches") and "\n" in value.value and not re.match(_REMOTE, value.value)
+        if field in GENERATORS and key in ("files", "envs", "env"):
+            yield field, file_of(value) if key == "files" else value
+        elif (field in _FILE_LISTS and not key and not is_inline) or (field in _WITH_PATH and key == "path"):
+            yield field, value

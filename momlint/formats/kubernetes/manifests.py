@@ -1,0 +1,160 @@
+"""Parses a manifest into objects. Each document is parsed on its own, so a malformed one does not hide the others."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator, Mapping
+from dataclasses import dataclass, field, replace
+from itertools import pairwise
+from typing import NamedTuple
+
+from momlint.findings import Problem
+from momlint.formats.kubernetes import BUILT_IN, KNOWN_KIND, WORKLOADS, app_template
+from momlint.formats.kubernetes.objects import (
+    DEFAULT_NAMESPACE,
+    Budget,
+    Exposure,
+    Resource,
+    any_of,
+    rewritten,
+    substituted,
+    tables,
+)
+from momlint.formats.kubernetes.registry import has_operator
+from momlint.formats.kubernetes.relevance import RELEASES, has_broker_resource, is_relevant, mentions_broker
+from momlint.formats.kubernetes.workloads import pod_labels, selector
+from momlint.source.json_values import parse_json
+from momlint.source.value_parsing import MAX_VALUES, parse
+from momlint.source.values import Invalid, Scalar, Source, Table
+
+_VARIABLE = r"\$\{(\w+)\}|\$\{\{(\w+)\}\}"
+#: The fields in which ``--var`` replaces ``${NAME}``, as ``envsubst`` would. The product readers fill in configs.
+_FILLED = (
+    "name",
+    "secretName",
+    "serviceName",
+    "namespace",
+    "replicas",
+    "size",
+    "image",
+    "externalName",
+    "host",
+    "value",
+)
+
+
+class Supplied(NamedTuple):
+    """The values of a deployment command. If it `is_example`, its template `parameters` do not override defaults."""
+
+    replaced: Mapping[str, str] = {}
+    parameters: Mapping[str, str] = {}
+    is_example: bool = False
+
+
+_NOTHING = Supplied()
+
+
+@dataclass(eq=False)
+class Manifest:
+    """The objects of one file. `relevant` are those that concern brokers, and `problems` are malformed ones."""
+
+    source: Source
+    resources: list[Resource] = field(default_factory=list)
+    relevant: set[Resource] = field(default_factory=set)
+    problems: list[Problem] = field(default_factory=list)
+    #: Whether a malformed document concerns a broker.
+    is_broken: bool = False
+    #: The files whose commands deploy the manifest, the values among them that a README gives, and what they expose.
+    suppliers: list[Source] = field(default_factory=list)
+    examples: set[str] = field(default_factory=set)
+    exposures: list[Exposure] = field(default_factory=list)
+
+    @property
+    def file(self) -> str:
+        """Return the file's name."""
+        return self.source.file
+
+
+def read_manifest(source: Source, variables: Mapping[str, str], supplied: Supplied = _NOTHING) -> Manifest:
+    """Return the objects that have a reader. `variables` override the parameters of OpenShift templates."""
+    manifest = Manifest(source)
+    text = source.text.text
+    starts = [match.start() for match in re.finditer(r"---(?<![^\r\n]---)(?!\S)", text)]
+    for start, end in pairwise([0, *starts, len(text)]):
+        document = text[start:end]
+        kind = re.search(KNOWN_KIND, document)
+        if kind is None or re.search(r"(?m)^kind: CustomResourceDefinition", document):
+            continue
+        # Each document gets its share of the file's limit on alias expansion.
+        limit = min(MAX_VALUES, len(document) + MAX_VALUES // (len(starts) + 1))
+        try:
+            for body in _parse(source, start, end, limit):
+                for resource in _resources(_replaced(body, supplied.replaced), variables, supplied, Budget()):
+                    _add(manifest, resource)
+        except Invalid as error:
+            is_broker = (kind[1] in (*BUILT_IN, *RELEASES) and mentions_broker(document)) or has_broker_resource(
+                document
+            )
+            manifest.is_broken |= is_broker
+            if is_broker or kind[1] == "Service":
+                manifest.problems.append(replace(error.problem, message=f"this {kind[1]} was not read: {error}"))
+    return manifest
+
+
+def _parse(source: Source, start: int, end: int, limit: int) -> list[Table]:
+    if source.file.lower().endswith(".json"):
+        body = parse_json(source.whole())
+        return [body] if isinstance(body, Table) else []
+    return parse(source, start, end, unique_keys=False, max_values=limit)
+
+
+def _add(manifest: Manifest, resource: Resource) -> None:
+    """Add an object. Raise `Invalid` if one of the fields that join objects is malformed."""
+    if resource.kind in WORKLOADS:
+        pod_labels(resource)
+    elif resource.kind == "Service":
+        selector(resource)
+    if is_relevant(resource):
+        manifest.relevant.add(resource)
+    manifest.resources.append(resource)
+
+
+def _replaced(body: Table, values: Mapping[str, str]) -> Table:
+    if not values:
+        return body
+    pattern, budget = any_of(values), Budget()
+    return rewritten(body, lambda _, text: budget.spend(substituted(text, pattern, lambda one: values[one[0]])))
+
+
+def _resources(body: Table, variables: Mapping[str, str], supplied: Supplied, budget: Budget) -> Iterator[Resource]:
+    kind, version = body.string("kind"), body.string("apiVersion")
+    if kind.endswith("List") or kind == "Template":
+        for item in _instantiate(body, variables, supplied, budget) if kind == "Template" else tables(body, "items"):
+            yield from _resources(item, variables, supplied, budget)
+    elif kind in BUILT_IN or has_operator(kind, version):
+        if variables:
+            body = rewritten(body, lambda key, one: _filled(one, variables, budget) if key in _FILLED else one)
+        metadata = body.table("metadata")
+        name = metadata.scalar("name") or metadata.scalar("generateName")
+        if name is None:
+            raise Invalid(body.at["kind"], "it has no `metadata.name`")
+        namespace = metadata.string("namespace")
+        resource = Resource(kind, version, name, namespace or DEFAULT_NAMESPACE, body, has_namespace=bool(namespace))
+        yield from (app_template.expand(resource) if kind in RELEASES else []) or [resource]
+
+
+def _instantiate(template: Table, variables: Mapping[str, str], supplied: Supplied, budget: Budget) -> list[Table]:
+    """Return the objects of an OpenShift template. A parameter without a value stays unknown."""
+    values = {}
+    for parameter in tables(template, "parameters"):
+        name, default = parameter.string("name"), parameter.scalar("value")
+        value = default.value if default else f"${{{name}}}"
+        if not (supplied.is_example and default and default.value):
+            value = supplied.parameters.get(name, value)
+        values[name] = variables.get(name, value)
+
+    return [rewritten(one, lambda _, text: _filled(text, values, budget)) for one in tables(template, "objects")]
+
+
+def _filled(text: Scalar, values: Mapping[str, str], budget: Budget) -> Scalar:
+    return budget.spend(substituted(text, _VARIABLE, lambda one: values.get(one[1] or one[2], one[0])))

@@ -1,0 +1,170 @@
+"""Gives pods the host names and ports of the Services, Routes and Ingresses that lead to them."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Iterable, Iterator, Mapping
+from pathlib import PurePath
+
+from momlint.formats.kubernetes import ROUTES
+from momlint.formats.kubernetes.cluster import Cluster, Pod, dns_names
+from momlint.formats.kubernetes.objects import Exposure, Resource, number, tables
+from momlint.formats.kubernetes.outer_names import annotated, route_host
+from momlint.formats.kubernetes.workloads import POD_NAME, selector
+from momlint.formats.model import Service
+from momlint.products.endpoints import CLUSTER_NETWORK
+from momlint.products.naming import COMMON_WORDS, stem_of
+from momlint.products.placeholders import unknown_names
+from momlint.source.values import Table
+
+
+class Selection:
+    """Finds the pods that a Service selects."""
+
+    def __init__(self, pods: Iterable[Pod]) -> None:
+        self._labelled: dict[tuple[str, str], list[Pod]] = defaultdict(list)
+        for pod in pods:
+            for label in () if pod.main else _labels(pod):
+                self._labelled[label].append(pod)
+
+    def of(self, service: Resource) -> list[Pod]:
+        """Return one pod of each selected workload. A connection reaches one replica, and the first stands for all."""
+        wanted = set(selector(service).items())
+        fewest = min((self._labelled[label] for label in wanted), key=len, default=[])
+        pods = [pod for pod in fewest if wanted <= _labels(pod)]
+        pods = [pod for pod in pods if pod.owner.namespace == service.namespace] or [
+            pod for pod in pods if not (pod.owner.has_namespace and service.has_namespace)
+        ]
+        return [*{pod.owner: pod for pod in reversed(pods)}.values()]
+
+
+def _labels(pod: Pod) -> set[tuple[str, str]]:
+    return {*pod.labels.items(), *((POD_NAME, host.partition(".")[0]) for host in pod.hosts)}
+
+
+def connect(cluster: Cluster, services: Mapping[Pod, Service], exposures: Iterable[Exposure]) -> None:
+    """Set the networks, ports and host aliases of the services."""
+    selection = Selection(services)
+    aliases: dict[str, dict[str, str]] = defaultdict(dict)
+    for resource in cluster.of_kind("Service"):
+        with cluster.reading(resource):
+            target = resource.spec.string("externalName").lower().rstrip(".")
+            if unknown_names(target):
+                message = "the `externalName` of this Service has a placeholder"
+                cluster.project.problems.append(resource.name.problem(message, "pass its value with `--var`"))
+            elif target:
+                aliases[resource.namespace][resource.name.value] = target
+                aliases[""].update(dict.fromkeys(dns_names(resource.name.value, resource.namespace), target))
+            else:
+                for pod in selection.of(resource):
+                    _expose(resource, pod, services[pod])
+    for route in cluster.of_kind(*ROUTES):
+        with cluster.reading(route):
+            _route(cluster, route, selection, services)
+    for exposure in (*annotated(cluster), *exposures):
+        for pod in _exposed(cluster, exposure, selection, services):
+            _add(services[pod], CLUSTER_NETWORK, [exposure.address.lower()])
+    for pod, service in services.items():
+        for host in pod.routes:
+            _add_route(service, host)
+        with cluster.reading(pod.owner):
+            service.extra_hosts = aliases[""] | aliases[pod.owner.namespace] | _host_aliases(pod.spec)
+            if pod.main and pod.main in services:
+                service.shares_network = services[pod.main].name
+            else:
+                _name_pod(pod, service, cluster.project.file)
+
+
+def _host_aliases(spec: Table) -> dict[str, str]:
+    entries = tables(spec, "hostAliases")
+    return {host.value.lower(): entry.string("ip") for entry in entries for host in entry.scalars("hostnames")}
+
+
+def _name_pod(pod: Pod, service: Service, file: str) -> None:
+    namespace = pod.owner.namespace
+    own = [f"{pod.hostname}.{pod.subdomain}"] if pod.hostname and pod.subdomain else []
+    for name in (*pod.services, *pod.hosts, *own):
+        _add_name(service, name, namespace)
+    # No host has a name with a slash. These put the pod on its networks, and let MOM815 find similar addresses.
+    hints = {pod.name}
+    if COMMON_WORDS.issuperset(pod.owner.name.value.split("-")):
+        hints |= {namespace, stem_of(pod.owner.file.removesuffix(".yml")), PurePath(file).parent.name}
+    for network in (CLUSTER_NETWORK, f"{CLUSTER_NETWORK}/{namespace}"):
+        _add(service, network, [f"{hint.lower()}/" for hint in hints])
+    if pod.hostname:
+        service.extra_hosts = {pod.hostname: own[0] if own else "localhost", **service.extra_hosts}
+
+
+def _add(service: Service, network: str, names: Iterable[str]) -> None:
+    service.networks = {**service.networks, network: service.networks.get(network, frozenset()).union(names)}
+
+
+def _add_name(service: Service, name: str, namespace: str) -> set[str]:
+    """Add a name in a namespace, and return all its spellings."""
+    qualified = {*dns_names(name, namespace), f"{name}.{namespace}.svc.cluster.local.".lower()}
+    _add(service, CLUSTER_NETWORK, qualified)
+    _add(service, f"{CLUSTER_NETWORK}/{namespace}", [name.lower()])
+    return {name.lower(), *qualified}
+
+
+def _expose(resource: Resource, pod: Pod, service: Service) -> None:
+    spec = resource.spec
+    hosts = _add_name(service, resource.name.value, (resource if resource.has_namespace else pod.owner).namespace)
+    annotations = resource.body.table("metadata").table("annotations")
+    outer = {one.value for key in ("clusterIP", "loadBalancerIP", "externalIPs") for one in spec.scalars(key)} - {
+        "None"
+    }
+    for key in annotations:
+        if key.endswith(("/hostname", "/internal-hostname", "/loadBalancerIPs")):
+            outer.update(one.strip(" .").lower() for one in annotations.string(key).split(","))
+    _add(service, CLUSTER_NETWORK, outer - {""})
+    entries = [one for one in tables(spec, "ports") if one.string("protocol") in ("", "TCP")]
+    ports = {port: _target(one, pod) for one in entries if (port := number(one.string("port")))}
+    # A headless Service resolves to the pod's own address, so it neither maps nor restricts ports.
+    if spec.string("clusterIP") != "None" and entries and len(ports) == len(entries):
+        service.ports = {**service.ports, **dict.fromkeys(hosts | outer, ports)}
+    for entry in entries:
+        if (node_port := number(entry.string("nodePort"))) and (target := _target(entry, pod)):
+            service.published = {**service.published, node_port: target}
+
+
+def _target(entry: Table, pod: Pod) -> int | None:
+    """Return the container port behind a port of a Service, or None if it is unknown."""
+    target = entry.string("targetPort") or entry.string("port")
+    containers = [pod.container, *tables(pod.spec, "containers"), *tables(pod.spec, "initContainers")]
+    named = {port.string("name"): port.string("containerPort") for one in containers for port in tables(one, "ports")}
+    return number(named.get(target, target))
+
+
+def _route(cluster: Cluster, route: Resource, selection: Selection, services: Mapping[Pod, Service]) -> None:
+    for host, name in _backends(route):
+        backend = cluster.find("Service", name, route.namespace)
+        managed = (pod for pod in services if name in pod.services and route.may_be_in(pod.owner.namespace))
+        for pod in selection.of(backend) if backend else managed:
+            _add_route(services[pod], host)
+
+
+def _add_route(service: Service, host: str) -> None:
+    # The router may end TLS or choose by path, so the listener is unknown.
+    service.ports = {**service.ports, host: {80: None, 443: None, **service.ports.get(host, {})}}
+    _add(service, CLUSTER_NETWORK, [host])
+
+
+def _exposed(cluster: Cluster, exposure: Exposure, selection: Selection, pods: Iterable[Pod]) -> list[Pod]:
+    is_service, name, namespace, _ = exposure
+    near = [pod for pod in pods if not namespace or pod.owner.may_be_in(namespace)]
+    if not is_service:
+        return [*{pod.owner: pod for pod in reversed(near) if pod.owner.name.value == name}.values()]
+    selected = {pod for one in cluster.of_kind("Service") if one.name.value == name for pod in selection.of(one)}
+    return [pod for pod in near if pod in selected or name in pod.services]
+
+
+def _backends(route: Resource) -> Iterator[tuple[str, str]]:
+    """Yield each host of a Route or Ingress, with the name of a Service behind it."""
+    if route.kind == "Route":
+        host = route.spec.string("host") or route_host(route.name.value, route.namespace)
+        yield host.lower(), route.spec.table("to").string("name")
+    for rule in tables(route.spec, "rules"):
+        for path in tables(rule.table("http"), "paths") if rule.string("host") else ():
+            backend = path.table("backend")
+            yield rule.string("host").lower(), backend.table("service").string("name") or backend.string("serviceName")

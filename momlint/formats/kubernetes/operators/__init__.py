@@ -1,0 +1,1 @@
+"""The readers of custom resources. `momlint.formats.kubernetes.registry` lists them."""

@@ -1,0 +1,83 @@
+"""Finds the release name and namespace of a values file, which the file itself does not state."""
+
+from __future__ import annotations
+
+import os
+import re
+from collections.abc import Iterator
+from glob import escape
+from typing import NamedTuple
+
+from momlint.base.access import Access
+from momlint.formats.filesystem import open_source
+from momlint.products.labels import VARIANT_WORDS
+from momlint.source.values import Scalar, folder_of, join
+
+_GENERIC = frozenset(("values", "nats", "helm", "chart", "charts", "k8s", "kubernetes", "deploy", "config", ""))
+_COMMAND = re.compile(r"\bhelm +(?:install|upgrade)\b(.{1,2000})")
+_OPTION = re.compile(r" (?:-[fn]|--(?:values|namespace|set\S*|version|kube\S*|timeout|repo))[ =]+\S+| -\S+")
+
+
+class Installation(NamedTuple):
+    """A release's name and namespace. `earlier` lists the values files that its command passes first.
+
+    `commands` are all commands that install the file. `charts` are the folders that may hold a local chart.
+    """
+
+    name: str
+    namespace: str = "default"
+    is_stated: bool = False
+    earlier: tuple[str, ...] = ()
+    commands: tuple[Scalar, ...] = ()
+    charts: tuple[str, ...] = ()
+
+
+def split_environment(file: str) -> tuple[str, str]:
+    """Split ``a/values-prod.yaml`` into ``a/values.yaml`` and ``prod``. Other files have an empty environment."""
+    stem, suffix = os.path.splitext(os.path.basename(file))
+    for word in re.split("[._-]", stem):
+        if word in VARIANT_WORDS:
+            rest = re.sub(rf"[._-]{word}(?![^._-])|^{word}(?:[._-]|$)", "", stem)
+            return join(folder_of(file), (rest or "values") + suffix), word
+    return file, ""
+
+
+def installation_of(file: str, access: Access) -> Installation:
+    """Return what a nearby ``helm`` command says about a file. Without one, derive a name from the file's path."""
+    path = os.path.abspath(file).replace(os.sep, "/")
+    found = []
+    for located in _commands(file, access):
+        command = re.sub("[\"']", "", located.value)
+        files = re.findall(r" (?:-f|--values)[ =]+(\S+)", command)
+        tails = [re.sub(r"^.*\$[^/]*/|^(?:\.+/)+", "", one) for one in files]
+        index = next((index for index, tail in enumerate(tails) if path.endswith(f"/{tail}")), None)
+        name = re.match(r" *([a-z0-9-]+) +(\.\S+)?", _OPTION.sub("", command))
+        if index is not None:
+            namespace = re.search(r" (?:-n|--namespace)[ =]+([a-z0-9-]+)", command)
+            earlier = (join(folder_of(file), os.path.relpath(one, folder_of(files[index]))) for one in files[:index])
+            folders = (located.source.folder, join(located.source.folder, ".."))
+            charts = tuple(join(one, name[2]) for one in folders) if name and name[2] else ()
+            stated = name[1] if name else _name_from_path(file, access), namespace[1] if namespace else "default"
+            found.append(Installation(*stated, bool(name), tuple(earlier), (located,), charts))
+    if not found:
+        return Installation(_name_from_path(file, access))
+    found.sort(key=lambda one: not one.is_stated)
+    return found[0]._replace(commands=tuple(one.commands[0] for one in found))
+
+
+def _name_from_path(file: str, access: Access) -> str:
+    parts = os.path.splitext(os.path.relpath(split_environment(file)[0], access.root_for(file)))[0].split(os.sep)
+    names = (
+        "-".join(one for one in re.split("[^a-z0-9]", part.lower()) if one not in _GENERIC) for part in parts[::-1]
+    )
+    return next(filter(None, names), "nats")
+
+
+def _commands(file: str, access: Access) -> Iterator[Scalar]:
+    folders = [join(folder_of(file), "../" * depth + sub) for depth in range(3) for sub in ("", "scripts")]
+    for folder in filter(access.has, folders):
+        for name in access.anew().find(f"{escape(folder)}/*"):
+            if name.endswith((".sh", "Makefile", "README.md")) and access.has(name) and b"helm " in access.read(name):
+                source = open_source(join("", name), access)
+                text = re.sub(r"(?m)^[ \t]*#.*|\\\r?\n|\t", lambda match: " " * len(match[0]), source.text.text)
+                yield from (Scalar(match[1], source, *match.span(1)) for match in _COMMAND.finditer(text))

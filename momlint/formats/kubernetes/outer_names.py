@@ -1,0 +1,25 @@
+"""Finds the host names under which OpenShift routes and Skupper expose a pod."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from momlint.formats.kubernetes import WORKLOADS
+from momlint.formats.kubernetes.cluster import Cluster
+from momlint.formats.kubernetes.objects import Exposure
+from momlint.products.endpoints import ANY_DOMAIN
+
+
+def route_host(name: str, namespace: str, domain: str = "") -> str:
+    """Return the host that OpenShift generates for a route."""
+    return f"{name}-{namespace}.{domain or ANY_DOMAIN}".lower()
+
+
+def annotated(cluster: Cluster) -> Iterator[Exposure]:
+    """Yield the Services and workloads that an annotation exposes to a Skupper network."""
+    for one in cluster.of_kind("Service", *WORKLOADS):
+        with cluster.reading(one):
+            annotations = one.body.table("metadata").table("annotations")
+            if "skupper.io/proxy" in annotations:
+                address = annotations.string("skupper.io/address") or one.name.value
+                yield Exposure(one.kind == "Service", one.name.value, one.namespace, address)

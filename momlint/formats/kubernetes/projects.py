@@ -1,0 +1,76 @@
+"""Reads the projects in Kubernetes manifests and kustomizations."""
+
+from __future__ import annotations
+
+import os
+import re
+from collections.abc import Iterator, Mapping, Sequence
+from pathlib import PurePath
+
+from momlint.base.access import Access, Refused
+from momlint.formats.filesystem import exists
+from momlint.formats.kubernetes import KUSTOMIZATIONS
+from momlint.formats.kubernetes.assembly import assemble
+from momlint.formats.kubernetes.grouping import groups
+from momlint.formats.kubernetes.manifests import Manifest
+from momlint.formats.kubernetes.screening import read_candidates
+from momlint.formats.model import Project
+from momlint.source.decoding import Text
+from momlint.source.values import Scalar, Source
+
+
+def read(
+    files: Sequence[str], access: Access, variables: Mapping[str, str], *, render: bool = False, **_helm: object
+) -> list[Project]:
+    """Return a project for each overlay and for each set of plain manifests that concerns brokers."""
+    contents, projects = _contents(files, access)
+    owned: set[str] = set()
+    if kustomizations := [file for file in contents if file.rpartition("/")[2] in KUSTOMIZATIONS]:
+        from momlint.formats.kubernetes.kustomize.overlays import read_overlays
+
+        overlays, owned = read_overlays(kustomizations, access, variables, render=render)
+        projects += overlays
+    candidates = read_candidates(
+        {file: data for file, data in contents.items() if file not in owned}, access, variables
+    )
+    manifests = [one for one in candidates if not _is_template(one, access)]
+    if any(one.relevant or one.is_broken for one in manifests):
+        projects += _plain_projects(manifests, access, variables)
+    return projects
+
+
+def _plain_projects(manifests: Sequence[Manifest], access: Access, variables: Mapping[str, str]) -> Iterator[Project]:
+    from momlint.formats.kubernetes.commands.evaluation import Scripts
+    from momlint.formats.kubernetes.commands.instances import created_stores, deployed, placed_resources
+
+    scripts = Scripts(access, variables)
+    for main, variants in groups([deployed(one, scripts.near(one.file), variables) for one in manifests]).items():
+        for variant, members in variants.items():
+            texts = {source.file: source.text for one in members for source in (one.source, *one.suppliers)}
+            project = Project(main, variant, texts=texts, examples={each for one in members for each in one.examples})
+            resources = placed_resources(members)
+            resources += [*created_stores(project, resources, scripts.near(main))]
+            assemble(project, members, resources, access, variables)
+            yield project
+
+
+def _contents(files: Sequence[str], access: Access) -> tuple[dict[str, bytes], list[Project]]:
+    """Return the readable files, and a project that reports each of the others."""
+    contents, failed = {}, []
+    for file in files:
+        try:
+            contents[file] = access.read(file)
+        except OSError as error:
+            help_ = error.help if isinstance(error, Refused) else "make the file readable, or exclude it"
+            problem = Scalar("", Source(file, Text(""), "")).problem(f"this file was not read: {error.strerror}", help_)
+            failed.append(Project(file, problems=[problem], covers={file}))
+    return contents, failed
+
+
+def _is_template(manifest: Manifest, access: Access) -> bool:
+    """Return whether a file is in the templates folder of a Helm chart, or uses the objects of one."""
+    folders = PurePath(os.path.abspath(manifest.file)).parents
+    is_release = any(one.generated_from for one in manifest.resources)
+    if not is_release and re.search(r"\{\{.{0,200}?(?:\.Values|\.Release|include \")", manifest.source.text.text):
+        return True
+    return any(one.name == "templates" and exists(access, str(one.parent / "Chart.yaml")) for one in folders)

@@ -1,0 +1,119 @@
+"""Runs a renderer on a private copy of its input, with limits and without the user's environment."""
+
+from __future__ import annotations
+
+import contextlib
+import os
+import re
+import shutil
+import subprocess
+import sys
+import tempfile
+import time
+from collections.abc import Iterable, Mapping, Sequence
+from pathlib import Path
+
+from momlint.base.clock import with_timer_paused
+from momlint.base.read_cache import once_per_run
+from momlint.report.masking.text import MASK, find_secrets
+
+MAX_SECONDS = 20
+MAX_OUTPUT = 20_000_000
+#: Applies on Linux only.
+MAX_MEMORY = 1_000_000_000
+_POLL_SECONDS = 0.05
+_MAX_REASON = 240
+
+
+class RenderError(Exception):
+    """Explains why a chart or overlay was not rendered."""
+
+    def __init__(self, why: str, help_: str = "correct the error, or exclude the folder") -> None:
+        super().__init__(why)
+        self.help = help_
+
+
+def run(command: Sequence[str], files: Mapping[str, bytes]) -> bytes:
+    """Run a command in a folder that holds only `files`, and return its output. Raise `RenderError` on failure."""
+    result = with_timer_paused(lambda: _run_once(tuple(command), tuple(files.items())))
+    if isinstance(result, RenderError):
+        raise result
+    return result
+
+
+@once_per_run
+def _run_once(command: tuple[str, ...], files: tuple[tuple[str, bytes], ...]) -> bytes | RenderError:
+    name = command[0]
+    program = _installed(name)
+    if program is None:
+        return RenderError(f"`{name}` is not installed", f"install `{name}` and add it to PATH")
+    try:
+        with tempfile.TemporaryDirectory(prefix="momlint-") as temporary:
+            home = Path(temporary).resolve()
+            for path, data in files:
+                target = home / "input" / path
+                target.parent.mkdir(parents=True, exist_ok=True)
+                target.write_bytes(data)
+            if _execute([program, *command[1:]], home) == 0:
+                return (home / "output").read_bytes()
+            errors = (home / "errors").read_text("utf-8", "replace").replace(f"{home / 'input'}{os.sep}", "")
+            return RenderError(f"`{name}` failed: {_reason(errors, (data for _, data in files))}")
+    except OSError as error:
+        return RenderError(f"`{name}` could not run: {error.strerror}", f"check the installation of `{name}`")
+    except RenderError as error:
+        return error
+
+
+def _installed(name: str) -> str | None:
+    """Find a program on PATH. Relative entries are skipped, because they lead into the checked repository."""
+    names = (os.path.join(folder, name + ".exe" * (os.name == "nt")) for folder in os.get_exec_path())
+    return next(filter(shutil.which, filter(os.path.isabs, names)), None)
+
+
+def _execute(command: Sequence[str], home: Path) -> int:
+    # With these folders, the program finds no Git, plugins, repositories or cluster credentials.
+    environment = dict.fromkeys(("PATH", "HOME", "USERPROFILE", "APPDATA", "TMPDIR", "TEMP"), str(home))
+    if os.name == "nt":
+        environment["SYSTEMROOT"] = os.environ.get("SYSTEMROOT", "")
+    with (home / "output").open("wb") as output, (home / "errors").open("wb") as errors:
+        process = subprocess.Popen(
+            command, cwd=home / "input", env=environment, stdin=subprocess.DEVNULL, stdout=output, stderr=errors
+        )
+        try:
+            _limit_memory(process.pid)
+            deadline = time.monotonic() + MAX_SECONDS
+            while time.monotonic() < deadline:
+                with contextlib.suppress(subprocess.TimeoutExpired):
+                    process.wait(_POLL_SECONDS)
+                if sum(os.fstat(one.fileno()).st_size for one in (output, errors)) > MAX_OUTPUT:
+                    raise RenderError(f"the output is larger than {MAX_OUTPUT:,} bytes")
+                if process.returncode is not None:
+                    return process.returncode
+            raise RenderError(f"rendering takes longer than {MAX_SECONDS:g} s")
+        finally:
+            process.kill()
+            process.wait()
+
+
+def _limit_memory(pid: int) -> None:
+    if sys.platform == "linux":
+        import resource
+
+        inherited = resource.getrlimit(resource.RLIMIT_DATA)[0]
+        if inherited == resource.RLIM_INFINITY or inherited > MAX_MEMORY:
+            with contextlib.suppress(ProcessLookupError):  # It has already finished.
+                resource.prlimit(pid, resource.RLIMIT_DATA, (MAX_MEMORY, MAX_MEMORY))
+
+
+def _reason(errors: str, inputs: Iterable[bytes]) -> str:
+    """Shorten an error message. Remove the data structures and the secrets that it quotes."""
+    if re.search("out of memory|cannot allocate memory", errors):
+        return "it ran out of memory"
+    reason = errors.split("Error: ", 1)[-1].partition("\n\n")[0][:10_000]
+    for data in inputs:
+        text = data.decode("utf-8", "replace")
+        for secret in {text[start:end].strip("\"'") for start, end in find_secrets(text)}:
+            if secret and secret in reason:
+                reason = re.sub(rf"(?<![\w/]){re.escape(secret)}(?![\w/])", MASK, reason)
+    reason = re.split(r"\{|\[(?!no)", " ".join(reason.split()))[0]
+    return reason[:_MAX_REASON].strip() or "it gave no reason"

@@ -1,0 +1,69 @@
+"""Parses only the manifests that may concern brokers. A repository can hold thousands of others."""
+
+from __future__ import annotations
+
+import binascii
+import os
+import re
+from collections.abc import Iterator, Mapping
+
+from momlint.base.access import Access
+from momlint.formats.filesystem import open_source
+from momlint.formats.kubernetes import WORKLOADS
+from momlint.formats.kubernetes.manifests import Manifest, read_manifest
+from momlint.formats.kubernetes.relevance import references
+from momlint.formats.kubernetes.workloads import pod_labels, selector
+
+#: A broker's object contains one of these, in lower case: a product, a config file's suffix, or a link setting.
+_HINTS = (
+    b"mq", b"mosquitto", b"nats", b"artemis", b"kafka", b"mirror", b"mm2", b".conf", b".cfg", b".hocon", b"vhost",
+    b".properties", b"topic ", b"listener ", b"leafnodes", b"rabbit", b"/connectors", b"routerd", b"skupper", b"\0",
+    b"acceptorconf", b"connectorconf", b"interconnect", b"qpid",
+)  # fmt: skip
+_MANAGEMENT_API = re.compile(rb"/api/(?:parameters|policies|definitions|bindings|exchanges|queues)")
+#: The longest chain of references: from a ConfigMap to a workload, a Service and a Route.
+_STEPS = 3
+#: With more names than this, searching a file takes longer than parsing it.
+_MAX_NAMES = 500
+
+
+def may_concern_broker(data: bytes) -> bool:
+    """Return whether a file is worth parsing for its own sake."""
+    if b"Secret" in data:
+        data += b"".join(map(binascii.a2b_base64, re.findall(rb"(?:[A-Za-z0-9+/]{4}){8,}+", data)))
+    return any(map(data.lower().__contains__, _HINTS)) or _MANAGEMENT_API.search(data) is not None
+
+
+def read_candidates(contents: Mapping[str, bytes], access: Access, variables: Mapping[str, str]) -> list[Manifest]:
+    """Parse the files that mention a broker, the Services beside them, and the files that share names with them."""
+    waiting = dict(contents)
+    selected = [file for file, data in waiting.items() if may_concern_broker(data)]
+    manifests: list[Manifest] = []
+    names: set[str] = set()
+    for step in range(_STEPS + 1):
+        manifests += [read_manifest(open_source(file, access), variables) for file in selected]
+        for file in selected:
+            del waiting[file]
+        if step == _STEPS or not waiting:
+            break
+        new = {name for one in manifests for name in _shared_names(one, names)} - names
+        names |= new
+        words = [name.encode("utf-8", "replace") for name in new] + [b"externalName"] * bool(new)
+        folders = {os.path.dirname(one.file) for one in manifests if one.relevant}
+        selected = [
+            file
+            for file, data in waiting.items()
+            if len(words) > _MAX_NAMES
+            or any(map(data.__contains__, words))
+            or (not step and b"Service" in data and os.path.dirname(file) in folders)
+        ]
+    return manifests
+
+
+def _shared_names(manifest: Manifest, known: set[str]) -> Iterator[str]:
+    for resource in manifest.resources:
+        own = {resource.name.value, *(name for _, name in references(resource))}
+        if resource.kind in (*WORKLOADS, "Service"):
+            own.update((selector if resource.kind == "Service" else pod_labels)(resource).values())
+        if resource in manifest.relevant or not known.isdisjoint(own):
+            yield from filter(None, own)

@@ -1,0 +1,94 @@
+"""Converts a container's volumes to mounts."""
+
+from __future__ import annotations
+
+import posixpath
+from collections.abc import Callable, Iterator
+from urllib.parse import quote
+
+from momlint.formats.filesystem import Mount, below, container_path
+from momlint.formats.kubernetes.cluster import Cluster, Pod
+from momlint.formats.kubernetes.objects import Resource, tables
+from momlint.source.decoding import Text
+from momlint.source.generated import TextBuilder, embedded
+from momlint.source.values import Scalar, Source, Table
+
+
+class Volumes:
+    """The mounts of one container, highest precedence first.
+
+    `writable` maps the mount path of each volume that an init container can fill to ``VOLUME[/SUBPATH]``. `sources`
+    maps file names to the ConfigMap and Secret values behind them.
+    """
+
+    def __init__(self, cluster: Cluster, pod: Pod, container: Table, expand: Callable[[Scalar], Scalar]) -> None:
+        self._cluster, self._pod = cluster, pod
+        self.writable: dict[str, str] = {}
+        self.sources: dict[str, Scalar] = {}
+        volumes = {one.string("name"): one for one in tables(pod.spec, "volumes")}
+        self.mounts = [self._generated(path, content) for path, content in pod.files.items()]
+        for entry in sorted(tables(container, "volumeMounts"), key=lambda one: -len(one.string("mountPath"))):
+            if at := entry.scalar("mountPath"):
+                expression, name = entry.scalar("subPathExpr"), entry.string("name")
+                part = expand(expression).value if expression else entry.string("subPath")
+                self.mounts += self._mounts(at, name, volumes.get(name, Table()), container_path("/", part))
+
+    def _mounts(self, at: Scalar, name: str, volume: Table, part: str) -> Iterator[Mount]:
+        """Yield the files below the sub-path `part` of a volume, and then the folder that holds them."""
+        target = container_path("/", at.value)
+        stores = [
+            (kind, source.table(key))
+            for source in (volume, *reversed(tables(volume.table("projected"), "sources")))
+            for kind, key in (("ConfigMap", "configMap"), ("Secret", "secret"))
+            if key in source
+        ]
+        why, is_empty = "", True
+        if not stores:
+            self.writable[target] = (name + part).rstrip("/")
+            why = f"the content of the volume `{name}` is not in the repository"
+        for kind, reference in stores:
+            store_name = reference.string("secretName") or reference.string("name")
+            store = self._cluster.find(kind, store_name, self._pod.owner.namespace)
+            missing = f"the {kind} `{store_name}` is not in the repository"
+            items = [(one.string("key"), one.string("path")) for one in tables(reference, "items")]
+            if store is None and not items:
+                why = missing
+            for key, path in items or [(key, key) for key in (store.data if store else ())]:
+                if (rest := below(container_path("/", path), part)) is None:
+                    continue
+                file, is_empty = container_path(target, rest), False
+                if store and key in store.data:
+                    yield self._file(file, at, store, key, store.data[key])
+                elif not store or reference.string("optional") != "true":
+                    yield Mount(file, at, unknown=f"the {kind} `{store_name}` has no key `{key}`" if store else missing)
+        if is_empty and part != "/":
+            why = why or f"the volume `{name}` has no `{part[1:]}`"
+        yield Mount(target, at, unknown=why)
+
+    def _file(self, target: str, at: Scalar, owner: Resource, key: str, content: Scalar) -> Mount:
+        origins = self._cluster.project.origins
+        source = content.source
+        if content.value == f"${{{content.unset}}}" or content.value.startswith("ENC["):
+            return Mount(target, at, unknown=f"the value of `{key}` is encrypted or filled in later")
+        if content.value == source.text.text and source.file not in origins:
+            self.sources[source.file] = content
+            return Mount(target, at, source.file)  # Kustomize generates the value from this file.
+        name = self._name(owner, key)
+        self.sources[name] = content
+        if name not in origins:
+            origins[name] = embedded(name, content)[1]
+        return Mount(target, at, name, content)
+
+    def _generated(self, path: str, content: Scalar | TextBuilder) -> Mount:
+        owner, key = self._pod.owner, self._pod.name + path
+        if isinstance(content, Scalar):
+            return self._file(path, content, owner, key, content)
+        name = self._name(owner, key)
+        file, self._cluster.project.origins[name] = content.build(name)
+        text = file.data.decode()
+        return Mount(path, owner.name, name, Source(name, Text(text), ".").whole())
+
+    def _name(self, owner: Resource, key: str) -> str:
+        """Return a name for an embedded text that no other project uses."""
+        path = container_path("/", "/".join((*owner.key, key)))
+        return posixpath.normpath(f"{self._cluster.project.file}#{quote(path[1:], errors='replace')}")

@@ -1,0 +1,97 @@
+"""Expands workloads to their replicas and containers."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator
+
+from momlint.findings import Problem
+from momlint.formats.kubernetes.cluster import Pod
+from momlint.formats.kubernetes.objects import Resource, labels, number, tables
+from momlint.formats.kubernetes.relevance import PRODUCT
+from momlint.source.values import Table, walk
+
+MAX_REPLICAS = 32
+POD_NAME = "statefulset.kubernetes.io/pod-name"
+POD_INDEX = "apps.kubernetes.io/pod-index"
+#: The replicas of these images form one cluster, which acts as one broker.
+_CLUSTERED = r"rabbit|emqx|vernemq|kafka|mirror-?maker|mm2"
+
+
+def pod_labels(workload: Resource) -> dict[str, str]:
+    """Return the labels that all pods of a workload have."""
+    return {**labels(_template(workload).table("metadata").table("labels")), **workload.common_labels}
+
+
+def selector(service: Resource) -> dict[str, str]:
+    """Return the labels by which a Service selects pods."""
+    return {**labels(service.spec.table("selector")), **service.common_labels}
+
+
+def is_stopped(workload: Resource) -> bool:
+    """Return whether a workload is scaled to zero."""
+    return any(path == ("spec", "replicas") and one.value == "0" for path, one in walk(workload.body))
+
+
+def is_sidecar(init_container: Table) -> bool:
+    """Return whether an init container keeps running beside the other containers."""
+    return init_container.string("restartPolicy") == "Always"
+
+
+def pods_of(workload: Resource) -> Iterator[Pod]:
+    """Yield each container of each replica. Replicas that act as one broker are yielded once."""
+    template = _template(workload)
+    spec = template.table("spec")
+    containers = [*tables(spec, "containers"), *filter(is_sidecar, tables(spec, "initContainers"))]
+    containers.sort(key=lambda one: not re.search(PRODUCT, _image(workload, one)))
+    image = _image(workload, containers[0]) if containers else ""
+    is_stateful = workload.kind == "StatefulSet"
+    are_separate = not re.search(_CLUSTERED, image) and (is_stateful or bool(re.search(PRODUCT, image)))
+    ordinals, problems = _ordinals(workload)
+    name = workload.name.value
+    subdomain = workload.spec.string("serviceName") if is_stateful else spec.string("subdomain")
+    for ordinal in ordinals if are_separate else ordinals[:1]:
+        own = f"{name}-{ordinal}" if are_separate and len(ordinals) > 1 else name
+        main = None
+        for container in containers:
+            pod = Pod(workload, f"{own}-{container.string('name')}" if main else own, container=container, spec=spec)
+            pod.image, pod.main, pod.subdomain = _image(workload, container), main, subdomain
+            pod.labels = pod_labels(workload)
+            pod.is_replicated = not are_separate and len(ordinals) > 1
+            pod.annotations = labels(template.table("metadata").table("annotations"))
+            pod.problems = [*problems] if are_separate else []
+            pod.hostname = f"{name}-{ordinal}" if is_stateful else spec.string("hostname")
+            if is_stateful:
+                pod.labels |= {POD_NAME: pod.hostname, POD_INDEX: str(ordinal)}
+                pod.hosts = [] if are_separate else [f"{name}-{other}.{subdomain}" for other in ordinals]
+            main = main or pod
+            yield pod
+
+
+def _template(workload: Resource) -> Table:
+    if workload.kind == "Pod":
+        return workload.body
+    spec = workload.spec.table("jobTemplate").table("spec") if workload.kind == "CronJob" else workload.spec
+    return spec.table("template")
+
+
+def _image(workload: Resource, container: Table) -> str:
+    """Return a container's image. In OpenShift, a trigger may supply it."""
+    for trigger in tables(workload.spec, "triggers"):
+        change = trigger.table("imageChangeParams")
+        if container.string("name") in (one.value for one in change.scalars("containerNames")):
+            return change.table("from").string("name")
+    return container.string("image")
+
+
+def _ordinals(workload: Resource) -> tuple[range, list[Problem]]:
+    first = number(workload.spec.table("ordinals").string("start")) or 0
+    replicas = workload.spec.scalar("replicas")
+    count = number(replicas.value) if replicas else 1
+    problems = []
+    if replicas and count is None:
+        problems.append(replicas.problem("the number of replicas is unknown, so one is checked", "set it with `--var`"))
+    elif replicas and count and count > MAX_REPLICAS:
+        message = f"only the first {MAX_REPLICAS} replicas are checked"
+        problems.append(replicas.problem(message, "describe the replicas in a momlint topology file"))
+    return range(first, first + (1 if count is None else min(count, MAX_REPLICAS))), problems

@@ -1,0 +1,116 @@
+"""What a packaging format, such as Docker Compose, reports about the services that it starts."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, field
+from typing import NamedTuple
+
+from momlint.findings import Problem
+from momlint.products.context import Container, Request
+from momlint.source.decoding import Text
+from momlint.source.files import Files
+from momlint.source.origin import Origin, Sourced
+from momlint.source.values import Scalar
+
+
+class BuildStep(NamedTuple):
+    """A ``RUN`` instruction that sees the image's first `copies` mounts. `problems` apply if it is not evaluated."""
+
+    command: Sequence[Sourced]
+    environment: Mapping[str, Sourced]
+    working_dir: str
+    copies: int
+    problems: Sequence[Problem]
+
+
+@dataclass(slots=True)
+class Service:
+    """One service, whether or not it is a broker.
+
+    `networks` maps the real name of each network to the lower-case host names and IP addresses that reach the service
+    on it. `published` maps host ports to container ports. `shares_network` is ``host``, the name of the service whose
+    network stack this one uses, or None. `extra_hosts` maps host names to an address or to another service's name.
+    `problems` matter only if the service is a broker. An `unmanaged` service is started outside the repository.
+    """
+
+    name: str
+    container: Container
+    files: Files
+    networks: Mapping[str, frozenset[str]] = field(default_factory=dict)
+    published: Mapping[int, int] = field(default_factory=dict)
+    shares_network: str | None = None
+    extra_hosts: Mapping[str, str] = field(default_factory=dict)
+    problems: list[Problem] = field(default_factory=list)
+    unmanaged: bool = False
+    #: The host names that forward only some ports, each to a container port or to an unknown one (None).
+    ports: Mapping[str, Mapping[int, int | None]] = field(default_factory=dict)
+    #: The init containers, in order. They are not among the project's services.
+    init: Sequence[Service] = ()
+    #: Maps the mount path of each writable volume to ``VOLUME`` or ``VOLUME/SUBPATH``.
+    volumes: Mapping[str, str] = field(default_factory=dict)
+    #: The command that runs in the container after it has started.
+    post_start: Sequence[Sourced] = ()
+    #: False if an unread environment file may set further variables.
+    environment_known: bool = True
+    #: The commands that write config files while the image is built.
+    build: Sequence[BuildStep] = ()
+    #: The first labels of the host names whose domain is unknown.
+    first_labels: frozenset[str] = frozenset()
+
+
+@dataclass(slots=True)
+class Setup:
+    """API calls to one running broker, which may belong to another project or run outside the repository.
+
+    `product` is the broker's kind. `container` is the name after ``docker exec`` or ``kubectl exec``. Otherwise `host`
+    and `port` are the address of the API, as seen from the service `caller`, or from the user's machine if that is
+    empty. Without a container or host, the calls go to the local broker. A broker that the repository does not start is
+    named `name`, or after its address, and also answers to `aliases`. `problems` are the calls that were not evaluated.
+    A `container` that ends with ``*`` is the result of a search, so it must match a service of the repository.
+    """
+
+    product: str
+    at: Scalar
+    requests: list[Request] = field(default_factory=list)
+    container: str = ""
+    host: str = ""
+    port: int | None = None
+    caller: str = ""
+    name: str = ""
+    aliases: frozenset[str] = frozenset()
+    problems: list[Problem] = field(default_factory=list)
+    #: The project that ``docker compose exec`` selects: its name, and its file or folder relative to the root.
+    compose_name: str = ""
+    compose_path: str = ""
+
+
+@dataclass(slots=True)
+class Project:
+    """A set of services that start together.
+
+    `file` is the main file. Projects with the same `file` are alternatives, which differ in `variant`: the name of an
+    override file or a profile, or empty for the default. `texts` holds the packaging files that were read, including
+    ``.env`` files and Dockerfiles. `origins` maps the `File.name` of each embedded text to its real location.
+    `variables` are the project's own values, such as those in ``.env``.
+
+    `covers` lists the files that the project fully accounts for: it has read them or reported their gaps. They are not
+    read again as loose files or as projects of another format, and are not reported as unread.
+    """
+
+    file: str
+    variant: str = ""
+    services: list[Service] = field(default_factory=list)
+    texts: dict[str, Text] = field(default_factory=dict)
+    origins: dict[str, Origin] = field(default_factory=dict)
+    variables: Mapping[str, str] = field(default_factory=dict)
+    problems: list[Problem] = field(default_factory=list)
+    setups: list[Setup] = field(default_factory=list)
+    covers: set[str] = field(default_factory=set)
+    #: The inventory or values file that the reader found for this environment. Excluding it excludes the project.
+    environment_file: str = ""
+    #: The values that come from a README.
+    examples: set[str] = field(default_factory=set)
+    #: The name of a Compose project, and the files that ``docker compose -f`` starts it with.
+    compose_name: str = ""
+    compose_files: Sequence[str] = ()

@@ -1,0 +1,71 @@
+"""Decides which calls under undecidable conditions count as made."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Collection, Iterator, Sequence
+from dataclasses import replace
+
+from momlint.findings import Problem
+from momlint.formats.model import Setup
+from momlint.formats.scripts.shell.parameters import ARGUMENT
+from momlint.formats.scripts.shell.programs import QUERY
+from momlint.formats.scripts.shell.state import Call, Guard
+from momlint.source.values import Table
+
+
+def selects_subcommand(guard: Guard) -> bool:
+    """Return whether a condition depends only on the script's arguments."""
+    names = re.findall(r"\$\{(\w+)\}", guard.evidence)
+    is_test = all(line.startswith("test ") for line in guard.evidence.splitlines())
+    return bool(names) and is_test and all(re.fullmatch(rf"{ARGUMENT}\d", name) for name in names)
+
+
+def shared_subcommand(calls: Sequence[Call]) -> set[Guard]:
+    """Return the subcommand that all calls are under. A script with only one such subcommand is run with it."""
+    shared = set.intersection(*(set(call.guards) for call in calls)) if calls else set()
+    return set(filter(selects_subcommand, shared))
+
+
+def open_guards(call: Call, assumed: Collection[Guard] = (), name: str = "") -> list[Guard]:
+    """Return the conditions that may prevent a call.
+
+    A condition that asks the broker whether the object `name` exists does not count, because it exists afterwards.
+    """
+    mention = rf"(?<![\w-]){re.escape(name)}(?![\w-])"
+    return [
+        guard
+        for guard in call.guards
+        if not guard.settled and guard not in assumed
+        if not (name and QUERY.search(guard.evidence) and re.search(mention, guard.evidence))
+    ]
+
+
+def undecided(call: Call, guard: Guard) -> Problem:
+    """Return the problem that a call may or may not be made."""
+    variable = re.search(r"\$\{(?!COMMAND_OUTPUT|PROCESS)(\w+)\}", guard.evidence)
+    help_ = f"pass `--var {variable[1]}=VALUE`" if variable else "check the configuration that the script produces"
+    return call.words[0].scalar().problem("this command depends on a condition that momlint cannot decide", help_)
+
+
+def for_one_machine(setups: Sequence[Setup]) -> Iterator[Setup]:
+    """Yield the set-ups of a command list, but report the local ones if they set a federation policy twice.
+
+    Such a list usually has one section for each machine. Applying it to one broker would hide all but the last.
+    """
+    local = [one for one in setups if not one.host and not one.container]
+    seen: set[tuple[str, ...]] = set()
+    for request in (request for setup in local for request in setup.requests):
+        path = tuple(part.value for part in request.path)
+        definition = request.body.get("definition") if isinstance(request.body, Table) else None
+        if not isinstance(definition, Table) or not any(key.startswith("federation-upstream") for key in definition):
+            seen.discard(path)
+        elif path in seen:
+            message = "this policy is set twice, so the commands in this file may be for different brokers"
+            help_ = "use one script for each broker, or add a `#!/bin/sh` line if all commands are for one broker"
+            yield replace(local[0], requests=[], problems=[request.at.problem(message, help_)])
+            yield from (one for one in setups if one.host or one.container)
+            return
+        else:
+            seen.add(path)
+    yield from setups

@@ -1,0 +1,110 @@
+"""Translates ``curl`` and ``wget`` calls to the RabbitMQ management API and the Kafka Connect API."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Callable, Iterator
+from dataclasses import replace
+from typing import NamedTuple
+from urllib.parse import unquote
+
+from momlint.formats.model import Setup
+from momlint.formats.scripts.shell.arithmetic import integer
+from momlint.formats.scripts.shell.options import Options
+from momlint.formats.scripts.shell.state import Call
+from momlint.formats.scripts.shell.strings import MARKER, Str
+from momlint.formats.strings import unknown_value
+from momlint.products.context import Request
+from momlint.products.kafka import MIRRORMAKER
+from momlint.source.json_values import parse_json
+from momlint.source.values import Invalid, Value
+
+_DATA = "d data data-binary data-ascii json"
+_CURL_OPTIONS = (
+    f"{_DATA} data-raw data-urlencode X request H header u user o output w write-out T upload-file F form url m "
+    "max-time connect-timeout retry retry-delay retry-max-time cacert capath E cert key A user-agent b cookie c D e K "
+    "config x proxy noproxy resolve netrc-file"
+)
+_WGET_OPTIONS = "method body-data body-file post-data post-file header user password http-user http-password O T t"
+_URL = re.compile(r"(?:[^/]*://)?(?:[^/]*@)?(?P<host>\[[^\]]*\]|[^/:]*)(?::(?P<port>[^/]*))?(?P<path>[^?#]*)")
+_OBJECTS = "(?:operator-)?policies|bindings|exchanges|queues|vhosts|(?:topic-)?permissions|(?:global-)?parameters"
+_RABBITMQ = re.compile(rf"(?:/api|^)/((?:{_OBJECTS})/.+|(?:definitions|cluster-name)(?:/.*)?)$")
+_CONNECT = re.compile(r"(?<!/api/v5)/(connectors(?:/[^/]+(?:/(?:config|pause|stop|resume))?)?)$")
+#: Calls that move messages or restart a link, and leave the definitions unchanged.
+_ACTION = re.compile(r"(?:exchanges|queues)/[^/]+/[^/]*/(?:publish|get|contents|actions)$")
+
+
+class _HttpRequest(NamedTuple):
+    """An HTTP request. A `body` with a doubt is unknown."""
+
+    method: str
+    urls: list[Str]
+    body: Str | None
+
+
+def translate(call: Call, read: Callable[[str], Str]) -> Iterator[Setup]:
+    """Yield a set-up for each URL of the call that changes a broker. `read` returns the content of a file."""
+    method, urls, body = (_curl if call.program == "curl" else _wget)(call, read)
+    for url in urls if method not in ("GET", "HEAD") else ():
+        if setup := _setup(call, method, url, body):
+            yield setup
+
+
+def host_name(text: str) -> str:
+    """Normalise a host name, but keep the spelling of an unknown variable."""
+    return text if "${" in text else text.strip("[]").lower()
+
+
+def _curl(call: Call, read: Callable[[str], Str]) -> _HttpRequest:
+    options = Options(call.words[1:], _CURL_OPTIONS)
+    parts = [read(one.value[1:]) if one.value.startswith("@") else one for one in options.all(_DATA)]
+    parts += options.all("data-raw") + [read(one.value) for one in options.all("T upload-file")]
+    parts += [read(one.value[6:].partition(";")[0]) for one in options.all("F form") if one.value.startswith("file=@")]
+    default = "PUT" if options.get("T upload-file") else "POST" if parts and not options.get("G get") else "GET"
+    body = parts[0].join(parts, "&") if parts else None
+    return _HttpRequest(options.text("X request", default).upper(), options.operands + options.all("url"), body)
+
+
+def _wget(call: Call, read: Callable[[str], Str]) -> _HttpRequest:
+    options = Options(call.words[1:], _WGET_OPTIONS)
+    body = read(file.value) if (file := options.get("body-file post-file")) else options.get("body-data post-data")
+    return _HttpRequest(options.text("method", "POST" if body else "GET").upper(), options.operands, body)
+
+
+def _setup(call: Call, method: str, url: Str, body: Str | None) -> Setup | None:
+    address = _URL.match(url.text)
+    if address is None:
+        return None
+    path, at = address["path"].rstrip("/"), call.words[0].scalar()
+    # Other products have similar paths, so the script must also show which product it means.
+    context = f"{call.line} {body.value if body else ''} {at.source.file} {at.source.text.text}".lower()
+    setup = Setup("rabbitmq", at, host=host_name(address["host"]), port=integer(address["port"]))
+    match = _RABBITMQ.search(path)
+    if match and (match[0].startswith("/api") or MARKER.match(url.value)):
+        if _ACTION.match(match[1]) or not re.search(r"rabbit|rmq|amqp|567\d|%2f|vhost|federation|shovel", context):
+            return None
+    elif (match := _CONNECT.search(path)) and (body is None or re.search("mirror|mm2|replicator", context)):
+        setup.product = MIRRORMAKER.kind
+    elif (name := at.with_value(path).unset) and re.search(r":1567\d/(?:api/?)?\$", url.text):
+        setup.problems.append(unknown_value(url.scalar(), "the path of this API call", name))
+        return setup
+    else:
+        return None
+    segments = url.cut(*address.span("path")).cut(*match.span(1)).find_all("[^/]+")
+    try:
+        if method not in ("PUT", "POST", "DELETE", "PATCH"):
+            raise Invalid(at, "its HTTP method is unknown")
+        parts = tuple(one.scalar().with_value(unquote(one.text)) for one in segments)
+        setup.requests.append(Request(method, parts, _body(body), at))
+    except Invalid as error:
+        if re.match("vhosts|(?:topic-)?permissions", match[1]):
+            return None
+        help_ = "send valid JSON, inline or from a file in the repository"
+        setup.problems.append(replace(error.problem, message=f"this API call was not evaluated: {error}", help=help_))
+    return setup
+
+
+def _body(body: Str | None) -> Value:
+    if body and body.doubt:
+        raise Invalid(body.doubt.scalar(), "its body is unknown")
+    return parse_json(body.scalar()) if body and body.value.strip() else None

@@ -1,0 +1,201 @@
+"""Finds the brokers that a script starts on the user's machine, directly or with ``docker run``."""
+
+from __future__ import annotations
+
+import os
+import posixpath
+import re
+from collections.abc import Iterator
+from itertools import pairwise
+from typing import NamedTuple
+
+from momlint.findings import Problem
+from momlint.formats.compose.layering import add_image
+from momlint.formats.filesystem import ContainerFiles, Mount, Paths, below, host_mount
+from momlint.formats.model import Project, Service
+from momlint.formats.scripts.overlay import moved, overlay
+from momlint.formats.scripts.shell.disk import Disk
+from momlint.formats.scripts.shell.options import Options
+from momlint.formats.scripts.shell.parameters import ARGUMENT
+from momlint.formats.scripts.shell.state import Call
+from momlint.formats.scripts.shell.strings import Str
+from momlint.formats.scripts.shell.wrappers import docker_command
+from momlint.products.commands import starts_broker
+from momlint.products.context import Container
+from momlint.products.labels import reserve
+from momlint.products.naming import stem_of
+from momlint.products.registry import PRODUCTS, may_be_native
+from momlint.source.origin import Sourced
+
+#: The stock image that has the same defaults as each program.
+_IMAGES = {
+    **dict.fromkeys(("nats-server", "gnatsd", "nats-streaming-server"), "nats"),
+    **dict.fromkeys(("connect-mirror-maker", "connect-mirror-maker.sh"), "apache/kafka"),
+    **{f"kafka-{name}{suffix}": "apache/kafka" for name in ("mirror-maker", "run-class") for suffix in ("", ".sh")},
+    "mosquitto": "eclipse-mosquitto",
+}
+_SWITCHES = "d detach i interactive t tty rm P publish-all privileged init read-only q quiet replace no-healthcheck"
+_SWITCHES += " with-registry-auth no-resolve-image"
+_LINK_FLAG = re.compile(r" --?(?:routes|clusters?|consumer\.config)\b")
+_MIRROR_MAKER = re.compile(r"(?:connect|kafka)-mirror-maker(?:\.sh)? ")
+
+
+class Launch(NamedTuple):
+    """A broker that a call starts. `written` are the generated files that it sees.
+
+    It is `needed` if the call says more about the broker's links than its config file does alone.
+    """
+
+    call: Call
+    service: Service
+    written: list[Str]
+    needed: bool
+
+
+def launches(project: Project, calls: list[Call], disk: Disk) -> Iterator[Launch]:
+    """Yield the brokers that calls start. A restart with the same name or command replaces the earlier start."""
+    latest: dict[object, Call] = {}
+    for call in calls:
+        command, rest = docker_command(call.words)
+        if command in ("run", "create"):
+            latest[call.state.target, Options(rest, switches=_SWITCHES, mixed=False).text("name", call.line)] = call
+        elif call.program in _IMAGES and starts_broker([word.value for word in call.words]):
+            environment = tuple((name, one.value) for name, one in call.state.environment().items())
+            latest[call.state.target, call.line, call.state.folder, environment] = call
+    names: set[str] = set()
+    for call in latest.values():
+        if launch := (_process if call.program in _IMAGES else _container)(project, call, disk, names):
+            yield launch
+
+
+def _sourced(word: Str) -> Sourced:
+    return word.scalar().sourced()
+
+
+def _process(project: Project, call: Call, disk: Disk, names: set[str]) -> Launch | None:
+    words = [part for word in call.words for part in word.find_all(r"(?s)^-[\w-]+(?==)|(?<==).+|^.*")]
+    if words[-1].text == f"${{{ARGUMENT}1}}" and not words[-2].value.startswith("-"):
+        words.pop()  # A final "$@" is empty by default.
+    flags = {flag.value.lstrip("-"): value for flag, value in pairwise(words) if flag.value.startswith("-")}
+    config = flags.get("c") or flags.get("config") or flags.get("config-file")
+    if "connect-mirror" in call.program:
+        config = next((word for word in words[1:] if not word.value.startswith("-")), None)
+    content = call.state.read(config.value, disk) if config else None
+    if (config and (content is None or not content.value)) or call.state.target.container:
+        return None
+    path = call.state.path(config.value) if config else ""
+    path = path if path in call.state.files or not path else disk.locate(path)
+    host, port = call.state.target.host, flags.get("p") or flags.get("port")
+    given = flags.get("n") or flags.get("name") or flags.get("server_name")
+    default = stem_of(path) if path else f"{_IMAGES[call.program]}-{port.text}" if port and port.known else ""
+    name = reserve(given.text if given and given.known else host or default or stem_of(project.file), names)
+    command = [_sourced(word.with_value(path) if word is config else word) for word in words]
+    environment = {key: _sourced(value) for key, value in call.state.environment().items()}
+    container = Container(_sourced(words[0].with_value(name)), _IMAGES[call.program], (), command, environment, (), ())
+    service = Service(name, container, disk.files, shares_network=None if host else "host")
+    service.networks = {"": frozenset([host.lower()])} if host else {}
+    # Other files in the script's folder belong to other brokers, unless this config includes them.
+    includes = call.program.startswith("kafka-") or (content is not None and "include" in content.value)
+    written = {key: one for key, one in call.state.files.items() if key == path or includes}
+    overlay(project, service, disk.files, written, call.state.folder)
+    uses_variables = content is not None and not environment.keys().isdisjoint(re.findall(r"\$(\w+)", content.value))
+    is_changed = bool(path and (port or written or uses_variables or not may_be_native(path)))
+    return Launch(call, service, [*filter(None, written.values())], is_changed or bool(_LINK_FLAG.search(call.line)))
+
+
+def _container(project: Project, call: Call, disk: Disk, names: set[str]) -> Launch | None:
+    options = Options(docker_command(call.words)[1], switches=_SWITCHES, mixed=False)
+    mirrors = _MIRROR_MAKER.search(call.line)
+    if not options.operands or not (
+        mirrors or re.search("|".join(PRODUCTS) + "|mirror-maker", options.operands[0].text)
+    ):
+        return None
+    image, *command = options.operands
+    if (
+        command
+        and not command[0].value.startswith("-")
+        and not re.search("sh$|server$|maker$|mosquitto$", command[0].value)
+    ):
+        return None
+    label = options.get("name") or options.get("h hostname") or image.with_value(stem_of(project.file))
+    name = reserve(call.state.target.host or (label.text if label.known else stem_of(project.file)), names)
+    mounts = []
+    written: dict[str, Str | None] = {}
+    for source, target in _volumes(options):
+        mounts.append(_mount(call, disk, source, target))
+        written |= moved(call.state.files, call.state.path(source.value), target)
+    files = ContainerFiles(
+        sorted(mounts, key=lambda one: -len(one.target)), options.text("w workdir", "/"), disk.files.access
+    )
+    problems = [*_swarm_gaps(options, name)]
+    container = Container(
+        service=_sourced(label.with_value(name)),
+        image=image.text,
+        entrypoint=[_sourced(word) for word in options.all("entrypoint") if word.value],
+        command=[_sourced(word) for word in command],
+        environment=dict(_environment(call, options, disk)),
+        paths=Paths(files, problems),
+        opaque=[one.at.with_value(one.target).sourced() for one in mounts if one.unknown],
+    )
+    service = Service(name, container, files, problems=problems)
+    _connect(service, options, os.path.dirname(project.file), call.state.target.host)
+    files = add_image(project, service, files, image.scalar())
+    overlay(project, service, files, written, files.working_dir)
+    has_config = any(map(may_be_native, service.container.paths))
+    is_linked = options.get("network net link") or _LINK_FLAG.search(call.line) or "BRIDGE" in call.line
+    return Launch(call, service, [*filter(None, written.values())], bool(has_config or is_linked or mirrors))
+
+
+def _swarm_gaps(options: Options, name: str) -> Iterator[Problem]:
+    """Report the options of ``docker service create`` that are not modelled."""
+    for flag, value in options.given:
+        if flag == "config" or (flag == "replicas" and value.value != "1") or (flag, value.value) == ("mode", "global"):
+            message = f"momlint does not read `--{flag}` of the Swarm service `{name}`"
+            yield value.scalar().problem(message, "describe the service in a Compose file")
+
+
+def _volumes(options: Options) -> Iterator[tuple[Str, str]]:
+    for volume in options.all("v volume"):
+        if len(parts := volume.find_all("[^:]+")) > 1:
+            yield parts[0], posixpath.normpath(parts[1].text)
+    for mount in options.all("mount"):
+        source = re.search(r"\b(?:source|src)=([^,]+)", mount.value)
+        if source and (target := re.search(r"\b(?:target|dst|destination)=([^,]+)", mount.text)):
+            yield mount.cut(*source.span(1)), posixpath.normpath(target[1])
+
+
+def _mount(call: Call, disk: Disk, source: Str, target: str) -> Mount:
+    root, at = disk.files.mounts[0], source.scalar()
+    inside = below(disk.locate(call.state.path(source.value)), root.target)
+    if inside is None or not source.known or not source.value.startswith((".", "/")):
+        return Mount(target, at, unknown="its source is not in the repository")
+    return host_mount(target, at.with_value(inside or "."), disk.files.access, root.name)
+
+
+def _environment(call: Call, options: Options, disk: Disk) -> Iterator[tuple[str, Sourced]]:
+    entries = [one.join([one.with_value("HOSTNAME="), one]) for one in options.all("h hostname")]
+    for file in options.all("env-file"):
+        content = call.state.read(file.value, disk)
+        entries += content.find_all(r"(?m)^\w[^\r\n]*") if content else [file.with_value("*=")]
+    for entry in entries + options.all("e env"):
+        name, equals, _ = entry.value.partition("=")
+        yield (
+            name,
+            _sourced(entry.cut(len(name) + 1) if equals else call.state.environment().get(name, entry.unknown(name))),
+        )
+
+
+def _connect(service: Service, options: Options, folder: str, host: str) -> None:
+    networks = [one.text for one in options.all("network net")] or [f"{folder}/bridge"]
+    hosts = frozenset(one.text.lower() for one in options.all("name h hostname network-alias net-alias ip"))
+    if host:
+        service.networks = {"": frozenset([host.lower()])}
+    elif "host" in networks:
+        service.shares_network = "host"
+    else:
+        service.networks = dict.fromkeys(networks, hosts)
+        ports = (re.search(r"(?:^|:)([0-9]{1,5}):([0-9]{1,5})(?:/tcp)?$", one.text) for one in options.all("p publish"))
+        service.published = {int(match[1]): int(match[2]) for match in ports if match}
+    links = (one.text.lower().partition(":") for one in options.all("link"))
+    added = (one.text.lower().replace("=", ":").partition(":") for one in options.all("add-host"))
+    service.extra_hosts = {alias: name for name, _, alias in links if alias} | {name: to for name, _, to in added}

@@ -1,0 +1,62 @@
+"""Reports the calls and written files of an evaluated script that could define links and that nothing reads."""
+
+from __future__ import annotations
+
+import posixpath
+import re
+from collections.abc import Collection, Iterable, Iterator
+from dataclasses import replace
+
+from momlint.findings import Problem
+from momlint.formats import unread
+from momlint.formats.scripts.shell.state import Call, Shell
+from momlint.formats.scripts.shell.strings import Str
+from momlint.products.registry import kind_of, may_be_native
+
+TEMPLATE_SUFFIXES = (".tpl", ".tmpl", ".template", ".in", ".j2")
+
+#: Programs whose arguments and input are only searched or shown.
+_INERT = re.compile(r"[ef]?grep|jq|awk|logger|head|tail|cat|sleep|cut|tr")
+_MAIN_CONFIG = re.compile(r"(?:mosquitto|emqx|nanomq|vernemq|nats(?:-server)?)\.conf|(?:activemq|broker)\.xml|mm2\..*")
+
+
+def unread_calls(calls: Iterable[Call]) -> Iterator[Problem]:
+    """Report the calls that match a signature of an unread link definition."""
+    for call in {one.line: one for one in calls if not _INERT.fullmatch(one.program)}.values():
+        text = f"{call.line}\n{call.stdin.text if call.stdin else ''}"
+        yield from _located(text, call.words[0])
+
+
+def unread_files(shell: Shell, used: Collection[str]) -> Iterator[Problem]:
+    """Report the written files that hold links or replace a broker's config, unless their content is in `used`."""
+    for path, writer in shell.writers.items():
+        content = shell.state.files.get(path)
+        if content is None or (content.value in used and not content.doubt) or copied_file(content):
+            continue
+        original = shell.disk.read(path)
+        is_config = original is not None and kind_of(path, original.value.encode("utf-8", "replace")) is not None
+        if is_config or (content.doubt and _MAIN_CONFIG.fullmatch(posixpath.basename(path))):
+            yield writer.scalar().problem(
+                "momlint does not read the edit of a broker config in this script",
+                "save the resulting broker config as a file where momlint can check it, then exclude this file",
+            )
+        else:
+            yield from _located(content.text, writer)
+
+
+def copied_file(content: Str) -> str | None:
+    """Return the name of the file of which `content` is an unchanged copy."""
+    source = content.pieces[0].source
+    return source.file if content.doubt is None and content.value == source.text.text else None
+
+
+def is_copied_config(content: Str) -> bool:
+    """Return whether `content` is an unchanged copy of a file that is not just a template without variables."""
+    file = copied_file(content)
+    return file is not None and (may_be_native(file) or not file.endswith(TEMPLATE_SUFFIXES))
+
+
+def _located(text: str, at: Str) -> Iterator[Problem]:
+    for problem in unread.find("script.sh", text.encode("utf-8", "replace")):
+        place = at.scalar()
+        yield replace(problem, span=place.span, file=place.source.file)

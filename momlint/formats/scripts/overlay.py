@@ -1,0 +1,81 @@
+"""Adds the files that a script wrote to the files of a service."""
+
+from __future__ import annotations
+
+import posixpath
+from collections.abc import Iterable, Iterator, Mapping
+
+from momlint.formats.filesystem import ContainerFiles, Mount, below, exists
+from momlint.formats.model import Project, Service
+from momlint.formats.scripts.leftovers import copied_file
+from momlint.formats.scripts.shell.strings import Str, visible
+from momlint.products.registry import SUFFIXES, may_be_native
+from momlint.source.decoding import Text
+from momlint.source.generated import TextBuilder
+from momlint.source.values import Scalar, Source, folder_of
+
+
+def overlay(
+    project: Project, service: Service, base: ContainerFiles, written: Mapping[str, Str | None], folder: str
+) -> None:
+    """Give a service the `written` files on top of `base`, and the working directory `folder`."""
+    container = service.container
+    written = {visible(path): one for path, one in written.items()}
+    mounts = [_mount(project, service, base, path, content) for path, content in written.items()]
+    mounts.sort(key=lambda one: written[one.target] is None)  # A removed folder does not hide a file written later.
+    service.files = ContainerFiles([*mounts, *base.mounts], folder, base.access)
+    if not written:
+        return
+    filled = {mount.target for mount in mounts if mount.name}
+    sources = {*files_in(one for one in written.values() if one)}
+
+    def is_template(path: str) -> bool:
+        # A config that is copied to an unknown folder of the image is replaced by that copy.
+        is_installed = any("${" in one and posixpath.basename(one) == posixpath.basename(path) for one in filled)
+        found = None if path.endswith(SUFFIXES) and not is_installed else base.find(path)
+        return found is not None and found[1] in sources
+
+    configs = [path for path in filled if may_be_native(path)]
+    service.container = container._replace(
+        paths=sorted(filled.union(path for path in container.paths if path not in written and not is_template(path))),
+        opaque=[one for one in container.opaque if all(below(path, one.value) is None for path in configs)],
+        edited={
+            **{path: at for path, at in container.edited.items() if path not in written},
+            **{path: one.doubt.scalar().sourced() for path, one in written.items() if one and one.doubt},
+        },
+    )
+
+
+def moved(written: Mapping[str, Str | None], source: str, target: str) -> dict[str, Str | None]:
+    """Return the files at or below `source`, as they appear where `source` is mounted at `target`."""
+    inside = ((below(path, source), content) for path, content in written.items())
+    return {f"{target.rstrip('/')}/{rest}".rstrip("/"): content for rest, content in inside if rest is not None}
+
+
+def files_in(contents: Iterable[Str]) -> Iterator[str]:
+    """Yield the names of the files from which texts were built."""
+    return (piece.source.file for one in contents for piece in one.pieces if piece.text)
+
+
+def _mount(project: Project, service: Service, base: ContainerFiles, path: str, content: Str | None) -> Mount:
+    owner = Scalar.of(service.container.service)
+    if content is None:
+        return Mount(path, owner)
+    if content.doubt and not (content.value.strip() and path.endswith((".conf", ".properties"))):
+        # Unlike a list of settings, a part of an XML or JSON document cannot be read.
+        return Mount(path, owner, unknown="the start command writes it, and momlint cannot evaluate how")
+    if (original := copied_file(content)) and exists(base.access, original):
+        return Mount(path, owner, original)
+    first = content.pieces[0]
+    builder = TextBuilder(Scalar("", first.source, first.start, first.start))
+    for piece in content.pieces:
+        text = visible(piece.text)
+        at = Scalar(text, piece.source, piece.start, piece.end, piece.source.text.text[piece.start : piece.end])
+        if len(text) == piece.end - piece.start:
+            builder.copy(at)
+        else:
+            builder.add(text, at)
+    name = f"{project.file}#{service.name}{path}"
+    file, project.origins[name] = builder.build(name)
+    text = file.data.decode()
+    return Mount(path, owner, name, Source(name, Text(text), folder_of(project.file)).whole())

@@ -1,0 +1,70 @@
+"""Reduces the calls of a container to the command that starts its broker."""
+
+from __future__ import annotations
+
+import re
+
+from momlint.formats.model import Service
+from momlint.formats.scripts.certainty import open_guards, undecided
+from momlint.formats.scripts.runs import Run
+from momlint.formats.scripts.shell.state import Call, State
+from momlint.products.commands import is_harmless, starts_broker
+from momlint.products.registry import may_be_native
+from momlint.source.origin import Sourced
+
+
+def reduce_command(service: Service, run: Run, done: set[int]) -> State:
+    """Replace a service's command with its main call, and return the state in which that call runs.
+
+    The calls whose ids are `done` have become set-ups, so they keep only their program.
+    """
+    container, starts = service.container, broker_starts(run)
+    calls = [call for call in run.shell.calls if not any(call.state.target)]
+    is_unreached = not starts and (run.problem or run.shell.abort or _runs_default(run))
+    if is_unreached or not calls:
+        # If the entrypoint is unknown, the image and the mounted files identify the broker.
+        program = container.service._replace(value="entrypoint" if is_unreached else ":")
+        service.container = container._replace(entrypoint=(), command=[program])
+        return run.shell.state
+    main = (starts or [call for call in calls if not is_harmless(call.program)] or calls)[-1]
+    if len({_effect(one) for one in starts}) > 1 and (guards := open_guards(main)):
+        service.problems = [*service.problems, undecided(main, guards[0])]
+        main = min(starts, key=lambda one: len(repr(_effect(one))))  # The shortest start has the fewest links.
+        calls = [call for call in calls if call is main or not any(call is one for one in starts)]
+    *steps, command = (
+        words_of(call)[: 1 if id(call) in done else None] for call in sorted(calls, key=lambda one: one is main)
+    )
+    environment = {**container.environment, **_exported(run, main)}
+    service.container = container._replace(
+        entrypoint=(), command=command, steps=[*container.steps, *steps], environment=environment
+    )
+    return main.state if starts else main.state._replace(files=run.shell.state.files)
+
+
+def _exported(run: Run, call: Call) -> dict[str, Sourced]:
+    """Return the environment variables that the script has set for a call."""
+    before = {name: value.value for name, value in run.start.environment().items()}
+    after = call.state.environment()
+    return {name: value.scalar().sourced() for name, value in after.items() if before.get(name) != value.value}
+
+
+def words_of(call: Call) -> list[Sourced]:
+    """Convert the words of a call for the product readers."""
+    return [word.scalar().sourced() for word in call.words]
+
+
+def broker_starts(run: Run) -> list[Call]:
+    """Return the calls that start a broker in the container itself."""
+    local = (call for call in run.shell.calls if not any(call.state.target))
+    return [call for call in local if starts_broker([word.value for word in call.words])]
+
+
+def _effect(call: Call) -> object:
+    """Return what distinguishes one way to start a broker from another."""
+    words = tuple(word.value for word in call.words[1:] if word.value not in ("-detached", "-d", "-v", "-D", "-DV"))
+    return words, tuple(one and one.value for path, one in call.state.files.items() if may_be_native(path))
+
+
+def _runs_default(run: Run) -> bool:
+    """Return whether an entrypoint runs its arguments, but momlint knows none."""
+    return run.word_count <= 2 and any(re.search(r'exec .*"\$\{?@', one.value) for one in run.shell.scripts[:1])

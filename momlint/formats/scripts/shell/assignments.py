@@ -1,0 +1,138 @@
+"""Evaluates assignments, declarations and the built-in commands that read into variables."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Sequence
+
+from momlint.formats.scripts.shell.arithmetic import calculate, integer
+from momlint.formats.scripts.shell.expansion import OUTPUT, expand, expand_fields, separator_pattern
+from momlint.formats.scripts.shell.options import Options
+from momlint.formats.scripts.shell.parameters import element_key
+from momlint.formats.scripts.shell.state import Shell, Variable
+from momlint.formats.scripts.shell.strings import MARKER, Str
+from momlint.formats.scripts.shell.syntax import Status, Word
+
+ASSIGNMENT = re.compile(r"([A-Za-z_]\w*)(?:\[([^\]]*)\])?(\+?)=")
+DECLARATIONS = ("export", "local", "declare", "typeset", "readonly")
+
+
+def is_assignment(shell: Shell, word: Word) -> bool:
+    """Return whether a word is written as an assignment."""
+    return ASSIGNMENT.match(shell.script.value, word.start, word.end) is not None
+
+
+def assign(shell: Shell, text: Str, items: Sequence[Word] | None = None, *, export: bool = False) -> None:
+    """Apply an expanded ``NAME=VALUE``, ``NAME[KEY]=VALUE`` or ``NAME+=VALUE``. `items` are an array's elements."""
+    match = ASSIGNMENT.match(text.value)
+    if match is None:
+        return
+    name, value = match[1], text.cut(match.end())
+    old = shell.state.variables.get(name, Variable({}))
+    if items is not None:
+        _assign_array(shell, name, old if match[3] else old._replace(items={}, partial=False), items)
+    elif (key := element_key(shell, name, text.cut(*match.span(2))) if match[2] else "0") is None:
+        shell.define(name, old._replace(partial=True))
+    else:
+        if MARKER.fullmatch(value.value) and (value.text == f"${{{OUTPUT}}}" or name in shell.given):
+            value = value.with_value(shell.given[name]) if name in shell.given else value.unknown(name)
+            shell.producers[name] = "\n".join(shell.trace[-2:])
+        if old.numeric:
+            number = calculate(shell, f"{name}+({value.value})" if match[3] else value.value)
+            value = value.unknown(name) if number is None else value.with_value(str(number))
+        elif match[3] and key in old.items:
+            value = value.join([old.items[key], value])
+        shell.assign(name, value, key, export=export)
+
+
+def _assign_array(shell: Shell, name: str, old: Variable, words: Sequence[Word]) -> None:
+    items, partial = dict(old.items), old.partial
+    last = max((integer(key) or 0 for key in items), default=-1)
+    for word in words:
+        is_keyed = shell.script.value.startswith("[", word.start)
+        for item in [expand(shell, word)] if is_keyed else expand_fields(shell, [word]):
+            if is_keyed and (match := re.match(r"\[([^\]]*)\]=", item.value)):
+                items[match[1]], last = item.cut(match.end()), integer(match[1]) or 0
+            elif MARKER.fullmatch(item.value) and not any(part.quoted for part in word.parts):
+                partial = True
+            else:
+                last += 1
+                items[str(last)] = item
+    shell.define(name, old._replace(items=items, partial=partial))
+
+
+def declare(shell: Shell, command: str, words: Sequence[Word]) -> Status:
+    """Evaluate one of the `DECLARATIONS`."""
+    fields = [
+        (field, word.items)
+        for word in words
+        for field in ([expand(shell, word)] if is_assignment(shell, word) else expand_fields(shell, [word]))
+    ]
+    flags = "".join(field.value for field, _ in fields if field.value.startswith("-"))
+    if re.search("[fFp]", flags):
+        return None
+    for field, items in fields:
+        if MARKER.match(field.value):
+            shell.state = shell.state._replace(closed=False)
+        if not (match := re.match(r"\w+", field.value)):
+            continue
+        name = match[0]
+        old = shell.state.variables.get(name)
+        if shell.frames and command not in ("export", "readonly") and "g" not in flags:
+            shell.frames[-1].setdefault(name, old)
+            old = Variable({})
+        if old is None:
+            old = Variable({"0": shell.missing(name, field)} if command == "export" and field.value == name else {})
+        exported = old.exported or command == "export" or "x" in flags
+        # References and case conversion are not modelled.
+        partial = old.partial or re.search("[nlu]", flags) is not None
+        shell.define(name, Variable(old.items, exported, old.associative or "A" in flags, partial, "i" in flags))
+        assign(shell, field, items)
+    return True
+
+
+def read(shell: Shell, words: Sequence[Str]) -> Status:
+    """Evaluate ``read``."""
+    options = Options(words, "a d n N p t u")
+    names = [word.value for word in options.operands] or ["REPLY"]
+    stdin, array = shell.read("-"), options.text("a")
+    if stdin.doubt or MARKER.fullmatch(stdin.value.strip()) or options.get("n N u"):
+        for name in [array] if array else names:
+            value = shell.at.with_value(shell.given[name]) if name in shell.given else shell.at.unknown(name)
+            shell.define(name, Variable({} if array else {"0": value}, partial=bool(array)))
+        return None
+    text, found, _ = stdin.value.partition(options.text("d", "\n")[:1] or "\0")
+    line, shell.stdin = stdin.cut(0, len(text)), stdin.cut(len(text) + len(found))
+    if not options.get("r"):
+        line = line.sub(r"(?s)\\(.)", lambda match: match[1].strip("\n"))
+    fields = _fields(shell, line, len(text) + 1 if array else len(names))
+    if array:
+        shell.define(array, Variable({str(index): field for index, field in enumerate(fields)}))
+    for index, name in enumerate([] if array else names):
+        shell.assign(name, fields[index] if index < len(fields) else line.with_value(""))
+    return bool(found)
+
+
+def _fields(shell: Shell, line: Str, most: int) -> list[Str]:
+    fields: list[Str] = []
+    start, end = 0, len(line.value)
+    for match in re.finditer(separator_pattern(shell), line.value):
+        shell.spend()
+        if not match[1] and match.start() == 0:
+            start = match.end()
+        elif not match[1] and match.end() == end:
+            end = match.start()
+        elif len(fields) < most - 1:
+            fields.append(line.cut(start, match.start()))
+            start = match.end()
+    return [*fields, line.cut(start, end)] if start < end else fields
+
+
+def read_lines(shell: Shell, words: Sequence[Str]) -> Status:
+    """Evaluate ``mapfile``."""
+    options, stdin = Options(words), shell.read("-")
+    shell.spend(stdin.value.count("\n"))
+    items = {str(index): line.chomp() if options.get("t") else line for index, line in enumerate(stdin.lines())}
+    name = options.operands[-1].value if options.operands else "MAPFILE"
+    shell.define(name, Variable(items) if stdin.known and options.only("t") else Variable({}, partial=True))
+    return True

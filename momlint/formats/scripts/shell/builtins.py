@@ -1,0 +1,192 @@
+"""The commands that change the state of the shell or its files."""
+
+from __future__ import annotations
+
+import posixpath
+import re
+from collections.abc import Callable, Sequence
+from functools import partial
+
+from momlint.formats.filesystem import container_path
+from momlint.formats.scripts.shell import assignments, printing
+from momlint.formats.scripts.shell.arithmetic import calculate, integer
+from momlint.formats.scripts.shell.conditions import decide
+from momlint.formats.scripts.shell.options import Options
+from momlint.formats.scripts.shell.parameters import element_key
+from momlint.formats.scripts.shell.sed import sed
+from momlint.formats.scripts.shell.state import Jump, Shell, Variable
+from momlint.formats.scripts.shell.strings import Str
+from momlint.formats.scripts.shell.syntax import Status
+
+
+def run_test(shell: Shell, words: Sequence[Str], *, extended: bool = False) -> Status:
+    """Decide a condition, and add it to the trace with the commands that produced its unknown values."""
+    status = decide(shell, words, extended=extended)
+    line = " ".join(word.text for word in words)
+    shell.trace.append(f"test {line}")
+    shell.trace += [shell.producers[name] for name in re.findall(r"\$\{(\w+)\}", line) if name in shell.producers]
+    return status
+
+
+def copy(shell: Shell, source: str, target: str, *, move: bool = False) -> None:
+    """Copy a file or a folder to its new path."""
+    waiting = [(source, target)]
+    while waiting:
+        source, target = waiting.pop()
+        if names := shell.names(source):
+            waiting += [(f"{source}/{name}", f"{target}/{name}") for name in names]
+        elif shell.state.path(source) != shell.state.path(target):
+            shell.write(target, shell.read(source))
+            if move:
+                shell.write(source, None)
+
+
+def destination(shell: Shell, source: str, target: str) -> str:
+    """Return the path of a copy. The image's folders are unknown, so a target without a suffix counts as a folder."""
+    name = posixpath.basename(source.rstrip("/"))
+    is_folder = "." in name and posixpath.splitext(target)[1] in ("", ".d") and not shell.names(source)
+    if target.endswith("/") or shell.names(target) or (is_folder and not shell.state.read(target, shell.disk)):
+        return posixpath.join(target, name)
+    return target
+
+
+def _copy(shell: Shell, words: Sequence[Str], *, move: bool = False) -> Status:
+    options = Options(words, "t m o g")
+    names = [word.value for word in (*options.operands, *(one.plus("/") for one in options.all("t")))]
+    for source in names[:-1]:
+        target = destination(shell, source, names[-1] + "/" * (len(names) > 2))
+        if not (options.get("n") and shell.state.read(target, shell.disk)):
+            copy(shell, source, target, move=move)
+    return True
+
+
+def _remove(shell: Shell, words: Sequence[Str]) -> Status:
+    waiting = [word.value for word in Options(words).operands if word.value]
+    while waiting:
+        name = waiting.pop()
+        inside = shell.names(name) if shell.state.closed else []
+        waiting += [f"{name}/{one}" for one in inside]
+        if not inside:
+            shell.write(name, None)
+    return True
+
+
+def _touch(shell: Shell, words: Sequence[Str]) -> Status:
+    for name in Options(words).operands:
+        if not shell.state.read(name.value, shell.disk):
+            shell.write(name.value, name.with_value(""), append=True)
+    return True
+
+
+def _tee(shell: Shell, words: Sequence[Str]) -> Status:
+    options, content = Options(words), shell.read("-")
+    for name in options.operands:
+        shell.write(name.value, content, append=bool(options.get("a append")))
+    shell.stdout.append(content)
+    return True
+
+
+def _change_folder(shell: Shell, words: Sequence[Str]) -> Status:
+    names = Options(words).operands or [shell.at.with_value("/root")]
+    name = (shell.get("OLDPWD") if names[0].value == "-" else None) or names[0]
+    shell.assign("OLDPWD", name.with_value(shell.state.folder))
+    shell.state = shell.state._replace(folder=shell.disk.locate(container_path(shell.state.folder, name.value)))
+    return True
+
+
+def _push_folder(shell: Shell, words: Sequence[Str]) -> Status:
+    shell.spend(len(shell.state.pushed) // 50)
+    shell.state = shell.state._replace(pushed=(*shell.state.pushed, shell.state.folder))
+    return _change_folder(shell, words)
+
+
+def _pop_folder(shell: Shell, _words: Sequence[Str]) -> Status:
+    pushed = shell.state.pushed
+    shell.state = shell.state._replace(pushed=pushed[:-1])
+    return bool(pushed) and _change_folder(shell, [shell.at.with_value(pushed[-1])])
+
+
+def _set(shell: Shell, words: Sequence[Str]) -> Status:
+    line = " ".join(word.value for word in words)
+    if words and (words[0].value == "--" or not line.startswith(("-", "+"))):
+        shell.state = shell.state._replace(arguments=words[words[0].value == "--" :])
+    elif match := re.search(r"([-+])(?:\w*a|o allexport)", line):
+        shell.state = shell.state._replace(exports_all=match[1] == "-")
+    return True
+
+
+def _shift(shell: Shell, words: Sequence[Str]) -> Status:
+    count, arguments = integer(words[0].value) if words else 1, shell.state.arguments
+    if arguments is not None and count is not None and count > len(arguments):
+        return False
+    shell.state = shell.state._replace(arguments=None if arguments is None or count is None else arguments[count:])
+    return True
+
+
+def _unset(shell: Shell, words: Sequence[Str]) -> Status:
+    for word in Options(words).operands:
+        name, _, index = word.value.removesuffix("]").partition("[")
+        old = shell.state.variables.get(name, Variable({}))
+        key = element_key(shell, name, word.with_value(index)) if index else None
+        items = {one: item for one, item in old.items.items() if one != key}
+        shell.define(name, old._replace(items=items, partial=old.partial or key is None) if index else Variable({}))
+    return True
+
+
+def _leave(kind: str, shell: Shell, words: Sequence[Str]) -> Status:
+    code = integer(words[0].value) if words else None
+    shell.code = code or 1
+    if kind == "exit" and code and not shell.guards and not shell.pending:
+        shell.abort = shell.at
+    raise Jump(kind, code == 0 if code is not None else None if words else shell.status or None)
+
+
+def _leave_loop(kind: str, shell: Shell, words: Sequence[Str]) -> Status:
+    if shell.loop_depth:
+        levels = max(integer(words[0].value) or 1, 1) if words else 1
+        raise Jump(f"{kind}{max(shell.loop_depth - levels, 0)}")
+    return True
+
+
+def _let(shell: Shell, words: Sequence[Str]) -> Status:
+    value = calculate(shell, ",".join(word.value for word in words))
+    return None if value is None else value != 0
+
+
+def _getopts(shell: Shell, words: Sequence[Str]) -> Status:
+    shell.assign("OPTIND", shell.at.with_value("1"))
+    arguments = shell.state.arguments
+    shell.used_defaults |= arguments is None
+    if not (shell.ignores_defaults if arguments is None else any(one.value.startswith("-") for one in arguments)):
+        return False
+    for name in ("OPTARG", "OPTIND", *(word.value for word in words[1:2])):
+        shell.assign(name, shell.at.unknown(name))
+    return None
+
+
+BUILTINS: dict[str, Callable[[Shell, Sequence[Str]], Status]] = {
+    **dict.fromkeys((":", "true", "shopt", "trap"), lambda _shell, _words: True),
+    "false": lambda _shell, _words: False,
+    "test": run_test,
+    "[": lambda shell, words: run_test(shell, words[:-1]),
+    "echo": printing.echo,
+    "printf": printing.printf,
+    "read": assignments.read,
+    **dict.fromkeys(("mapfile", "readarray"), assignments.read_lines),
+    **dict.fromkeys(("cp", "ln", "install"), _copy),
+    "mv": partial(_copy, move=True),
+    "rm": _remove,
+    "touch": _touch,
+    "tee": _tee,
+    "sed": sed,
+    "cd": _change_folder,
+    "pushd": _push_folder,
+    "popd": _pop_folder,
+    "set": _set,
+    "shift": _shift,
+    "unset": _unset,
+    "let": _let,
+    "getopts": _getopts,
+    **{kind: partial(_leave, kind) for kind in ("exit", "return")},
+    **{kind: partial(_leave_loop, kind) for kind in ("break", "continue")},
+}

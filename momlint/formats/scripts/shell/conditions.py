@@ -1,0 +1,91 @@
+"""Decides the conditions of ``test``, ``[`` and ``[[``."""
+
+from __future__ import annotations
+
+import operator
+import re
+from collections.abc import Iterable, Sequence
+
+from momlint.formats.scripts.shell.arithmetic import integer
+from momlint.formats.scripts.shell.disk import OPTIONAL
+from momlint.formats.scripts.shell.patterns import matches, regex
+from momlint.formats.scripts.shell.state import Shell
+from momlint.formats.scripts.shell.strings import MARKER, Str
+from momlint.formats.scripts.shell.syntax import Status
+
+_NUMERIC = {f"-{name}": getattr(operator, name) for name in ("eq", "ne", "lt", "le", "gt", "ge")}
+_MAX_WORDS = 100
+#: Files with which a container remembers that it has started before.
+_MARKER_FILE = re.compile(r"(?i)(?:init|done|setup|configured|complete|first|provisioned|\.lock)[^/]*$")
+
+
+def negate(status: Status) -> Status:
+    """Return the opposite of a status."""
+    return None if status is None else not status
+
+
+def any_of(statuses: Iterable[Status]) -> Status:
+    """Return whether any status is true, or None if that depends on an unknown one."""
+    found = set(statuses)
+    return True if True in found else None if None in found else False
+
+
+def decide(shell: Shell, words: Sequence[Str], *, extended: bool = False) -> Status:
+    """Decide a condition. If it is `extended`, the right side of a string comparison is a pattern."""
+    values = [word.value for word in words]
+    if len(words) > _MAX_WORDS:
+        return None
+    if len(words) == 3 and values[1] in ("=", "==", "!=", "=~", *_NUMERIC):
+        return _compare(words[0].settled, values[1], words[2].settled, extended)
+    for signs in (("||", "-o"), ("&&", "-a")):
+        for index in range(1, len(words) - 1):
+            if values[index] in signs and values[:index].count("(") == values[:index].count(")"):
+                sides = [decide(shell, side, extended=extended) for side in (words[:index], words[index + 1 :])]
+                return any_of(sides) if "||" in signs else negate(any_of(map(negate, sides)))
+    match values:
+        case []:
+            return False
+        case [_] | ["-n", _]:
+            return _is_filled(words[-1])
+        case ["!", *_]:
+            return negate(decide(shell, words[1:], extended=extended))
+        case ["(", *_, ")"]:
+            return decide(shell, words[1:-1], extended=extended)
+        case ["-z", _]:
+            return negate(_is_filled(words[1]))
+        case ["-v", name]:
+            return _is_filled(shell.at.with_value("set") if shell.get(name) else shell.missing("NAME", shell.at))
+        case ["-e" | "-f" | "-r" | "-s" | "-x" | "-w" | "-d" as flag, _]:
+            return _exists(shell, flag, words[1].settled)
+        case ["=" | "==" | "!=", _]:
+            return False  # An unquoted empty variable makes `test` fail.
+    return None
+
+
+def _is_filled(word: Str) -> Status:
+    return True if MARKER.sub("", word.value) else None if word.settled is None else False
+
+
+def _compare(left: str | None, sign: str, right: str | None, extended: bool) -> Status:
+    if left is None or right is None:
+        return None
+    if sign in _NUMERIC:
+        numbers = integer(left), integer(right)
+        return None if None in numbers else bool(_NUMERIC[sign](*numbers))
+    if sign == "=~":
+        pattern = regex(right, extended=True)
+        return None if pattern is None else pattern.search(left) is not None
+    return (matches(left, right) if extended else left == right) == (sign != "!=")
+
+
+def _exists(shell: Shell, flag: str, name: str | None) -> Status:
+    if not name:
+        return None if name is None else False
+    if content := shell.state.read(name, shell.disk):
+        is_uncertain = content.doubt or content.value.startswith(OPTIONAL)
+        return None if is_uncertain else flag != "-d" and (flag != "-s" or bool(content.value))
+    if shell.names(name):
+        return flag != "-f"
+    if shell.state.path(name) in shell.state.files or _MARKER_FILE.search(name):
+        return False
+    return None  # The image or the user's machine may have the file.

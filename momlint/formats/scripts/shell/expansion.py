@@ -1,0 +1,239 @@
+"""Expands words: braces, parameters, substitutions, field splitting and file name patterns."""
+
+from __future__ import annotations
+
+import glob
+import posixpath
+import re
+from collections.abc import Iterable, Iterator, Sequence
+from typing import NamedTuple
+
+from momlint.formats.scripts.shell import parameters
+from momlint.formats.scripts.shell.arithmetic import calculate
+from momlint.formats.scripts.shell.patterns import matches
+from momlint.formats.scripts.shell.state import Shell
+from momlint.formats.scripts.shell.strings import MARKER, Str
+from momlint.formats.scripts.shell.syntax import Parameter, Part, Statement, Word
+
+#: The name of the unknown value that stands for a program's output.
+OUTPUT = "COMMAND_OUTPUT"
+_BRACES = re.compile(r"\{(?:([0-9]{1,9})\.\.([0-9]{1,9})|([a-z])\.\.([a-z])|([^{},]*+,[^{}]*+))\}")
+
+
+class _Chunk(NamedTuple):
+    """Expanded text. It `splits` at field separators, and it `separates` if it is a further element of a list."""
+
+    text: Str
+    quoted: bool
+    splits: bool = False
+    separates: bool = False
+
+
+def expand(shell: Shell, word: Word) -> Str:
+    """Expand a word to one string, as in an assignment."""
+    return _joined(shell.script.cut(word.start, word.end), _chunks(shell, word.parts))
+
+
+def expand_pattern(shell: Shell, word: Word) -> str:
+    """Expand a word to a pattern, in which quoted characters match themselves."""
+    return _pattern(_chunks(shell, word.parts))
+
+
+def expand_fields(shell: Shell, words: Iterable[Word]) -> list[Str]:
+    """Expand the words of a command."""
+    fields: list[Str] = []
+    for word in words:
+        for parts in _braces(shell, word.parts):
+            for chunks in _split(shell, _chunks(shell, parts)):
+                shell.spend()
+                field = chunks[0].text.join(chunk.text for chunk in chunks)
+                is_pattern = any(not one.quoted and re.search(r"[*?]|\[.+\]", one.text.value) for one in chunks)
+                names = _glob(shell, _pattern(chunks)) if is_pattern and "://" not in field.value else []
+                # An unset variable gives no argument, but `echo` may write it to a config, where it is unknown.
+                is_kept = any(chunk.quoted for chunk in chunks) or (fields and fields[0].value == "echo")
+                if names or field.settled != "" or not field.value or is_kept:
+                    fields += [field.with_value(name) for name in names] or [field]
+    return fields
+
+
+def separator_pattern(shell: Shell) -> str:
+    """Return a regular expression for one field separator. Group 1 matches if it is not only white space."""
+    separators = value.value if (value := shell.get("IFS")) else " \t\n"
+    groups = ("".join(one for one in separators if one.isspace() == wanted) for wanted in (True, False))
+    space, other = (f"[{re.escape(group)}]" if group else r"[^\s\S]" for group in groups)
+    return f"{space}*+({other}){space}*|{space}+"
+
+
+def _joined(at: Str, chunks: Iterable[_Chunk]) -> Str:
+    return at.join(text for one in chunks for text in ([at.with_value(" "), one.text] if one.separates else [one.text]))
+
+
+def _pattern(chunks: Iterable[_Chunk]) -> str:
+    return "".join(glob.escape(one.text.value) if one.quoted else one.text.value for one in chunks)
+
+
+def _braces(shell: Shell, parts: list[Part]) -> Iterator[list[Part]]:
+    waiting = [parts]
+    while waiting:
+        parts = waiting.pop()
+        for index, part in enumerate(parts):
+            if isinstance(part.content, str) and not part.quoted and (match := _BRACES.search(part.content)):
+                for choice in reversed(_choices(shell, match)):
+                    text = part.content[: match.start()] + choice + part.content[match.end() :]
+                    shell.spend(1 + (len(text) + len(parts)) // 50)
+                    waiting.append([*parts[:index], Part(text, part.start, part.end), *parts[index + 1 :]])
+                break
+        else:
+            yield parts
+
+
+def _choices(shell: Shell, match: re.Match[str]) -> list[str]:
+    if match[5]:
+        return match[5].split(",")
+    first, last = (int(match[1]), int(match[2])) if match[1] else (ord(match[3]), ord(match[4]))
+    shell.spend(abs(last - first))
+    numbers = range(first, last + 1) if first <= last else range(first, last - 1, -1)
+    width = len(match[1]) if match[1] and match[1].startswith("0") else 0
+    return [str(number).zfill(width) if match[1] else chr(number) for number in numbers]
+
+
+def _split(shell: Shell, chunks: Iterable[_Chunk]) -> Iterator[list[_Chunk]]:
+    field: list[_Chunk] = []
+    for chunk in chunks:
+        if chunk.separates and field:
+            yield field
+            field = []
+        done = 0
+        for match in re.finditer(separator_pattern(shell), chunk.text.value) if chunk.splits else ():
+            if field or match.start() > done or match[1]:
+                yield [*field, _Chunk(chunk.text.cut(done, match.start()), False)]
+            field, done = [], match.end()
+        if chunk.quoted or done < len(chunk.text.value):
+            field.append(_Chunk(chunk.text.cut(done), False) if done else chunk)
+    if field:
+        yield field
+
+
+def _glob(shell: Shell, pattern: str) -> list[str]:
+    found, is_fixed = ["/" if pattern.startswith("/") else ""], True
+    for part in filter(None, pattern.split("/")):
+        is_fixed = is_fixed and re.search(r"[*?\[]", part) is None
+        found = [
+            posixpath.join(folder, name)
+            for folder in found
+            for name in ([part] if is_fixed else shell.names(folder))
+            if is_fixed or (not name.startswith(".") and matches(name, part))
+        ]
+    return found
+
+
+def _chunks(shell: Shell, parts: Sequence[Part]) -> Iterator[_Chunk]:
+    for part in parts:
+        at, content = shell.script.cut(part.start, part.end), part.content
+        shell.spend(1, at)
+        if isinstance(content, str):
+            yield _Chunk(at if at.value == content else at.with_value(content), part.quoted)
+        elif isinstance(content, Parameter):
+            yield from _parameter(shell, content, at, part.quoted)
+        elif isinstance(content, Word):
+            number = calculate(shell, expand(shell, content).value)
+            yield _Chunk(at.unknown(OUTPUT) if number is None else at.with_value(str(number)), part.quoted)
+        else:
+            yield _Chunk(_placed(_substitute(shell, content, at), at), part.quoted, not part.quoted)
+
+
+def _substitute(shell: Shell, body: Statement, at: Str) -> Str:
+    output = shell.capture(lambda: shell.run(body))
+    if at.value.startswith(("<", ">")):
+        name = f"/tmp/pipe.{len(shell.state.files)}"
+        shell.write(name, output)
+        return at.with_value(name)
+    return at.unknown(OUTPUT) if output.doubt else output.chomp()
+
+
+def _placed(value: Str, reference: Str) -> Str:
+    """Locate a short value where it is used. A JSON document or a block of lines keeps its own location."""
+    return value if re.search(r'\n|":', value.value) else reference.with_value(value.value)
+
+
+def _parameter(shell: Shell, parameter: Parameter, at: Str, quoted: bool) -> Iterator[_Chunk]:
+    name, operator, argument = parameter.name, parameter.operator, parameter.argument
+    index = expand(shell, parameter.index) if parameter.index else None
+    selector = index.value if index else name
+    is_list = selector in ("@", "*")
+    values = parameters.elements(shell, parameter, at) if is_list else _single(shell, parameter, index, at)
+    if argument is None or operator[-1] not in "-=+" or (not values and _only_tests(shell, parameter)):
+        values = values or ([] if is_list else [parameters.absent(shell, name, at)])
+        values = _edited(shell, parameter, values, is_list)
+    elif (chosen := _defaulted(shell, parameter, argument, values, at)) is None:
+        yield _Chunk(at.with_value(""), quoted)
+        yield from (one._replace(splits=not one.quoted) for one in _chunks(shell, argument.parts))
+        return
+    else:
+        values = chosen
+    if selector == "*" and quoted:
+        values = [at.join(values, separators.value[:1] if (separators := shell.get("IFS")) else " ")]
+    for number, value in enumerate(values):
+        shell.spend(1, value)
+        yield _Chunk(value if name == "@" else _placed(value, at), quoted, not quoted, number > 0)
+
+
+def _only_tests(shell: Shell, parameter: Parameter) -> bool:
+    """Return whether ``${NAME:-}`` only avoids the error of ``set -u``, so that it states no default."""
+    is_empty = parameter.operator.endswith("-") and parameter.argument is not None and not parameter.argument.parts
+    return is_empty and (parameter.name.isdigit() or shell.at.value in ("[", "[[", "test", "case"))
+
+
+def _is_switch(shell: Shell, parameter: Parameter, default: Word) -> bool:
+    """Return whether the user can set a parameter, and its default is a word such as ``false`` or ``single``."""
+    name, state = parameter.name, shell.state
+    is_open = state.arguments is None if name.isdigit() else name not in state.variables and not state.closed
+    text = shell.script.value[default.start : default.end].strip("\"'")
+    return is_open and (text in ("", "0", "1") or text.isalpha())
+
+
+def _defaulted(shell: Shell, parameter: Parameter, argument: Word, values: list[Str], at: Str) -> list[Str] | None:
+    """Apply the operator ``-``, ``=`` or ``+``. Return None if the result is the operator's argument."""
+    is_missing = parameters.uses_default(at.join(values) if values else None, parameter.operator)
+    if parameter.operator.endswith("+"):
+        return [at.with_value("")] if is_missing else values if MARKER.fullmatch(values[0].value) else None
+    if is_missing and _is_switch(shell, parameter, argument):
+        shell.used_defaults = True
+        if shell.ignores_defaults:
+            value = parameters.absent(shell, parameter.name, at)
+            if parameter.operator.endswith("="):
+                shell.assign(parameter.name, value)
+            return [value]
+    if is_missing and parameter.operator.endswith("="):
+        shell.assign(parameter.name, value := expand(shell, argument))
+        return [value]
+    return None if is_missing else values
+
+
+def _single(shell: Shell, parameter: Parameter, index: Str | None, at: Str) -> list[Str]:
+    value = parameters.look_up(shell, parameter.name, index, at)
+    if parameter.prefix == "!" and value and value.known:
+        name = value.value
+        value = parameters.look_up(shell, name, None, at) if re.fullmatch(r"\w+", name) else at.unknown(parameter.name)
+        if value is None and not parameter.operator:
+            value = parameters.absent(shell, name, at)
+    return [value] if value else []
+
+
+def _edited(shell: Shell, parameter: Parameter, values: list[Str], is_list: bool) -> list[Str]:
+    at, operator = shell.at, parameter.operator
+    unknown = at.unknown(parameter.name if parameter.name.isidentifier() else OUTPUT)
+    if parameter.prefix == "#":
+        is_known = not any(MARKER.fullmatch(one.value) for one in values) if is_list else values[0].known
+        return [at.with_value(str(len(values if is_list else values[0].value))) if is_known else unknown]
+    if parameter.argument is None or operator.endswith(("?", "-")):
+        return values
+    if operator in ("@", "*"):
+        return [unknown]
+    pattern = expand_pattern(shell, parameter.argument)
+    if is_list and operator == ":":
+        values = values if parameter.index else [shell.get("0") or unknown, *values]
+        found = parameters.bounds(shell, pattern, len(values))
+        return values[found[0] : found[1]] if found else [unknown]
+    replacement = expand(shell, parameter.replacement).value if parameter.replacement else ""
+    return [parameters.transform(shell, value, operator, pattern, replacement) or unknown for value in values]

@@ -1,0 +1,207 @@
+"""Evaluates statements, and starts the functions and scripts that they name."""
+
+from __future__ import annotations
+
+import posixpath
+import re
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import contextmanager
+from functools import partial
+from itertools import takewhile
+
+from momlint.formats.scripts.shell import branches, programs
+from momlint.formats.scripts.shell.assignments import DECLARATIONS, assign, declare, is_assignment
+from momlint.formats.scripts.shell.builtins import BUILTINS, run_test
+from momlint.formats.scripts.shell.conditions import negate
+from momlint.formats.scripts.shell.expansion import expand, expand_fields, expand_pattern
+from momlint.formats.scripts.shell.filters import FILTERS
+from momlint.formats.scripts.shell.loops import run_loop
+from momlint.formats.scripts.shell.options import Options
+from momlint.formats.scripts.shell.parameters import passed_on
+from momlint.formats.scripts.shell.parsing import parse
+from momlint.formats.scripts.shell.processes import SHELLS, run_file, run_shell, source
+from momlint.formats.scripts.shell.redirection import redirected
+from momlint.formats.scripts.shell.renderers import render
+from momlint.formats.scripts.shell.state import Jump, Shell
+from momlint.formats.scripts.shell.strings import Str
+from momlint.formats.scripts.shell.syntax import ShellSyntaxError, Statement, Status, Word
+from momlint.formats.scripts.shell.wrappers import unwrap
+from momlint.source.values import Invalid
+
+#: The deepest nesting of statements, including those in called functions and scripts.
+MAX_CALL_DEPTH = 80
+_START = re.compile(r"[^\s=]{0,60}")
+_COMPOUND: dict[str, Callable[[Shell, Statement], Status]] = {
+    "if": branches.run_if,
+    "case": branches.run_case,
+    "list": branches.run_list,
+    **dict.fromkeys(("for", "for((", "while", "until"), run_loop),
+}
+
+
+class Interpreter(Shell):
+    """Evaluates commands. Its methods raise `Invalid` for a syntax error or an exceeded limit."""
+
+    _depth = 0
+
+    def start(self, words: Sequence[Str]) -> Status:
+        """Evaluate a command line as a new process."""
+        try:
+            return self.subshell(partial(self.invoke, words))
+        except RecursionError:
+            # Statements, expansions and conditions have separate limits, and a script can combine them.
+            raise Invalid(self.at.scalar(), "it is nested too deeply") from None
+
+    def evaluate(self, script: Str) -> Status:
+        """Evaluate text in this shell."""
+        script = script.sub(r"\r(?=\n)", lambda _: "")
+        self.spend(len(script.value) // 10)
+        try:
+            block = parse(script.value)
+        except ShellSyntaxError as error:
+            raise Invalid(script.cut(error.offset, error.offset + 1).scalar(), str(error)) from None
+        return self._run_in(script, block)
+
+    def subshell(self, action: Callable[[], Status]) -> Status:
+        """Evaluate `action` in a child process, which can change only files."""
+        before, depth, self.loop_depth = self.state, self.loop_depth, 0
+        status = branches.scope(self, ("exit", "return"), action)
+        self.state, self.loop_depth = before._replace(files=self.state.files), depth
+        return status
+
+    def run(self, statement: Statement) -> Status:
+        """Evaluate a statement of the current script."""
+        first = _START.match(self.script.value, statement.start)
+        self.at = self.script.cut(statement.start, first.end() if first else statement.start)
+        with self._nested():
+            if statement.kind == "command":
+                self.status = self._command(statement)
+            else:
+                with redirected(self, statement.redirects):
+                    self.status = self._compound(statement)
+        return self.status
+
+    def invoke(self, words: Sequence[Str]) -> Status:
+        """Evaluate an expanded command that is not a function."""
+        if not words:
+            return True
+        name, arguments = re.sub(r"^(?:/usr)?(?:/local)?/bin/", "", words[0].value), words[1:]
+        with self._nested():
+            self.code = 1
+            if name in BUILTINS:
+                return BUILTINS[name](self, arguments)
+            self.status = True
+            if name in FILTERS and (output := FILTERS[name](self, arguments)):
+                self.stdout.append(output)
+                return None if output.doubt and self.in_condition else self.status
+            if name in (".", "source") and arguments:
+                return source(self, arguments)
+            if name == "eval":
+                return self.evaluate(self.at.join(arguments, " "))
+            if name == "exec":
+                if arguments:
+                    raise Jump("exit", self.invoke(Options(arguments, "a", mixed=False).operands))
+                return True
+            if name in ("command", "builtin") and arguments and not arguments[0].value.startswith("-"):
+                return self.invoke(arguments)
+            return self.subshell(partial(self._program, words))
+
+    @contextmanager
+    def _nested(self) -> Iterator[None]:
+        self.spend()
+        if self._depth >= MAX_CALL_DEPTH:
+            raise Invalid(self.at.scalar(), f"its calls are nested more than {MAX_CALL_DEPTH} levels deep")
+        self._depth += 1
+        try:
+            yield
+        finally:
+            self._depth -= 1
+
+    def _run_in(self, script: Str, statement: Statement) -> Status:
+        outer, self.script = self.script, script
+        try:
+            return self.run(statement)
+        finally:
+            self.script = outer
+
+    def _written(self, word: Word) -> str:
+        return self.script.value[word.start : word.end]
+
+    def _compound(self, statement: Statement) -> Status:
+        words, children = statement.words, statement.children
+        status: Status = True
+        match statement.kind:
+            case "block":
+                for child in children:
+                    status = self.run(child)
+            case "subshell":
+                status = self.subshell(partial(self.run, children[0]))
+            case "pipeline":
+                status = self._pipeline(children)
+            case "!":
+                status = negate(self.run(children[0]))
+            case "function":
+                function = {self._written(words[0]): (children[0], self.script)}
+                self.spend(len(self.state.functions) // 50)
+                self.state = self.state._replace(functions={**self.state.functions, **function})
+            case "((":
+                expression = expand(self, words[0])
+                self.trace.append(f"test {expression.text}")
+                status = BUILTINS["let"](self, [expression])
+            case "[[":
+                status = run_test(self, [*self._operands(words)], extended=True)
+            case kind:
+                status = _COMPOUND[kind](self, statement)
+        return status
+
+    def _operands(self, words: Sequence[Word]) -> Iterator[Str]:
+        for index, word in enumerate(words):
+            is_pattern = index and self._written(words[index - 1]) in ("=", "==", "!=")
+            yield self.at.with_value(expand_pattern(self, word)) if is_pattern else expand(self, word)
+
+    def _pipeline(self, stages: Sequence[Statement]) -> Status:
+        outer = self.stdin
+        for stage in stages:
+            self.stdin = self.capture(partial(self.run, stage))
+            if self.stdin.settled == "\n" and not any('"' in self._written(word) for word in stage.words):
+                self.stdin = self.stdin.with_value("\n")  # `echo $PEERS | tr , ' '` splits an optional list.
+        self.stdout.append(self.read("-"))
+        self.stdin = outer
+        return self.status
+
+    def _command(self, statement: Statement) -> Status:
+        assignments = [*takewhile(partial(is_assignment, self), statement.words)]
+        rest, calls = statement.words[len(assignments) :], len(self.calls)
+        if rest and self._written(rest[0]) in DECLARATIONS:
+            return declare(self, self._written(rest[0]), rest[1:])
+        words, before = expand_fields(self, rest), self.state.variables
+        with redirected(self, statement.redirects, lasting=[word.value for word in words] == ["exec"]):
+            for word in assignments:
+                assign(self, expand(self, word), word.items, export=bool(words))
+            if not words:
+                if not statement.words and any(one.operator == "<" for one in statement.redirects):
+                    self.stdout.append(self.read("-"))  # `$(<FILE)` reads a file.
+                return self.status if len(self.calls) > calls else True
+            status = self._function(words) if words[0].value in self.state.functions else self.invoke(words)
+        for word in assignments:
+            name = re.split(r"\W", self._written(word))[0]
+            self.define(name, before.get(name))
+        return status
+
+    def _function(self, words: Sequence[Str]) -> Status:
+        body, script = self.state.functions[words[0].value]
+        arguments, self.state = self.state.arguments, self.state._replace(arguments=passed_on(words[1:]))
+        self.frames.append({})
+        try:
+            return branches.scope(self, ["return"], partial(self._run_in, script, body))
+        finally:
+            self.state = self.state._replace(arguments=arguments)
+            for name, variable in self.frames.pop().items():
+                self.define(name, variable)
+
+    def _program(self, words: Sequence[Str]) -> Status:
+        if (inner := render(self, words)) is not None or (inner := unwrap(self, words)) is not None:
+            return self.invoke(inner)
+        if re.match("wait[-_]?for", posixpath.basename(words[0].value)) and re.search(r":\d+$", words[-1].value):
+            return programs.call(self, [words[0].with_value("sleep")])
+        return run_shell(self, words) if posixpath.basename(words[0].value) in SHELLS else run_file(self, words)

@@ -1,0 +1,106 @@
+"""Combines the states that the branches of an undecidable condition leave behind."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Sequence
+
+from momlint.formats.scripts.shell.artemis import is_first_start
+from momlint.formats.scripts.shell.disk import OPTIONAL
+from momlint.formats.scripts.shell.state import Guard, Shell, State, Variable
+from momlint.formats.scripts.shell.strings import Str
+
+#: A configuration line that cannot affect routing: a comment, or a setting for credentials, logs or storage.
+_IRRELEVANT = re.compile(
+    r"(?i)\s*(?:#|$|(?![\w.]*definitions)[\w.]*"
+    r"(?:passw|_pass|user|ssl|tls|cert|ca(?:file|path)|keyfile|log[_.]|persist|anonymous|listener|disk_|memory)"
+    r"|protocol )"
+)
+
+
+def merge_states(shell: Shell, states: Sequence[State], guard: Guard) -> State:
+    """Return a state in which everything that differs between `states` is unknown."""
+    first, at = states[0], guard.at
+    if all(one is first for one in states):
+        return first
+    shell.spend(sum(len(one.variables) + len(one.files) for one in states) // 10)
+    names = dict.fromkeys(name for one in states for name in one.variables)
+    variables = {name: _variable(name, [one.variables.get(name) for one in states], guard) for name in names}
+    files = {}
+    switched = _switched_fragment(shell, states, guard)
+    instances = tuple(f"{one}/" for one in shell.instances if is_first_start(guard, first, one))
+    for path in dict.fromkeys(path for one in states for path in one.files):
+        versions = [one.files[path] if path in one.files else shell.disk.read(path) for one in states]
+        # After `[ -f FILE ] || create FILE`, the file has the created content.
+        tested = re.findall(r"(?m)^test (?:! )?-[efds] (\S+)$", guard.evidence)
+        is_created = path == switched or any(f"{path}/".startswith(first.path(name) + "/") for name in tested)
+        is_created |= path.startswith(instances)
+        texts = [one or at.with_value("") for one in versions if one or not is_created]
+        files[path] = merge_texts(shell, texts, at) if any(versions) else None
+        if path == switched and not all(versions) and (fragment := files[path]):
+            files[path] = at.join([at.with_value(OPTIONAL), fragment])
+    return first._replace(
+        variables=variables,
+        files=files,
+        functions={name: body for one in states for name, body in one.functions.items()},
+        folder=first.folder if len({one.folder for one in states}) == 1 else "/" + at.unknown("PWD").value,
+        arguments=first.arguments if all(one.arguments == first.arguments for one in states) else None,
+    )
+
+
+def _switched_fragment(shell: Shell, states: Sequence[State], guard: Guard) -> str | None:
+    """Return the one file that a condition either writes to a ``.d`` folder or removes.
+
+    All such fragments are checked together, which covers every combination. Switches must not share an input.
+    """
+    first, last = states[0].files, states[-1].files
+    changed = [path for path in {*first, *last} if first.get(path) is not last.get(path)]
+    if len(states) != 2 or len(changed) != 1 or not re.search(r"\.d/[^/]+\.conf$", path := changed[0]):
+        return None
+    inputs = {line for line in guard.evidence.splitlines() if not line.startswith("test ")}
+    inputs.update(re.findall(r"\$\{(?!COMMAND_OUTPUT)(\w+)\}", guard.evidence))
+    is_independent = bool(inputs) and inputs.isdisjoint(shell.switches)
+    shell.switches |= inputs
+    return path if is_independent and path in first and path in last else None
+
+
+def merge_texts(shell: Shell, texts: Sequence[Str], at: Str) -> Str:
+    """Return the lines that all texts share. The result has a doubt if the other lines could affect routing."""
+    longest = max(texts, key=lambda one: len(one.value))
+    if all(one.value == longest.value for one in texts):
+        return next((one for one in texts if one.doubt), longest)
+    shell.spend(sum(one.value.count("\n") for one in texts))
+    relevant = [[line for line in one.lines() if not _is_irrelevant(line.value)] for one in texts]
+    if len({tuple(line.value for line in lines) for lines in relevant}) == 1:
+        return longest.doubted(at) if any(one.doubt for one in texts) else longest
+    if len({len(lines) for lines in relevant}) == 1:
+        merged = iter([_setting(lines) for lines in zip(*relevant, strict=True)])
+        return at.join(one if _is_irrelevant(one.value) else next(merged) for one in texts[0].lines()).doubted(at)
+    shared = set.intersection(*({line.value for line in one.lines()} for one in texts))
+    shortest = min(texts, key=lambda one: len(one.value))
+    return (shortest if all(line.value in shared for line in shortest.lines()) else at.with_value("")).doubted(at)
+
+
+def _is_irrelevant(line: str) -> bool:
+    # A single word is a value, such as the output of a function, and not a setting.
+    return _IRRELEVANT.match(line) is not None and re.fullmatch(r"[^\s=]+\n?", line) is None
+
+
+def _setting(lines: Sequence[Str]) -> Str:
+    """Merge versions of one line. If they set the same key, its value becomes unknown."""
+    first = lines[0]
+    if all(one.value == first.value for one in lines):
+        return first
+    key = re.match(r"\s*[\w.]+[ :=]+", first.value)
+    size = key.end() if key and all(one.value.startswith(key[0]) for one in lines) else 0
+    return first.join([first.cut(0, size), first.cut(size).unknown("CONDITIONAL_VALUE").plus("\n")])
+
+
+def _variable(name: str, versions: Sequence[Variable | None], guard: Guard) -> Variable:
+    present = [one for one in versions if one is not None]
+    values = {(one.partial, *((key, item.value) for key, item in one.items.items())) for one in present}
+    # `[ -z "$NAME" ] && NAME=value` sets a default, like `${NAME:=value}`.
+    if len(values) == 1 and (len(present) == len(versions) or f"-z ${{{name}}}" in guard.evidence):
+        return present[0]
+    is_array = any(one.partial or one.items.keys() - {"0"} for one in present)
+    return present[0]._replace(items={} if is_array else {"0": guard.at.unknown(name)}, partial=is_array)

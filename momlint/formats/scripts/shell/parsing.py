@@ -1,0 +1,130 @@
+"""Parses a shell script with tree-sitter-bash."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from functools import lru_cache
+from typing import TYPE_CHECKING
+
+from momlint.formats.scripts.shell.outline import Outline
+from momlint.formats.scripts.shell.syntax import MAX_DEPTH, ShellSyntaxError, Statement
+from momlint.formats.scripts.shell.words import Scanner
+
+if TYPE_CHECKING:
+    from tree_sitter import Node
+
+
+@lru_cache(maxsize=32)
+def parse(text: str) -> Statement:
+    """Return the statements of a script, or raise `ShellSyntaxError`."""
+    scanner = Scanner(text, _statements)
+    block = _statements(scanner)
+    if scanner.at < len(text):
+        raise ShellSyntaxError(scanner.at)
+    return block
+
+
+def _statements(scanner: Scanner) -> Statement:
+    import tree_sitter_bash
+    from tree_sitter import Language, Parser
+
+    start = scanner.at
+    outline = Outline(scanner)
+    node = Parser(Language(tree_sitter_bash.language())).parse(bytes(outline.text)).root_node
+    if node.has_error:
+        while not node.is_error and (child := next((one for one in node.children if one.has_error), None)):
+            node = child
+        raise ShellSyntaxError(max(one.start for at, one in outline.tokens.items() if at <= node.start_byte))
+    return _Converter(outline.tokens).block(node.children, start)
+
+
+class _Converter:
+    def __init__(self, tokens: dict[int, Statement]) -> None:
+        self._tokens = tokens
+        self._depth = 0
+
+    def block(self, nodes: Sequence[Node], start: int) -> Statement:
+        self._depth += 1
+        if self._depth > MAX_DEPTH:
+            raise ShellSyntaxError(start, f"it is nested more than {MAX_DEPTH} levels deep")
+        children: list[Statement] = []
+        for node in nodes:
+            if node.is_named:
+                children.append(self._statement(node, start))
+            elif node.type == "&" and children:
+                children[-1] = Statement("subshell", children[-1].start, children=[children[-1]])
+        self._depth -= 1
+        return Statement("block", children[0].start if children else start, children=children)
+
+    def _token(self, node: Node, near: int) -> Statement:
+        if node.start_byte not in self._tokens:
+            raise ShellSyntaxError(near)
+        return self._tokens[node.start_byte]
+
+    def _statement(self, node: Node, near: int) -> Statement:
+        token, nodes = self._token(node, near), node.children
+        start = token.start
+        match node.type:
+            case "command" if node.text == b"c":
+                return token
+            case "list":
+                return self._list(node, start)
+            case "pipeline":
+                return self._pipeline(node, start)
+            case "function_definition":
+                return Statement("function", start, token.words, [self.block(nodes[-1:], start)])
+            case "case_item":
+                return Statement("block", start, token.words, [self.block(nodes[2:], start)])
+            case "compound_statement" | "do_group" | "subshell":
+                kind = "subshell" if node.type == "subshell" else "block"
+                statement = Statement(kind, start, [], [self.block(nodes, start)])
+            case "if_statement":
+                statement = self._if(nodes, start)
+            case "case_statement":
+                statement = Statement("case", start, token.words, self.block(nodes[3:], start).children)
+            case "for_statement":
+                nodes = nodes[-1].children
+                statement = Statement(token.kind, start, token.words, [self.block(nodes, start)])
+            case "while_statement":
+                kind, condition, nodes = nodes[0].type, self.block(nodes[:-1], start), nodes[-1].children
+                statement = Statement(kind, start, [], [condition, self.block(nodes, start)])
+            case _:
+                raise ShellSyntaxError(start)
+        statement.redirects = self._token(nodes[-1], start).redirects
+        return statement
+
+    def _list(self, node: Node, start: int) -> Statement:
+        """Convert a chain of ``&&`` and ``||`` without recursion, because set-up commands form long chains."""
+        first, *rest = _flattened(node)
+        children = [self.block([first], start)]
+        for operator, operand in zip(rest[::2], rest[1::2], strict=True):
+            children.append(Statement(operator.type, start, children=[self.block([operand], start)]))
+        return Statement("list", start, children=children)
+
+    def _pipeline(self, node: Node, start: int) -> Statement:
+        stages = self.block(_flattened(node), start).children
+        commands = [one for one in stages if one.kind != "!" or one.children]
+        pipeline = commands[0] if len(commands) == 1 else Statement("pipeline", start, children=commands)
+        return Statement("!", start, children=[pipeline]) if (len(stages) - len(commands)) % 2 else pipeline
+
+    def _if(self, nodes: Sequence[Node], start: int) -> Statement:
+        clauses = [[one for one in nodes if not one.type.endswith("_clause")]]
+        clauses += [one.children for one in nodes if one.type.endswith("_clause")]
+        statement = self.block(clauses.pop() if clauses[-1][0].type == "else" else [], start)
+        for clause in reversed(clauses):
+            then = [one.type for one in clause].index("then")
+            children = [self.block(clause[:then], start), self.block(clause[then:], start), statement]
+            statement = Statement("if", start, children=children)
+        return statement
+
+
+def _flattened(node: Node) -> list[Node]:
+    """Return the children of a node. A child of the same type is replaced by its own children."""
+    found, waiting = [], [node]
+    while waiting:
+        one = waiting.pop()
+        if one.type == node.type:
+            waiting += reversed(one.children)
+        else:
+            found.append(one)
+    return found

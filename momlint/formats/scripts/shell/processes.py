@@ -1,0 +1,93 @@
+"""Starts the scripts that a command names, in the same shell or in a new one."""
+
+from __future__ import annotations
+
+import posixpath
+import re
+from collections.abc import Sequence
+from functools import partial
+
+from momlint.formats.filesystem import container_path
+from momlint.formats.scripts.shell import programs
+from momlint.formats.scripts.shell.branches import scope
+from momlint.formats.scripts.shell.options import Options
+from momlint.formats.scripts.shell.parameters import passed_on
+from momlint.formats.scripts.shell.state import Shell
+from momlint.formats.scripts.shell.strings import Str
+from momlint.formats.scripts.shell.syntax import Status
+
+SHELLS = ("sh", "bash", "ash", "dash", "ksh", "zsh")
+_PATH = ("/usr/local/sbin", "/usr/local/bin", "/usr/sbin", "/usr/bin", "/sbin", "/bin")
+#: A repository may hold a copy of a product's own launcher, which is recognised by its name.
+_LAUNCHER = re.compile(r"rabbitmq(?:ctl|admin|-server)|activemq|artemis|emqx|vernemq|connect-(?:mirror|distributed).*")
+#: The entrypoints of stock images, which run their arguments.
+_ENTRYPOINT = re.compile(r"(?:^|/)docker-entrypoint\.sh$|^/opt/bitnami/scripts/\w+/entrypoint\.sh$")
+
+
+def source(shell: Shell, words: Sequence[Str]) -> Status:
+    """Evaluate a file in the current shell."""
+    script, before = shell.read(words[0].value), shell.state
+    if script.doubt:
+        shell.state = before._replace(closed=False)
+        return programs.call(shell, words)
+    shell.scripts.append(script)
+    shell.assign("BASH_SOURCE", _own_path(shell, words[0]))
+    if words[1:]:
+        shell.state = shell.state._replace(arguments=words[1:])
+    status = scope(shell, ["return"], partial(shell.evaluate, script))
+    shell.define("BASH_SOURCE", before.variables.get("BASH_SOURCE"))
+    if words[1:]:
+        shell.state = shell.state._replace(arguments=before.arguments)
+    return status
+
+
+def run_shell(shell: Shell, words: Sequence[Str]) -> Status:
+    """Evaluate ``sh -c TEXT``, ``sh FILE`` or a script on standard input."""
+    options = Options(words[1:], "o O", mixed=False)
+    operands, is_bash = options.operands, words[0].value.endswith("bash")
+    if options.get("c") and operands:
+        return _start(shell, operands[0], operands[1:] or words[:1], is_bash)
+    if operands and not options.get("s"):
+        return run_file(shell, operands, is_bash=is_bash)
+    script, shell.stdin = shell.read("-"), None
+    return programs.call(shell, words) if script.doubt else _start(shell, script, [words[0], *operands], is_bash)
+
+
+def run_file(shell: Shell, words: Sequence[Str], *, is_bash: bool = False) -> Status:
+    """Evaluate a program if it is a shell script of the repository. Otherwise record its call."""
+    name = words[0].value
+    folders = [*_PATH, *(path.value.split(":") if (path := shell.get("PATH")) else ())]
+    if "/" in name or name.endswith(".sh") or shell.state.closed:
+        folders.insert(0, "")
+    for folder in [] if _LAUNCHER.fullmatch(posixpath.basename(name)) else folders[: 1 if "/" in name else None]:
+        if folder and any(shell.state.target):
+            break
+        script = shell.state.read(posixpath.join(folder, name), shell.disk)
+        if script and not script.doubt and _is_shell(name, script.value):
+            own = _own_path(shell, words[0].with_value(posixpath.join(folder, name)))
+            return _start(shell, script, [own, *words[1:]], is_bash or bool(re.match(r"#!.*bash", script.value)))
+    if _ENTRYPOINT.search(name) and words[1:]:
+        return shell.invoke(words[1:])
+    return programs.call(shell, words)
+
+
+def _is_shell(name: str, text: str) -> bool:
+    if text.startswith("#!"):
+        return re.match(rf"#!.*\b(?:{'|'.join(SHELLS)}|bashio)\b", text) is not None
+    return "\0" not in text and posixpath.splitext(name)[1] in ("", ".sh", ".bash")
+
+
+def _own_path(shell: Shell, name: Str) -> Str:
+    return name.with_value(shell.disk.locate(container_path(shell.state.folder, name.value)))
+
+
+def _start(shell: Shell, script: Str, words: Sequence[Str], is_bash: bool) -> Status:
+    """Evaluate a script with the exported variables. `words` start with ``$0``."""
+    state = shell.state
+    variables = {name: one for name, one in state.variables.items() if one.exported}
+    shell.state = state._replace(variables=variables, arguments=passed_on(words[1:]), exports_all=False)
+    shell.scripts.append(script)
+    for name in ("0", "BASH_SOURCE", *["BASH"] * is_bash):
+        shell.assign(name, words[0])
+    shell.assign("IFS", words[0].with_value(" \t\n"))
+    return shell.evaluate(script)

@@ -1,0 +1,48 @@
+"""Redirects the input and output of a statement."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from contextlib import contextmanager
+
+from momlint.formats.scripts.shell.expansion import expand
+from momlint.formats.scripts.shell.state import Shell
+from momlint.formats.scripts.shell.strings import Str
+from momlint.formats.scripts.shell.syntax import Redirect
+
+
+@contextmanager
+def redirected(shell: Shell, redirects: Sequence[Redirect], *, lasting: bool = False) -> Iterator[None]:
+    """Apply redirections. A file is unknown if it gets error output, or if ``exec`` makes a redirection `lasting`."""
+    at, stdin, stdout = shell.at, shell.stdin, shell.stdout
+    output, appends, has_input = None, False, False
+    for redirect in redirects:
+        target, operator = expand(shell, redirect.target), redirect.operator
+        if operator.startswith("<"):
+            if redirect.descriptor in ("", "0"):
+                shell.stdin, has_input = _input(shell, operator, target), True
+        elif redirect.descriptor in ("", "1", "&") and not lasting:
+            output, appends = "/dev/null" if operator == ">&" else target.value, operator == ">>"
+        elif operator != ">&":
+            shell.write(target.value, shell.unknown_output())
+    if output is not None:
+        shell.stdout = []
+    try:
+        yield
+    finally:
+        if has_input:
+            shell.stdin = stdin
+        if output is not None:
+            written, shell.stdout = shell.stdout, stdout
+            shell.write(output, at.join(written), append=appends)
+
+
+def _input(shell: Shell, operator: str, target: Str) -> Str:
+    match operator:
+        case "<<<":
+            return target.plus("\n")
+        case "<<-":
+            return target.sub(r"(?m)^\t+", lambda _: "")
+        case "<<":
+            return target
+    return shell.read(target.value)

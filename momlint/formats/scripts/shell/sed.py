@@ -1,0 +1,192 @@
+"""Evaluates the sed commands ``s``, ``d``, ``p``, ``a``, ``i``, ``c`` and ``r``, with addresses and ranges."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass
+from typing import TypeAlias
+
+from momlint.formats.scripts.shell.options import Options
+from momlint.formats.scripts.shell.outline_edits import is_exact
+from momlint.formats.scripts.shell.patterns import regex
+from momlint.formats.scripts.shell.state import Shell
+from momlint.formats.scripts.shell.strings import MARKER, Str
+from momlint.formats.scripts.shell.syntax import Status
+from momlint.products.artemis.created import OUTLINE
+
+_ADDRESS = r"[1-9][0-9]{0,8}|\$|/(?:[^/\\]|\\.)++/"
+_FIELD = r"(?:\\.|(?!(?P=mark))[^\\])"
+_COMMAND = re.compile(
+    rf"[\s;]*+(?:(?P<first>{_ADDRESS})(?:,(?P<last>{_ADDRESS}))?)? *(?P<negated>!?) *(?=(?P<name>.))"
+    rf"(?:s(?P<mark>[^\\\n])(?P<pattern>{_FIELD}++)(?P=mark)(?P<new>{_FIELD}*+)(?P=mark)(?P<flags>[gIip]*)"
+    r"|[dp]|[aicr] *(?:\\\n?)?(?P<text>(?:\\.|[^\\\n])*+)) *(?:[;\n][\s;]*|\Z)",
+    re.DOTALL,
+)
+#: Words that show that an edit of an image's own file could add links.
+_ROUTING = re.compile(r"(?i)connect|bridge|topic|address|include|route|cluster|leaf|gateway|federat|shovel|definitions")
+
+_Address: TypeAlias = str | re.Pattern[str]
+
+
+class _Unsupported(Exception):
+    """Stops the evaluation of a script that uses other features."""
+
+
+@dataclass
+class _Command:
+    name: str
+    addresses: list[_Address]
+    negated: bool
+    pattern: re.Pattern[str] | None
+    text: Str
+    flags: str
+    in_range: bool = False
+
+    def selects(self, line: str, number: int, count: int) -> bool:
+        found = [
+            number == (count if one == "$" else int(one)) if isinstance(one, str) else one.search(line) is not None
+            for one in self.addresses
+        ]
+        selected = self.in_range or all(found[:1])
+        if len(found) == 2:
+            self.in_range = selected and not (found[1] and (self.in_range or isinstance(self.addresses[1], str)))
+        return selected != self.negated
+
+
+def sed(shell: Shell, words: Sequence[Str]) -> Status:
+    """Edit files or standard input. An unsupported script makes the result unknown."""
+    others = [word for word in words if not re.match(r"-i|--in-place", word.value)]
+    options = Options([word for word in others if word.value], "e expression f file")
+    scripts = options.all("e expression") + [shell.read(one.value) for one in options.all("f file")]
+    script = shell.at.join(scripts or options.operands[:1], "\n")
+    in_place = len(others) < len(words) or options.get("i")
+    for name in [word.value for word in options.operands[not scripts :]] or ["-"]:
+        content = shell.read(name)
+        is_unseen = shell.state.read(name, shell.disk) is None and not _may_be_copied(shell, name)
+        try:
+            commands = [*_commands(shell, script, options)]
+            if is_unseen and shell.instances and name.endswith("broker.xml"):
+                raise _Unsupported  # This may be another path to a created file.
+            if in_place and is_unseen and shell.state.closed and not _may_add_links(script, commands):
+                continue
+            if in_place and is_unseen and all(map(_appends, commands)):
+                shell.write(name, script.join(one.text for one in commands), append=True)
+                continue
+            if shell.is_partial(name) and not all(_is_decided(one, content) for one in commands):
+                raise _Unsupported
+            result = Str(content.join(_edit(shell, commands, content, bool(options.get("n")))).pieces, content.doubt)
+            if OUTLINE in content.value and OUTLINE not in result.value:
+                raise _Unsupported
+        except _Unsupported:
+            result = shell.unknown_output()
+        if in_place:
+            shell.write(name, result)
+        else:
+            shell.stdout.append(result)
+    return True
+
+
+def _may_be_copied(shell: Shell, path: str) -> bool:
+    """Return whether the repository provides a file with this base name in a folder whose path is unknown."""
+    name = path.rpartition("/")[2]
+    targets = (one.target for one in shell.disk.files.mounts if "${" in one.target)
+    return any(one.endswith(f"/{name}") or shell.disk.has(f"{one}/{name}") for one in targets)
+
+
+def _may_add_links(script: Str, commands: Sequence[_Command]) -> bool:
+    texts = [script, *(one.text for one in commands)]
+    return any(not one.known or _ROUTING.search(one.value) for one in texts)
+
+
+def _appends(command: _Command) -> bool:
+    return command.name in "ar" and command.addresses == ["$"] and not command.negated
+
+
+def _is_decided(command: _Command, content: Str) -> bool:
+    """Return whether a command has the same effect on links in the known part of a file as in the whole file."""
+    patterns = [one for one in (*command.addresses, command.pattern) if isinstance(one, re.Pattern)]
+    if _appends(command):
+        return True
+    if len(patterns) < len(command.addresses) + bool(command.pattern) or command.negated:
+        return False  # The line numbers are unknown.
+    if OUTLINE in content.value:
+        return is_exact(patterns, command.text, content, is_range=len(command.addresses) == 2)
+    if command.text.known and not _ROUTING.search(" ".join([command.text.value, *(one.pattern for one in patterns)])):
+        return True
+    return bool(patterns) and all(any(map(one.search, content.value.splitlines())) for one in patterns)
+
+
+def _commands(shell: Shell, script: Str, options: Options) -> Iterator[_Command]:
+    def compiled(pattern: str, flags: str = "") -> re.Pattern[str]:
+        found = regex(pattern, extended=bool(options.get("E r regexp-extended")), ignore_case="i" in flags.lower())
+        if found is None or MARKER.search(pattern):
+            raise _Unsupported
+        return found
+
+    if script.doubt or not options.only("e expression f file E r regexp-extended n i"):
+        raise _Unsupported
+    position = 0
+    while position < len(script.value):
+        match = _COMMAND.match(script.value, position)
+        if match is None or (match["name"] == "c" and match["last"]):
+            raise _Unsupported
+        shell.spend(10)
+        position, flags = match.end(), match["flags"] or ""
+        addresses = [compiled(one[1:-1]) if one[0] == "/" else one for one in match.group("first", "last") if one]
+        text = script.cut(*match.span(next(key for key in ("new", "text", "name") if match[key] is not None)))
+        if match["name"] == "r":
+            text = shell.read(text.value)
+        elif match["name"] != "s":
+            text = text.sub(r"(?s)\\(.)", _escaped).plus("\n")
+        pattern = compiled(match["pattern"], flags) if match["pattern"] else None
+        if text.doubt:
+            raise _Unsupported
+        yield _Command(match["name"], addresses, bool(match["negated"]), pattern, text, flags)
+
+
+def _escaped(match: re.Match[str]) -> str:
+    return {"n": "\n", "t": "\t"}.get(match[1], match[1])
+
+
+def _edit(shell: Shell, commands: Sequence[_Command], content: Str, quiet: bool) -> Iterator[Str]:
+    if MARKER.fullmatch(content.value.strip()):
+        raise _Unsupported
+    shell.spend(content.value.count("\n") * (5 + len(commands)) // 10)
+    lines = content.lines()
+    for number, whole in enumerate(lines, 1):
+        line, after, is_kept = whole.chomp(), [], not quiet
+        unchanged = line
+        for command in commands:
+            if not command.selects(line.value, number, len(lines)):
+                continue
+            if command.pattern and command.pattern.search(line.value):
+                line = _substitute(shell, line, command.pattern, command)
+                yield from [line.plus("\n")] * ("p" in command.flags)
+            elif command.name in "pic":
+                yield line.plus("\n") if command.name == "p" else command.text
+            elif command.name in "ar":
+                after.append(command.text)
+            if command.name in "dc":
+                is_kept = False
+                break
+        if is_kept:
+            ending = "\n" if after or whole.value.endswith("\n") else ""
+            yield whole if line is unchanged and not after else line.plus(ending)
+        yield from after
+
+
+def _substitute(shell: Shell, line: Str, pattern: re.Pattern[str], command: _Command) -> Str:
+    def replace(found: re.Match[str]) -> str | Str:
+        def reference(match: re.Match[str]) -> str:
+            code = match[1] or "0"
+            if code in "ULEul" or (code in "0123456789" and int(code) > pattern.groups):
+                raise _Unsupported
+            return found[int(code)] or "" if code in "0123456789" else _escaped(match)
+
+        new = command.text.sub(r"(?s)\\(.)|&", reference)
+        shell.spend(1, new)
+        # A value is located at its placeholder, and a whole setting where the script spells it out.
+        return new if re.search(r"\s", new.value) else new.value
+
+    return line.sub(pattern, replace, "g" not in command.flags)

@@ -1,0 +1,258 @@
+"""The state of a shell during evaluation, and the record of the programs that it calls."""
+
+from __future__ import annotations
+
+import posixpath
+from abc import ABC, abstractmethod
+from collections.abc import Callable, Mapping, Sequence
+from dataclasses import dataclass
+from typing import NamedTuple
+
+from momlint.formats.filesystem import below, container_path
+from momlint.formats.scripts.shell.disk import ABRIDGED, REMOTE, Disk
+from momlint.formats.scripts.shell.strings import UNKNOWN, UNSET, Str
+from momlint.formats.scripts.shell.syntax import Statement, Status
+from momlint.products.artemis.created import OUTLINE
+from momlint.source.values import Invalid
+
+#: The work that one evaluation may do. A statement, a word and a processed line each take about one step.
+MAX_STEPS = 200_000
+
+
+class Variable(NamedTuple):
+    """A variable's elements by index or key. A string is element ``0``. `partial` marks unknown further elements."""
+
+    items: Mapping[str, Str]
+    exported: bool = False
+    associative: bool = False
+    partial: bool = False
+    numeric: bool = False
+
+
+class Target(NamedTuple):
+    """The container or machine on which a command runs. All fields are empty for the script's own machine."""
+
+    container: str = ""
+    host: str = ""
+    namespace: str = ""
+    context: str = ""
+    compose_name: str = ""
+    compose_path: str = ""
+
+
+class State(NamedTuple):
+    """An immutable snapshot of a shell. `files` holds the written files by absolute path, and None for removed ones.
+
+    `arguments` is None if they are unknown. `closed` says that the environment has no other variables.
+    """
+
+    variables: Mapping[str, Variable]
+    folder: str
+    files: Mapping[str, Str | None] = {}
+    arguments: Sequence[Str] | None = None
+    functions: Mapping[str, tuple[Statement, Str]] = {}
+    target: Target = Target()
+    closed: bool = False
+    exports_all: bool = False
+    #: The numeric user id, or empty if it is unknown.
+    user: str = ""
+    #: The folders that ``pushd`` has saved.
+    pushed: tuple[str, ...] = ()
+
+    def path(self, name: str) -> str:
+        """Return the absolute path of a file name."""
+        remote = self.target.container or self.target.host
+        return (REMOTE + remote if remote else "") + container_path(self.folder, name)
+
+    def read(self, name: str, disk: Disk) -> Str | None:
+        """Return a file's content, or None if it is unknown."""
+        path = self.path(name)
+        return self.files[path] if path in self.files else disk.read(path)
+
+    def environment(self) -> dict[str, Str]:
+        """Return the exported variables."""
+        return {name: one.items["0"] for name, one in self.variables.items() if one.exported and "0" in one.items}
+
+
+@dataclass(eq=False)
+class Guard:
+    """One outcome of an undecidable condition. `evidence` holds the commands and values that the condition used.
+
+    A guard is `settled` if every other outcome makes the script fail or wait.
+    """
+
+    at: Str
+    evidence: str
+    settled: bool = False
+
+
+class Call(NamedTuple):
+    """A call of a program that the evaluator does not model."""
+
+    words: Sequence[Str]
+    stdin: Str | None
+    state: State
+    guards: Sequence[Guard]
+
+    @property
+    def program(self) -> str:
+        """Return the program's name without its folder."""
+        return posixpath.basename(self.words[0].value)
+
+    @property
+    def line(self) -> str:
+        """Return the words as one line, without quotes."""
+        return " ".join(word.text for word in self.words)
+
+
+class Jump(Exception):
+    """Leaves a scope. `kind` is ``exit``, ``return``, or ``break`` or ``continue`` followed by the loop's depth."""
+
+    def __init__(self, kind: str, status: Status = True) -> None:
+        super().__init__(kind)
+        self.kind = kind
+        self.status = status
+
+
+class Outcome(NamedTuple):
+    """The result of one branch of an undecidable condition."""
+
+    guard: Guard
+    state: State
+    status: Status
+    jump: Jump | None
+
+
+class Shell(ABC):
+    """What expansions and built-in commands can use of the interpreter."""
+
+    def __init__(self, state: State, disk: Disk, at: Str, given: Mapping[str, str]) -> None:
+        #: The values from the command line. They replace unknown values.
+        self.given = given
+        self.state = state
+        self.disk = disk
+        #: The text that is being evaluated, and the start of the current statement.
+        self.script = self.at = at
+        self.status: Status = True
+        #: The exit code if `status` is false, and the last `exit` command that reported an error.
+        self.code = 1
+        self.abort: Str | None = None
+        self.stdin: Str | None = None
+        self.stdout: list[Str] = []
+        self.calls: list[Call] = []
+        #: The expanded calls and tests, from which guards take their evidence.
+        self.trace: list[str] = []
+        #: The calls that produced each variable with an unknown value.
+        self.producers: dict[str, str] = {}
+        self.scripts: list[Str] = []
+        self.guards: list[Guard] = []
+        #: The jumps that may have happened, each with the guard of the statements that it would skip.
+        self.pending: list[tuple[Outcome, Guard]] = []
+        #: For each running function, the variables that its local variables hide.
+        self.frames: list[dict[str, Variable | None]] = []
+        #: The paths of files that were appended to, but whose earlier content is not in the repository.
+        self.extended = set(disk.extended)
+        #: The variables and commands that have switched a config fragment on or off.
+        self.switches: set[str] = set()
+        #: The folders of the Artemis instances that were created.
+        self.instances = {
+            path.removesuffix("/etc/broker.xml") for path, one in state.files.items() if one and OUTLINE in one.value
+        }
+        #: The last command that wrote each file.
+        self.writers: dict[str, Str] = {}
+        #: Whether an option or a switch variable kept its default, and whether to treat those as unknown instead.
+        self.used_defaults = self.ignores_defaults = False
+        self.in_condition = False
+        self.loop_depth = 0
+        self._steps = 0
+
+    @abstractmethod
+    def run(self, statement: Statement) -> Status:
+        """Evaluate a statement of the current script."""
+
+    @abstractmethod
+    def evaluate(self, script: Str) -> Status:
+        """Evaluate text in this shell."""
+
+    @abstractmethod
+    def invoke(self, words: Sequence[Str]) -> Status:
+        """Evaluate an expanded command that is not a function."""
+
+    @abstractmethod
+    def subshell(self, action: Callable[[], Status]) -> Status:
+        """Evaluate `action` in a child process, which can change only files."""
+
+    def capture(self, action: Callable[[], Status]) -> Str:
+        """Return the output of `action` in a child process, and set `status`."""
+        outer, at, self.stdout = self.stdout, self.at, []
+        self.status = self.subshell(action)
+        output, self.stdout, self.at = at.join(self.stdout), outer, at
+        return output
+
+    def spend(self, steps: int = 1, text: Str | None = None) -> None:
+        """Count work, including the work of copying `text`. Raise `Invalid` at the limit."""
+        self._steps += steps + (len(text.value) // 200 + len(text.pieces) // 50 if text else 0)
+        if self._steps > MAX_STEPS:
+            raise Invalid(self.at.scalar(), f"it takes more than {MAX_STEPS:,} steps to evaluate")
+
+    def get(self, name: str) -> Str | None:
+        """Return a variable's value, or None if it is not set."""
+        variable = self.state.variables.get(name)
+        return variable.items.get("0") if variable else None
+
+    def missing(self, name: str, at: Str) -> Str:
+        """Return the stand-in for a variable that is not set."""
+        return at.unknown(name, UNSET if self.state.closed else UNKNOWN)
+
+    def define(self, name: str, variable: Variable | None) -> None:
+        """Replace or remove a variable."""
+        variables = {**self.state.variables, name: variable or Variable({})}
+        if variable is None:
+            del variables[name]
+        self.spend((len(variables) + len(variable.items if variable else ())) // 50)
+        self.state = self.state._replace(variables=variables)
+
+    def assign(self, name: str, value: Str, key: str = "0", *, export: bool = False) -> None:
+        """Set a variable or one of its elements."""
+        old = self.state.variables.get(name, Variable({}))
+        exported = export or old.exported or self.state.exports_all
+        self.define(name, old._replace(items={**old.items, key: value}, exported=exported))
+
+    def unknown_output(self) -> Str:
+        """Return text about which nothing is known."""
+        return self.at.with_value("").doubted(self.at)
+
+    def read(self, name: str) -> Str:
+        """Return the content of a file, or of standard input for ``-``. Unknown content has a `doubt`."""
+        if name == "/dev/null":
+            return self.at.with_value("")
+        content = self.stdin if name in ("-", "/dev/stdin") else self.state.read(name, self.disk)
+        self.spend(1, content)
+        return content or self.unknown_output()
+
+    def is_partial(self, name: str) -> bool:
+        """Return whether a file of the image has more lines than the known ones."""
+        text = self.read(name).value
+        return self.state.path(name) in self.extended or ABRIDGED in text or OUTLINE in text
+
+    def write(self, name: str, content: Str | None, *, append: bool = False) -> None:
+        """Write a file, or remove it if `content` is None."""
+        if name.startswith(("/dev/", "/proc/")) and not name.startswith("/dev/shm/"):
+            return
+        path = self.state.path(name)
+        self.writers[path] = self.at
+        if append and content:
+            if old := self.state.read(name, self.disk):
+                content = old.join([old, content])
+            elif path not in self.state.files:
+                self.extended.add(path)
+        self.spend(1 + len(self.state.files) // 50, content)
+        self.state = self.state._replace(files={**self.state.files, path: content})
+
+    def names(self, folder: str) -> list[str]:
+        """Return the sorted names in a folder."""
+        path, files = self.state.path(folder), self.state.files
+        names = self.disk.names(self.disk.locate(path))
+        names.update(rest.partition("/")[0] for one in files if (rest := below(one, path)))
+        self.spend(1 + len(names))
+        return sorted(name for name in names if files.get(posixpath.join(path, name), True))

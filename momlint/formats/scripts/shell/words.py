@@ -1,0 +1,147 @@
+"""Scans shell words: quotes, escapes and expansions."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Callable
+
+from momlint.formats.scripts.shell.syntax import MAX_DEPTH, Parameter, Part, ShellSyntaxError, Statement, Word
+
+DELIMITERS = " \t\n;&|<>()"
+ESCAPE = r"\\(?:[ntr\\]|0[0-7]{0,3}|x[0-9a-fA-F]{2})"
+_ESCAPES = {"n": "\n", "t": "\t", "r": "\r"}
+
+
+def unescape(match: re.Match[str]) -> str:
+    """Return the character that a backslash escape stands for."""
+    code = match[0][1:]
+    if code[0] in "0x":
+        return chr(int(code[1:], 16) if code[0] == "x" else int(code, 8))
+    return _ESCAPES.get(code, code)
+
+
+class Scanner:
+    """A position in a script. `statements` parses the commands of a substitution, up to `end` or a closing bracket."""
+
+    def __init__(self, text: str, statements: Callable[[Scanner], Statement]) -> None:
+        self.text = text
+        self.at = 0
+        self.end = len(text)
+        self._statements = statements
+        self._depth = 0
+
+    def peek(self, pattern: str) -> re.Match[str] | None:
+        """Match a regular expression at the position."""
+        return re.compile(pattern).match(self.text, self.at, self.end)
+
+    def take(self, pattern: str) -> re.Match[str] | None:
+        """Match a regular expression and move past it."""
+        if match := self.peek(pattern):
+            self.at = match.end()
+        return match
+
+    def expect(self, pattern: str, opened: int) -> re.Match[str]:
+        """Take the end of the construct that starts at `opened`."""
+        if match := self.take(pattern):
+            return match
+        raise ShellSyntaxError(opened, "a quote, bracket or expansion is not closed")
+
+    def word(self, stop: str = DELIMITERS, *, quoted: bool = False, quotes: str = "'\"") -> Word:
+        """Scan up to one of the characters in `stop`. Only the characters in `quotes` start a quotation."""
+        self._depth += 1
+        if self._depth > MAX_DEPTH:
+            raise ShellSyntaxError(self.at, f"it is nested more than {MAX_DEPTH} levels deep")
+        word = Word([], self.at, self.at)
+        plain = f"[^{re.escape(stop + quotes)}$`\\\\]+"
+        escaped = rf"\\([$`\\\n{re.escape(stop + quotes)}])" if quoted else r"(?s)\\(.)"
+        while self.at < self.end and (first := self.text[self.at]) not in stop:
+            start = self.at
+            if match := self.take(plain):
+                word.parts.append(Part(match[0], start, self.at, quoted))
+            elif match := self.take(escaped):
+                word.parts += [Part(match[1], start, self.at, True)] if match[1] != "\n" else []
+            elif first in quotes or (not quoted and self.peek(r"\$['\"]")):
+                word.parts += self._quotation()
+            else:
+                word.parts.append(Part(self._expansion(quoted), start, self.at, quoted))
+        word.end = self.at
+        self._depth -= 1
+        return word
+
+    def document(self, end: int) -> Word:
+        """Scan up to the offset `end` like a here-document, in which quotes are ordinary characters."""
+        outer, self.end = self.end, end
+        word = self.word("", quoted=True, quotes="")
+        self.end = outer
+        return word
+
+    def arithmetic(self) -> Word | None:
+        """Scan ``((...))``. Return None if the position holds something else, such as nested subshells."""
+        if not self.peek(r"\(\("):
+            return None
+        depth = 0
+        for match in re.compile("[()]").finditer(self.text, self.at + 1, min(self.end, self.at + 1_000)):
+            depth += 1 if match[0] == "(" else -1
+            if depth == 0:
+                if not self.text.startswith("))", match.start(), self.end):
+                    break
+                self.at += 2
+                word = self.document(match.start())
+                self.at += 2
+                return word
+        return None
+
+    def substitution(self, opened: int) -> Statement:
+        """Parse the commands after an opening bracket."""
+        self._depth += 1
+        if self._depth > MAX_DEPTH:
+            raise ShellSyntaxError(self.at, f"it is nested more than {MAX_DEPTH} levels deep")
+        body = self._statements(self)
+        self.expect(r"\)", opened)
+        self._depth -= 1
+        return body
+
+    def _quotation(self) -> list[Part]:
+        start = self.at
+        if self.take(r'\$?"'):
+            parts = self.word('"', quoted=True, quotes="").parts
+            self.expect('"', start)
+            return parts or [Part("", start, self.at, True)]
+        if match := self.take(r"(?s)\$'((?:[^'\\]|\\.)*+)'"):
+            return [Part(re.sub(ESCAPE + r"""|\\['"]""", unescape, match[1]), *match.span(1), True)]
+        match = self.expect("'([^']*)'", start)
+        return [Part(match[1], *match.span(1), True)]
+
+    def _expansion(self, quoted: bool) -> str | Parameter | Statement | Word:
+        start, first = self.at, self.text[self.at]
+        self.at += 1
+        if first == "`":
+            closing = self.expect(r"(?s)(?:[^`\\]|\\.)*+`", start).end()
+            outer, self.at, self.end = self.end, start + 1, closing - 1
+            body = self._statements(self)
+            self.at, self.end = closing, outer
+            return body
+        if first != "$":
+            return first
+        if match := self.take(r"(?a)[A-Za-z_]\w*|[\d@*#?$!-]"):
+            return Parameter(match[0])
+        if self.take(r"\{"):
+            return self._parameter(start, quoted)
+        return self.arithmetic() or (self.substitution(start) if self.take(r"\(") else "$")
+
+    def _parameter(self, start: int, quoted: bool) -> Parameter:
+        head = self.expect(r"(?a)([#!](?=[\w@*])|)(\w+|[@*#?$!-]|)", start)
+        parameter = Parameter(head[2], head[1])
+        if self.take(r"\["):
+            parameter.index = self.word("]")
+            self.expect(r"\]", start)
+        operator = parameter.operator = self.expect(r":?[-=+?]|##?|%%?|/[/#%]?|\^\^?|,,?|[^}]?", start)[0]
+        if operator.startswith("/"):
+            parameter.argument = self.word("/}")
+            parameter.replacement = self.word("}") if self.take("/") else None
+        elif quoted and operator.endswith(("-", "=", "+", "?")):
+            parameter.argument = self.word("}", quoted=True, quotes='"')
+        elif operator:
+            parameter.argument = self.word("}")
+        self.expect(r"\}", start)
+        return parameter

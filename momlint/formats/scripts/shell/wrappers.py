@@ -1,0 +1,159 @@
+"""Programs that run another command: as another user, in a container or on another machine."""
+
+from __future__ import annotations
+
+import posixpath
+import re
+from collections.abc import Sequence
+
+from momlint.formats.scripts.shell.assignments import ASSIGNMENT, assign
+from momlint.formats.scripts.shell.builtins import copy, destination
+from momlint.formats.scripts.shell.disk import REMOTE
+from momlint.formats.scripts.shell.options import Options
+from momlint.formats.scripts.shell.state import Shell, State, Target
+from momlint.formats.scripts.shell.strings import MARKER, Str
+
+#: For each wrapper, the options that take a value and the number of operands before the command.
+_PREFIXES = {
+    **dict.fromkeys(("nohup", "time", "tini", "dumb-init", "setsid", "winpty", "busybox"), ("", 0)),
+    **dict.fromkeys(("gosu", "su-exec"), ("", 1)),
+    "sudo": ("u g user group", 0),
+    "sshpass": ("p f", 0),
+    "env": ("u", 0),
+    "nice": ("n", 0),
+    "stdbuf": ("i o e", 0),
+    "timeout": ("s k", 1),
+}
+#: Scripts often choose between equivalent tools at run time, and keep the choice in a variable with such a name.
+_TOOL_VARIABLES = (("COMPOSE|^DC$", "docker-compose"), ("DOCKER|ENGINE|RUNTIME", "docker"), ("SUDO", "sudo"))
+_DOCKER = ("docker", "podman", "nerdctl", "docker-compose", "podman-compose")
+_DOCKER_OPTIONS = "f file p project-name project-directory env-file profile H host context c log-level ansi"
+_KUBECTL_OPTIONS = "n namespace c container context kubeconfig cluster l selector o output"
+_SSH_OPTIONS = "b c D E e F i J L l m O o p R S W"
+
+
+def docker_command(words: Sequence[Str]) -> tuple[str, list[Str]]:
+    """Return the subcommand of a Docker call, such as ``run`` or ``compose exec``, and its arguments."""
+    program = posixpath.basename(words[0].value)
+    rest = Options(words[1:], _DOCKER_OPTIONS, mixed=False).operands if program in _DOCKER else []
+    is_compose = program.endswith("compose")
+    if rest and rest[0].value in ("compose", "container", "service"):
+        is_compose, rest = rest[0].value == "compose", Options(rest[1:], _DOCKER_OPTIONS, mixed=False).operands
+    return ("compose " * is_compose + rest[0].value, rest[1:]) if rest else ("", [])
+
+
+def unwrap(shell: Shell, words: Sequence[Str]) -> Sequence[Str] | None:
+    """Return the command that a wrapper runs, and prepare the shell's state for it. Return None for other programs."""
+    program, values = posixpath.basename(words[0].value), [word.value for word in words]
+    if unknown := MARKER.fullmatch(program):
+        tool = next((tool for pattern, tool in _TOOL_VARIABLES if re.search(pattern, unknown[1].upper())), None)
+        return [words[0].with_value(tool), *words[1:]] if tool else None
+    if program in ("gosu", "su-exec", "su", "runuser"):
+        shell.state = shell.state._replace(user="1000")
+    if program in _PREFIXES:
+        valued, skipped = _PREFIXES[program]
+        command = Options(words[1:], valued, mixed=False).operands[skipped:]
+        while command and ASSIGNMENT.match(command[0].value):
+            assign(shell, command.pop(0), export=True)
+        return command or None
+    if re.match("wait[-_]?for|runuser", program) and "--" in values:
+        return words[values.index("--") + 1 :]
+    if program == "su" and (script := Options(words[1:], "c s").get("c")):
+        return _inline(script)
+    if program in ("microk8s", "k3s", "k0s") and values[1:2] == ["kubectl"]:
+        return words[1:]
+    if program == "ssh":
+        return _ssh(shell, words)
+    if program == "scp":
+        return _upload(shell, Options(words[1:], "i P o F J").operands)
+    return _kubectl(shell, words) if program in ("kubectl", "oc") else _docker(shell, words)
+
+
+def _inline(script: Str) -> list[Str]:
+    return [script.with_value("sh"), script.with_value("-c"), script]
+
+
+def _enter(shell: Shell, target: Target, folder: str = "/") -> None:
+    shell.state = State({}, folder, shell.state.files, target=target)
+
+
+def _ssh(shell: Shell, words: Sequence[Str]) -> list[Str] | None:
+    operands = Options(words[1:], _SSH_OPTIONS, mixed=False).operands
+    if not operands:
+        return None
+    _enter(shell, Target(host=operands[0].text.rpartition("@")[2]))
+    command = Options(operands[1:], _SSH_OPTIONS, mixed=False).operands
+    return _inline(shell.at.join(command, " ")) if command else [words[0].with_value("sh")]
+
+
+def _docker(shell: Shell, words: Sequence[Str]) -> list[Str] | None:
+    command, rest = docker_command(words)
+    options = Options(rest, "e env env-file u user w workdir index", mixed=False)
+    if command in ("cp", "compose cp"):
+        return _upload(shell, options.operands)
+    if name := _looked_up(command, rest):
+        return [words[0].with_value("echo"), name]
+    if command not in ("exec", "compose exec") or len(options.operands) < 2:
+        return None
+    outer, host = shell.state.environment(), shell.state.target.host
+    # If the container has a generic name, its machine identifies the broker.
+    is_generic = host and re.fullmatch("rabbit(?:mq)?|r?mq|broker", options.operands[0].value)
+    target = Target(host=host) if is_generic else Target(options.operands[0].text)
+    if command == "compose exec" and not host:
+        target = _in_project(shell, target, Options(words[1 : -len(rest)], _DOCKER_OPTIONS))
+    _enter(shell, target, options.text("w workdir", "/"))
+    for one in options.all("e env"):
+        assign(shell, one.join([one, outer[one.value]], "=") if one.value in outer else one, export=True)
+    return options.operands[1:]
+
+
+def _in_project(shell: Shell, target: Target, options: Options) -> Target:
+    """Add the Compose project that the options, the environment or the working directory select."""
+    environment = {name: value.text for name, value in shell.state.environment().items()}
+    path = options.text("f file", environment.get("COMPOSE_FILE", "").rpartition(":")[2])
+    path = shell.disk.locate(shell.state.path(path or options.text("project-directory", ".")))
+    return target._replace(
+        compose_name=options.text("p project-name", environment.get("COMPOSE_PROJECT_NAME", "")),
+        compose_path=posixpath.relpath(path, shell.disk.search[-1]) if shell.disk.search else "",
+    )
+
+
+def _looked_up(command: str, arguments: Sequence[Str]) -> Str | None:
+    """Return the name of the container whose id or address a command prints. The name can stand for either."""
+    options = Options(arguments, "f format filter")
+    if command == "ps" and options.get("q quiet"):
+        return _searched(options.all("f filter"), "name")
+    is_address = command == "inspect" and "IPAddress" in options.text("f format")
+    is_id = command == "compose ps" and options.get("q quiet")
+    return options.operands[0] if (is_address or is_id) and len(options.operands) == 1 else None
+
+
+def _searched(filters: Sequence[Str], keys: str) -> Str | None:
+    """Return ``NAME*``, which stands for the container that a single ``KEY=NAME`` filter finds."""
+    match = re.fullmatch(rf"(?:{keys})=\^?([\w.-]+)\$?", filters[0].value) if len(filters) == 1 else None
+    return filters[0].with_value(f"{match[1]}*") if match else None
+
+
+def _kubectl(shell: Shell, words: Sequence[Str]) -> list[Str] | None:
+    end = next((index for index, word in enumerate(words) if word.value == "--"), len(words))
+    options = Options(words[1:end], _KUBECTL_OPTIONS)
+    match [word.text for word in options.operands]:
+        case ["get", "pod" | "pods" | "po"] if re.search(r"(?:^|metadata\.)name\}?$", options.text("o output")):
+            name = _searched(options.all("l selector"), r"app|app\.kubernetes\.io/(?:name|instance)")
+            return [words[0].with_value("echo"), name] if name else None
+        case ["cp", *_]:
+            return _upload(shell, options.operands[1:])
+        case ["exec" | "rsh", pod, *_]:
+            _enter(shell, Target(pod.rpartition("/")[2], "", options.text("n namespace"), options.text("context")))
+            return [*options.operands[2:], *words[end + 1 :]]
+    return None
+
+
+def _upload(shell: Shell, operands: Sequence[Str]) -> list[Str] | None:
+    """Copy files to ``NAME:PATH``, and return an empty command."""
+    match = re.fullmatch(r"(?:[^:]*[@/])?([^:@/]+):(.*)", operands[-1].text) if operands else None
+    if match is None:
+        return None
+    for source in operands[:-1]:
+        copy(shell, source.value, destination(shell, source.value, f"{REMOTE}{match[1]}/{match[2]}"))
+    return []

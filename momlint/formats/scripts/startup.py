@@ -1,0 +1,234 @@
+"""Evaluates what a container does until it runs: its build steps, its init containers, its command and its hook."""
+
+from __future__ import annotations
+
+import posixpath
+import re
+from collections import defaultdict
+from collections.abc import Mapping, Sequence
+from itertools import zip_longest
+
+from momlint.formats import unread
+from momlint.formats.compose.dockerfile import is_dockerfile
+from momlint.formats.filesystem import ContainerFiles
+from momlint.formats.model import Project, Service
+from momlint.formats.scripts import api_calls, concerns_brokers
+from momlint.formats.scripts.leftovers import is_copied_config, unread_calls, unread_files
+from momlint.formats.scripts.overlay import moved, overlay
+from momlint.formats.scripts.reduction import broker_starts, reduce_command, words_of
+from momlint.formats.scripts.runs import Run, record_inputs, run_command, unfinished
+from momlint.formats.scripts.shell.artemis import CONFIG, creation
+from momlint.formats.scripts.shell.disk import Disk
+from momlint.formats.scripts.shell.state import Call, State, Variable
+from momlint.formats.scripts.shell.strings import MARKER, UNSET, Str, with_unknowns
+from momlint.formats.scripts.stock_files import stock_files
+from momlint.products.commands import is_harmless
+from momlint.products.registry import PRODUCTS, may_be_native
+from momlint.source.origin import Sourced
+from momlint.source.values import Scalar
+
+_Files = dict[str, Str | None]
+_ADDRESS = re.compile(r"(?:^|_)(?:UR[IL]|HOST|ADDR|ADDRESS|CONNECTION|SERVER)$")
+_BROKER_IMAGE = re.compile("|".join(PRODUCTS))
+#: Stock images whose configuration files have no links, so that appended text is all that matters.
+_STOCK_IMAGE = re.compile(r"(?:^|/)(?:eclipse-mosquitto|emqx|vernemq|nanomq)$|^(?:.*library/)?[^/]+$")
+
+
+class Startups:
+    """Evaluates the services of one project."""
+
+    def __init__(self, project: Project, variables: Mapping[str, str], *, is_compose: bool) -> None:
+        self._project = project
+        self._variables = variables
+        self._is_compose = is_compose
+        #: The lines of each file that were evaluated.
+        self._lines: dict[str, set[int]] = defaultdict(set)
+
+    def evaluate(self, service: Service, command: Sequence[Sourced]) -> None:
+        """Update a service and the project with the effects of the service's commands."""
+        volumes: _Files = {}
+        for init in service.init:
+            words = [*init.container.entrypoint, *init.container.command]
+            run = self._run(init, words, _mounted(init, volumes))
+            if not self._is_compose:  # There, it is also a service of its own.
+                self._account(service, run, keeps_files=True)
+            for path, volume in init.volumes.items():
+                volumes |= moved(_written(init, run, run.shell.state), path, f"/{volume}")
+            if {*init.volumes.values()} & {*service.volumes.values()}:
+                steps = [words_of(call) for call in run.shell.calls if _may_write(call, init)]
+                service.container = service.container._replace(steps=[*service.container.steps, *steps])
+        built, builds = self._build(service)
+        run = self._run(service, command, built | _mounted(service, volumes), builds)
+        hook = self._run(service, service.post_start, run.shell.state.files)
+        is_broker = bool(broker_starts(run) or _BROKER_IMAGE.search(service.container.image_name))
+        done = self._account(service, run, keeps_files=is_broker or self._feeds(service))
+        for build in builds:
+            self._account(service, build, keeps_files=is_broker)
+        self._account(service, hook, keeps_files=True)
+        state = reduce_command(service, run, done) if command else run.shell.state
+        overlay(self._project, service, _files(service), _written(service, run, state), state.folder)
+        _ignore_system_files(service, built, state)
+        _keep_blanks_unknown(service, state)
+        service.container = service.container._replace(is_scripted=bool(state.files or run.shell.scripts or builds))
+
+    def cover_packaging(self) -> None:
+        """Mark the Compose files and Dockerfiles whose only link definitions were evaluated."""
+        for file, evaluated in self._lines.items():
+            is_packaging = self._is_compose or is_dockerfile(file)
+            if is_packaging and (text := self._project.texts.get(file)) and file not in self._project.covers:
+                rest = "\n".join("" if number in evaluated else line for number, line in enumerate(text.lines, 1))
+                if not unread.find(file, rest.encode("utf-8", "replace"), built=True):
+                    self._project.covers.add(file)
+
+    def _build(self, service: Service) -> tuple[_Files, list[Run]]:
+        """Evaluate the image's ``RUN`` instructions. Return the written files that the container sees, and the runs."""
+        files = _files(service)
+        written: _Files = {}
+        runs: list[Run] = []
+        for step, later in zip_longest(service.build, service.build[1:]):
+            start, end = (len(files.mounts) - one.copies if one else 0 for one in (step, later))
+            layers = ContainerFiles(files.mounts[start:], step.working_dir, files.access)
+            container = service.container._replace(environment=step.environment)
+            stage = Service(service.name, container, layers)
+            runs.append(run := self._run(stage, step.command, written, runs))
+            above = ContainerFiles(files.mounts[end:start], "/", files.access)
+            written = _written(stage, run, run.shell.state) | _generated(run)
+            written = {path: one for path, one in written.items() if not above.hides(path)}
+        return written, runs
+
+    def _feeds(self, service: Service) -> bool:
+        """Return whether a service prepares the files of another one."""
+        return any(init.name == service.name for one in self._project.services for init in one.init)
+
+    def _run(
+        self,
+        service: Service,
+        command: Sequence[Sourced],
+        written: Mapping[str, Str | None],
+        earlier: Sequence[Run] = (),
+    ) -> Run:
+        container, files = service.container, _files(service)
+        at = Str.of(Scalar.of(container.service))
+        words = [Str.of(Scalar.of(word)) for word in command]
+        values = {name: at.unknown(name) for name in ("HOSTNAME", "HOME", "PATH", *self._uninterpolated(command))}
+        values |= {name: with_unknowns(Scalar.of(value)) for name, value in container.environment.items()}
+        # A blank address is left for the user to fill in. Conditions still see it as empty.
+        values |= {
+            name: one.unknown(name, UNSET) for name, one in values.items() if not one.value and _ADDRESS.search(name)
+        }
+        values |= {name: at.with_value(value) for name, value in self._variables.items()}
+        if not any(re.fullmatch(r"-\w*c\w*", word.value) for word in command):
+            words = [with_unknowns(Scalar.of(word)) for word in command]
+        variables = {name: Variable({"0": value}, exported=True) for name, value in values.items()}
+        is_closed = "*" not in values and service.environment_known
+        state = State(variables, files.working_dir, written, (), closed=is_closed, user="0")
+        disk = Disk(files)
+        disk.image = container.image
+        disk.stock = {path: one for path, one in stock_files(container.image, at).items() if not files.hides(path)}
+        disk.extended = {path for one in earlier for path in one.shell.extended if path in written}
+        run = run_command(words, state, disk, at, self._variables)
+        if run.shell.abort and is_closed and not broker_starts(run):
+            # The script demands a variable that the repository does not set, so it must come from elsewhere.
+            run = run_command(words, state._replace(closed=False), disk, at, self._variables)
+        if run.problem is None:
+            for word in (*command, *(script.scalar().sourced() for script in run.shell.scripts)):
+                self._lines[word.file].update(
+                    range(word.span.start.line, word.span.end.line + (word.span.end.column > 1))
+                )
+        return run
+
+    def _uninterpolated(self, command: Sequence[Sourced]) -> set[str]:
+        """Return the variables in a command that Compose, and not the container's shell, would have filled in."""
+        words = [Scalar.of(word) for word in command if self._is_compose and word.file.endswith((".yml", ".yaml"))]
+        written = " ".join(word.source.text.text[word.start : word.end] for word in words)
+        return set(re.findall(r"(?<!\$)\$\{?([A-Za-z_]\w*)", written))
+
+    def _account(self, service: Service, run: Run, *, keeps_files: bool) -> set[int]:
+        """Add a run's set-ups, inputs and gaps to the project. Return the ids of the translated calls."""
+        project, shell = self._project, run.shell
+        found = api_calls.translate(shell, service.name)
+        project.setups += found.setups
+        handled = found.done | {id(call) for call in (*broker_starts(run), *_creations(service, run))}
+        problems = [*unread_calls(call for call in shell.calls if id(call) not in handled)]
+        if not keeps_files:
+            problems += unread_files(shell, {one.value for one in found.inputs})
+        stops = [run.problem] if run.problem else [] if broker_starts(run) else [*unfinished(run)]
+        if stops and any(concerns_brokers(one.text.encode("utf-8", "replace")) for one in shell.scripts):
+            problems += stops
+        elif stops:
+            service.problems = [*service.problems, *stops]
+        project.problems += [one for one in problems if one not in project.problems]
+        written = [one for one in shell.state.files.values() if one and keeps_files and not is_copied_config(one)]
+        arguments = [word for call in shell.calls if id(call) in handled for word in call.words]
+        record_inputs(project, run, [*found.inputs, *written, *arguments])
+        for piece in (piece for one in (*written, *arguments) for piece in one.pieces):
+            span = piece.source.text.span(piece.start, piece.end)
+            self._lines[piece.source.file].update(range(span.start.line, span.end.line + 1))
+        return found.done
+
+
+def _files(service: Service) -> ContainerFiles:
+    if not isinstance(service.files, ContainerFiles):
+        raise TypeError(f"{service.name} is not a container")
+    return service.files
+
+
+def _creations(service: Service, run: Run) -> list[Call]:
+    """Return the ``artemis create`` calls, except those of a build step whose result a volume hides."""
+    mounted, own = Disk(_files(service)), run.shell.disk
+    paths = ((one.call, one.folder + CONFIG) for one in map(creation, run.shell.calls) if one)
+    return [call for call, path in paths if own.is_opaque(path) or mounted.has(path) or not mounted.is_opaque(path)]
+
+
+def _may_write(call: Call, service: Service) -> bool:
+    """Return whether a call in an init container may change a shared volume in an unknown way."""
+    return not is_harmless(call.program) and (
+        call.program.endswith((".sh", ".py")) or any(path in call.line for path in service.volumes)
+    )
+
+
+def _ignore_system_files(service: Service, built: _Files, state: State) -> None:
+    """Ignore the build's unknown files that no product is named in. A reader that needs such a file reports it."""
+    unrelated = {path for path, one in built.items() if one and not one.value and not _BROKER_IMAGE.search(path)}
+    instances = tuple(path.removesuffix(CONFIG) for path in built if path.endswith(CONFIG))
+    unrelated = {path for path in unrelated if not path.startswith(instances)}
+    edited = service.container.edited.items()
+    kept = {path: at for path, at in edited if path not in unrelated or state.files.get(path) is not built[path]}
+    service.container = service.container._replace(edited=kept)
+
+
+def _keep_blanks_unknown(service: Service, state: State) -> None:
+    """Stop the product's reader from filling a written placeholder with the blank value that it stands for."""
+    names = {name for one in state.files.values() if one for name in MARKER.findall(one.value)}
+    environment = {
+        name: one._replace(value=f"${{{name}}}") if name in names and not one.value else one
+        for name, one in service.container.environment.items()
+    }
+    service.container = service.container._replace(environment=environment)
+
+
+def _generated(run: Run) -> _Files:
+    """Return the config files that a build step passes to an unknown script. Their content is unknown."""
+    calls = (call for call in run.shell.calls if re.fullmatch(r"python[\d.]*|ruby|node|.*\.(?:py|rb|sh)", call.program))
+    return {
+        call.state.path(word.value.rpartition("=")[2]): word.with_value("").doubted(call.words[0])
+        for call in calls
+        for word in call.words[1:]
+        if may_be_native(word.value)
+    }
+
+
+def _mounted(service: Service, volumes: _Files) -> _Files:
+    parts = (moved(volumes, f"/{volume}", path) for path, volume in service.volumes.items())
+    return {path: content for part in parts for path, content in part.items()}
+
+
+def _written(service: Service, run: Run, state: State) -> _Files:
+    """Return the written files. One that extends an unseen file of a custom image or a volume is uncertain."""
+    files = dict(state.files)
+    is_custom = _STOCK_IMAGE.search(service.container.repository) is None
+    for path in run.shell.extended & run.shell.writers.keys():
+        is_main = _BROKER_IMAGE.match(posixpath.basename(path)) is not None
+        if (content := files.get(path)) and is_main and (is_custom or run.shell.disk.is_opaque(path)):
+            files[path] = content.doubted(run.shell.writers[path])
+    return files

@@ -1,0 +1,70 @@
+"""Parses the blocks and arguments of an HCL file."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, field
+from functools import cached_property
+
+from tree_sitter import Node
+
+from momlint.formats.terraform.expressions import convert
+from momlint.formats.terraform.tree import Expression, Tree, children
+from momlint.source.values import Invalid, Scalar, Source
+
+
+class Argument:
+    """``name = expression``. `at` holds the text of the expression, which is converted on first use."""
+
+    def __init__(self, tree: Tree, node: Node) -> None:
+        self._tree, self._node = tree, children(node, "expression")[0]
+        self.name, self.at = tree.at(children(node)[0]), tree.at(self._node)
+
+    @cached_property
+    def expression(self) -> Expression:
+        """Return the expression. Raise `Invalid` if it is nested too deeply."""
+        return convert(self._tree, self._node)
+
+
+@dataclass(eq=False)
+class Block:
+    """A block or a whole file. `at` holds its type and labels, and `extent` holds all of its text."""
+
+    type: str
+    labels: tuple[str, ...]
+    at: Scalar
+    extent: Scalar
+    arguments: dict[str, Argument] = field(default_factory=dict)
+    blocks: list[Block] = field(default_factory=list)
+
+    def literal(self, name: str) -> str:
+        """Return an argument that Terraform does not evaluate, such as `source`, or an empty string."""
+        return self.arguments[name].at.value.strip().strip('"') if name in self.arguments else ""
+
+    def overridden(self, override: Block) -> Block:
+        """Merge the block of an override file. Its nested blocks replace all those of the same type."""
+        replaced = {one.type for one in override.blocks}
+        blocks = [*(one for one in self.blocks if one.type not in replaced), *override.blocks]
+        return Block(self.type, self.labels, self.at, self.extent, {**self.arguments, **override.arguments}, blocks)
+
+
+def parse(source: Source) -> Block:
+    """Parse a file. Raise `Invalid` for a syntax error."""
+    tree = Tree(source)
+    if children(tree.root, "object"):
+        raise Invalid(Scalar("", source), "it is not valid HCL")
+    return _filled(Block("", (), Scalar("", source), tree.at(tree.root)), tree, tree.root, 0)
+
+
+def _filled(block: Block, tree: Tree, node: Node, depth: int) -> Block:
+    tree.check_depth(node, depth)
+    for child in (one for body in children(node, "body") for one in children(body, "attribute", "block")):
+        if child.type == "attribute":
+            argument = Argument(tree, child)
+            if block.arguments.setdefault(argument.name.value, argument) is not argument:
+                raise Invalid(argument.name, f"the argument `{argument.name.value}` appears twice")
+        else:
+            words = [tree.at(one) for one in children(child, "identifier", "string_lit")]
+            kind, *labels = (word.value.strip().strip('"') for word in words)
+            inner = Block(kind, tuple(labels), tree.between(words[0].start, words[-1].end), tree.at(child))
+            block.blocks.append(_filled(inner, tree, child, depth + 1))
+    return block

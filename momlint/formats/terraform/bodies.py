@@ -1,0 +1,115 @@
+"""Evaluates the arguments and nested blocks of a block on first use."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Hashable, Iterable, Mapping
+from typing import Any
+
+from momlint.formats.terraform.blocks import Block
+from momlint.formats.terraform.evaluation import Scope
+from momlint.formats.terraform.values import Failure, Lazy, NotKnown, Unknown, entries, number, sequence, string
+from momlint.source.values import Scalar
+
+#: The cost of one instance of a resource or module, in evaluation steps.
+_INSTANCE_STEPS = 20
+_META = ("count", "for_each", "depends_on", "provider", "providers", "lifecycle")
+
+
+class Cache(dict[Hashable, Any]):
+    """Computes each value once. A value that depends on itself is unknown."""
+
+    def once(self, key: Hashable, compute: Callable[[], Any]) -> Any:
+        """Return the value under `key`."""
+        if key not in self:
+            self[key] = Unknown("a circular reference")
+            try:
+                self[key] = compute()
+            except NotKnown as missing:
+                self[key] = Unknown(missing.name)
+            except Failure as failure:
+                self[key] = Unknown(f"an invalid value ({failure})")
+        return self[key]
+
+
+class Namespace(Lazy):
+    """A prefix of references, such as ``var``."""
+
+    def __init__(self, find: Callable[[str], Any]) -> None:
+        self._find = find
+
+    def __getitem__(self, name: str) -> Any:
+        return self._find(name)
+
+    def names(self) -> Iterable[str]:
+        """Return no names, because Terraform cannot iterate over a prefix."""
+        return ()
+
+
+class Body(Lazy):
+    """A block in a scope. `address` names it. An attribute that the block does not set is unknown."""
+
+    def __init__(self, block: Block, scope: Scope, address: str) -> None:
+        self.block, self.scope, self.address = block, scope, address
+        self._cache = Cache()
+
+    def __getitem__(self, name: str) -> Any:
+        return self.given(name) if name in self.names() else self.scope.run.reference(f"{self.address}.{name}")
+
+    def names(self) -> Iterable[str]:
+        """Return the names of the arguments and nested blocks."""
+        return [
+            name for name in dict.fromkeys((*self.block.arguments, *map(_type, self.block.blocks))) if name not in _META
+        ]
+
+    def given(self, name: str) -> Any:
+        """Return the value of an argument, a list of nested blocks, or None."""
+        if name in self.block.arguments:
+            self.scope.run.used.add(self.at(name))
+            return self._cache.once(name, lambda: self.scope.value(self.block.arguments[name].expression))
+        return self._cache.once(name, lambda: self._nested(name) or None)
+
+    def blocks(self, name: str) -> list[Body]:
+        """Return the nested blocks of one type that are known."""
+        value = self.given(name)
+        return [one for one in value if isinstance(one, Body)] if isinstance(value, list) else []
+
+    def string(self, name: str) -> str:
+        """Return an argument if it is a known string, or else an empty string."""
+        value = self.given(name)
+        return str(value) if isinstance(value, str) and "${" not in value else ""
+
+    def at(self, name: str) -> Scalar:
+        """Locate an argument's value, or else the block."""
+        return self.block.arguments[name].at if name in self.block.arguments else self.block.at
+
+    def _nested(self, name: str) -> list[Body]:
+        bodies, address = [], f"{self.address}.{name}"
+        for block in (one for one in self.block.blocks if _type(one) == name):
+            if block.type != "dynamic":
+                bodies.append(Body(block, self.scope, address))
+                continue
+            for key, value in entries(Body(block, self.scope, address).given("for_each")):
+                self.scope.run.budget.spend(_INSTANCE_STEPS, block.at)
+                scope = self.scope.with_names({block.literal("iterator") or name: {"key": key, "value": value}})
+                bodies += [Body(content, scope, address) for content in block.blocks]
+        return bodies
+
+
+def expand(block: Block, scope: Scope, create: Callable[[Scope, tuple[str, ...]], Any]) -> Any:
+    """Apply `count` or `for_each`. Return one instance, a list or a dictionary. `create` also receives the key."""
+    meta, budget = Body(block, scope, ""), scope.run.budget
+    if "count" in block.arguments:
+        count = int(number(meta.given("count")))
+        budget.spend(max(count, 0) * _INSTANCE_STEPS, meta.at("count"))
+        return [create(scope.with_names({"count": {"index": index}}), (str(index),)) for index in range(count)]
+    if "for_each" not in block.arguments:
+        budget.spend(_INSTANCE_STEPS, block.at)
+        return create(scope, ())
+    value = meta.given("for_each")
+    pairs = entries(value) if isinstance(value, Mapping) else [(string(item), item) for item in sequence(value)]
+    budget.spend(len(pairs) * _INSTANCE_STEPS, meta.at("for_each"))
+    return {key: create(scope.with_names({"each": {"key": key, "value": item}}), (key,)) for key, item in pairs}
+
+
+def _type(block: Block) -> str:
+    return block.labels[0] if block.type == "dynamic" and block.labels else block.type

@@ -1,0 +1,74 @@
+"""Collects the declarations in the files of one module."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator
+from dataclasses import dataclass, field
+
+from momlint.findings import Problem
+from momlint.formats.terraform import MODULE_SUFFIXES
+from momlint.formats.terraform.blocks import Argument, Block, parse
+from momlint.formats.terraform.files import ModuleFiles
+from momlint.source.values import Invalid, Scalar
+
+#: The number of labels of each block that momlint reads.
+_LABELS = {"resource": 2, "data": 2, "variable": 1, "output": 1, "module": 1, "provider": 1}
+_OVERRIDE = re.compile(r"(?:^|[/_])override\.\w+$")
+
+
+@dataclass
+class Declarations:
+    """A module's blocks, by type and labels. A provider's label includes its alias. `problems` are unread files."""
+
+    folder: str
+    files: list[str]
+    blocks: dict[tuple[str, ...], Block] = field(default_factory=dict)
+    locals: dict[str, Argument] = field(default_factory=dict)
+    problems: list[Problem] = field(default_factory=list)
+
+    def all(self, kind: str) -> Iterator[Block]:
+        """Yield the blocks of one type."""
+        return (block for key, block in self.blocks.items() if key[0] == kind)
+
+    def local_source(self, call: Block) -> str | None:
+        """Return the folder of a called module, or None if Terraform downloads the module."""
+        source = call.literal("source")
+        return call.at.with_value(source).path(self.folder) if re.match(r"\.\.?(?:[/\\]|$)", source) else None
+
+    def add(self, block: Block) -> None:
+        """Add a top-level block."""
+        if block.type == "locals":
+            self.locals.update(block.arguments)
+        elif _LABELS.get(block.type) == len(block.labels):
+            key = (block.type, *block.labels)
+            if block.type == "provider" and block.literal("alias"):
+                key = (block.type, f"{block.labels[0]}.{block.literal('alias')}")
+            if key not in self.blocks:
+                self.blocks[key] = block
+            elif _OVERRIDE.search(block.at.source.file):
+                self.blocks[key] = self.blocks[key].overridden(block)
+            else:
+                message = f"this `{block.type}` block was not read: the module has another one with the same name"
+                self.problems.append(block.at.problem(message, "rename or remove one of them"))
+        elif block.type in _LABELS:
+            message = f"this `{block.type}` block was not read: it has the wrong number of labels"
+            self.problems.append(block.at.problem(message, "run `terraform validate`"))
+
+
+def load(folder: str, files: ModuleFiles) -> Declarations:
+    """Parse a module. A malformed file becomes a problem, and the other files are still read."""
+    names = [name for name in files.find(folder, "*.t*") if name.endswith((*MODULE_SUFFIXES, ".tf.json"))]
+    names = [name for name in names if f"{name.removesuffix('.tf')}.tofu" not in names]
+    module = Declarations(folder, sorted(names, key=lambda name: bool(_OVERRIDE.search(name))))
+    for name in module.files:
+        try:
+            if name.endswith(".json"):
+                message = "momlint does not read the JSON syntax of Terraform"
+                module.problems.append(Scalar("", files.open(name)).problem(message, "write this file in HCL"))
+            else:
+                for block in files.parsed(name, parse).blocks:
+                    module.add(block)
+        except Invalid as error:
+            module.problems.append(error.problem)
+    return module

@@ -1,0 +1,127 @@
+"""Converts the expression nodes of the HCL syntax tree."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from functools import partial
+
+from tree_sitter import Node
+
+from momlint.formats.terraform.templates import Template
+from momlint.formats.terraform.tree import Expression, Tree, children
+from momlint.source.values import Invalid, Scalar, Source
+
+_WRAPPERS = ("literal_value", "collection_value", "template_expr", "operation", "for_expr")
+_CONSTANTS = {"true": True, "false": False, "null": None}
+_MARKER = "END_OF_MOMLINT_TEMPLATE"
+
+
+def convert(tree: Tree, node: Node, depth: int = 0) -> Expression:
+    """Convert a node. Raise `Invalid` if it is nested too deeply."""
+    tree.check_depth(node, depth)
+    while node.type in _WRAPPERS or (node.type == "expression" and len(children(node)) == 1):
+        node = children(node)[0]
+    at, parts = tree.at(node), children(node)
+    inner = partial(convert, tree, depth=depth + 1)
+    match node.type:
+        case "expression":
+            return _term(tree, parts, depth)
+        case "string_lit" | "quoted_template" | "heredoc_template":
+            return Template(tree, node, inner).expression()
+        case "numeric_lit" | "bool_lit" | "null_lit":
+            return Expression("constant", at, (_constant(at),))
+        case "variable_expr":
+            return Expression("name", at, (at.value.strip(),))
+        case "tuple":
+            return Expression("tuple", at, tuple(map(inner, children(node, "expression"))))
+        case "object":
+            pairs = (children(entry, "expression") for entry in children(node, "object_elem"))
+            return Expression("object", at, tuple((_key(inner(key)), inner(value)) for key, value in pairs))
+        case "function_call":
+            given = [one for group in children(node, "function_arguments") for one in group.children]
+            arguments = [inner(one) for one in given if one.type == "expression"]
+            expands = any(one.type == "ellipsis" for one in given)
+            return Expression("call", at, (tree.at(parts[0]).value, arguments, expands))
+        case "unary_operation":
+            return Expression("operation", at, (f"unary {parts[0].type}", _term(tree, parts[1:], depth)))
+        case "binary_operation":
+            sign = next(index for index, one in enumerate(parts) if not one.is_named and one.type not in "()")
+            left, right = _term(tree, parts[:sign], depth), _term(tree, parts[sign + 1 :], depth)
+            return Expression("operation", at, (parts[sign].type, left, right))
+        case "conditional":
+            return _conditional(at, *map(inner, children(node, "expression")))
+        case "for_tuple_expr" | "for_object_expr":
+            return _comprehension(tree, node, depth + 1)
+    raise Invalid(at, "it is not valid HCL")
+
+
+def parse_template(source: Source) -> Expression:
+    """Parse a template file. Raise `Invalid` for a syntax error."""
+    tree = Tree(source, f"template = <<{_MARKER}\n", f"\n{_MARKER}")
+    node = tree.root
+    for kind in ("body", "attribute", "expression", "template_expr", "heredoc_template"):
+        if len(found := children(node, kind)) != 1:
+            raise Invalid(Scalar("", source), "it is not a valid template")
+        node = found[0]
+    return Template(tree, node, partial(convert, tree)).expression(whole_file=True)
+
+
+def _constant(at: Scalar) -> float | None:
+    text = at.value.strip()
+    try:
+        return _CONSTANTS[text] if text in _CONSTANTS else int(text) if text.isdigit() else float(text)
+    except ValueError as error:
+        raise Invalid(at, "this number is not valid") from error
+
+
+def _key(key: Expression) -> Expression:
+    return key._replace(kind="constant") if key.kind == "name" else key
+
+
+def _conditional(at: Scalar, condition: Expression, chosen: Expression, otherwise: Expression) -> Expression:
+    """Build a conditional. The grammar groups ``a ? b : c ? d : e`` to the left, and HCL groups it to the right."""
+    if condition.kind != "conditional":
+        return Expression("conditional", at, (condition, chosen, otherwise))
+    *first, last = condition.operands
+    return Expression("conditional", at, (*first, _conditional(at, last, chosen, otherwise)))
+
+
+def _comprehension(tree: Tree, node: Node, depth: int) -> Expression:
+    def operands(*parents: Node) -> list[Expression]:
+        return [convert(tree, one, depth) for parent in parents for one in children(parent, "expression")]
+
+    intro = children(node, "for_intro")[0]
+    names = [tree.at(one).value for one in children(intro, "identifier")]
+    conditions, groups = operands(*children(node, "for_cond")), bool(children(node, "ellipsis"))
+    return Expression("comprehension", tree.at(node), (names, *operands(intro), operands(node), conditions, groups))
+
+
+def _term(tree: Tree, nodes: Sequence[Node], depth: int) -> Expression:
+    """Convert an operand with its parentheses, attributes, indices and splats."""
+    first, *rest = (one for one in nodes if one.is_named)
+    base = convert(tree, first, depth + 1)
+    if len(nodes) == 1:
+        return base
+    at = tree.between(tree.offset(nodes[0].start_byte), tree.offset(nodes[-1].end_byte))
+    steps = list(_steps(tree, rest, depth + 1))
+    tree.check_depth(first, len(steps))
+    while "end" in steps:
+        index = steps.index("end")
+        base, steps = Expression("traversal", at, (base, steps[:index])), steps[index + 1 :]
+    return Expression("traversal", at, (base, steps))
+
+
+def _steps(tree: Tree, nodes: Sequence[Node], depth: int, *, legacy: bool = False) -> Iterator[Expression | str]:
+    """Yield keys, ``*`` for a splat, and ``end`` where brackets end the legacy splat ``.*``."""
+    for node in nodes:
+        inner = children(node)[-1]
+        if node.type == "splat":
+            yield "*"
+            yield from _steps(tree, children(inner)[1:], depth, legacy=inner.type == "attr_splat")
+        elif inner.type == "new_index":
+            if legacy:
+                yield "end"
+            yield convert(tree, children(inner, "expression")[0], depth)
+        else:
+            at = tree.at(inner)
+            yield Expression("constant", at, (at.value.strip(". \t\r\n"),))

@@ -1,0 +1,64 @@
+"""Finds the names that DNS records and Kubernetes Services give to brokers."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Sequence
+from typing import Any
+
+from momlint.formats.terraform.blocks import Block
+from momlint.formats.terraform.bodies import Body
+from momlint.formats.terraform.resources import Resource
+
+#: The argument that holds the target of each kind of record.
+_DNS_RECORDS = {"aws_route53_record": "records", "google_dns_record_set": "rrdatas", "cloudflare_record": "content"}
+_SERVICE = "kubernetes_service"
+_WORKLOADS = ("kubernetes_deployment", "kubernetes_stateful_set", "kubernetes_daemon_set", "kubernetes_pod")
+
+
+def gives_names(block: Block) -> bool:
+    """Return whether the functions of this module need a resource."""
+    return block.labels[0].removesuffix("_v1") in (*_DNS_RECORDS, _SERVICE, *_WORKLOADS)
+
+
+def dns_names(host: str, resources: Iterable[Resource]) -> set[str]:
+    """Return the names of the DNS records that point only to `host`."""
+    records = (one for one in resources if one.type in _DNS_RECORDS)
+    return {
+        one.string("name").rstrip(".").lower() for one in records if one.given(_DNS_RECORDS[one.type]) in (host, [host])
+    } - {""}
+
+
+def service_names(config: Resource, resources: Sequence[Resource]) -> Iterator[str]:
+    """Yield the names of the Services whose pods mount a ConfigMap or Secret."""
+    name, namespace = _metadata(config, "name"), _metadata(config, "namespace")
+    near = [one for one in resources if _metadata(one, "namespace") == namespace] if name else []
+    pods = [pod for one in near for pod in _below(one, "spec", "template") or [one] if name in _mounted(pod)]
+    for service in (one for one in near if one.type.startswith(_SERVICE)):
+        selectors = [spec.given("selector") for spec in service.blocks("spec")]
+        if any(_selects(selector, _metadata(pod, "labels")) for selector in selectors for pod in pods):
+            labels = [_metadata(service, "name"), namespace or "default", "svc", "cluster.local"]
+            yield from (
+                ".".join(labels[:end]) for end in range(1, 5) if all(isinstance(one, str) for one in labels[:end])
+            )
+
+
+def _below(body: Body, *path: str) -> list[Body]:
+    return [one for inner in body.blocks(path[0]) for one in _below(inner, *path[1:])] if path else [body]
+
+
+def _metadata(body: Body, name: str) -> Any:
+    return next((one.given(name) for one in body.blocks("metadata")), None)
+
+
+def _mounted(pod: Body) -> list[Any]:
+    sources = [one for kind in ("config_map", "secret") for one in _below(pod, "spec", "volume", kind)]
+    return [one.given("name") or one.given("secret_name") for one in sources]
+
+
+def _selects(selector: Any, labels: Any) -> bool:
+    return (
+        isinstance(selector, dict)
+        and isinstance(labels, dict)
+        and bool(selector)
+        and selector.items() <= labels.items()
+    )

@@ -1,0 +1,127 @@
+"""Instantiates modules and resolves the references in them."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Callable, Iterable, Iterator
+from functools import partial
+from typing import Any, NamedTuple
+
+from momlint.formats.terraform.blocks import Block
+from momlint.formats.terraform.bodies import Body, Cache, Namespace, expand
+from momlint.formats.terraform.constraints import conform
+from momlint.formats.terraform.declarations import Declarations
+from momlint.formats.terraform.evaluation import Run, Scope
+from momlint.formats.terraform.resources import Resource
+from momlint.formats.terraform.values import Lazy, Unknown
+from momlint.source.values import Invalid
+
+MAX_MODULE_DEPTH = 16
+
+
+class Call(NamedTuple):
+    """How a module is called. `path` holds the names and keys of the calls. See `Resource` for `uncertain`."""
+
+    inputs: Body | dict[str, Any]
+    parent: Module | None = None
+    path: tuple[str, ...] = ()
+    depth: int = 0
+    uncertain: str = ""
+
+
+class Module(Lazy):
+    """One instance of a module. Its attributes are its outputs. `load` returns the declarations in a folder."""
+
+    def __init__(self, run: Run, load: Callable[[str], Declarations], folder: str, call: Call) -> None:
+        self.run, self._load, self.call = run, load, call
+        self.declared = load(folder)
+        self.scope = Scope(run, self._resolve)
+        self._cache = Cache()
+
+    def __getitem__(self, name: str) -> Any:
+        return self._find("output", name)
+
+    def names(self) -> Iterable[str]:
+        """Return the names of the outputs."""
+        return [block.labels[0] for block in self.declared.all("output")]
+
+    def walk(self) -> Iterator[Module]:
+        """Yield this module and the instances of the local modules below it."""
+        yield self
+        for block in self.declared.all("module"):
+            if self.source_of(block):
+                for module in self.instances(block):
+                    yield from module.walk()
+
+    def instances(self, block: Block) -> list[Any]:
+        """Return the instances of a resource or local module. If their number is unknown, return one uncertain one."""
+        value = self._find(block.type, *block.labels)
+        if isinstance(value, Unknown):
+            return [self._create(block, self.scope.with_names({"each": value, "count": value}), (), value.name)]
+        return list(value.values()) if isinstance(value, dict) else value if isinstance(value, list) else [value]
+
+    def source_of(self, call: Block) -> str | None:
+        """Return the folder of a called module if it can be read."""
+        folder = self.declared.local_source(call)
+        return folder if folder and self._load(folder).files else None
+
+    def provider(self, name: str) -> tuple[str, Body | None]:
+        """Return the full name and the configuration of the provider that is called `name` in this module."""
+        block = self.declared.blocks.get(("provider", name))
+        full_name = ".".join((*self.call.path, name))
+        # A block with only an alias stands for a provider that the caller passes in.
+        if block is not None and block.arguments.keys() - {"alias", "version"}:
+            return full_name, Body(block, self.scope, full_name)
+        if self.call.parent is None or not isinstance(self.call.inputs, Body):
+            return full_name, None
+        passed = self.call.inputs.block.arguments.get("providers")
+        pairs = passed.expression.operands if passed and passed.expression.kind == "object" else ()
+        outer = {key.at.value.strip('" '): value.at.value.strip('" ') for key, value in pairs}
+        return self.call.parent.provider(outer.get(name, name))
+
+    def _resolve(self, name: str) -> Any:
+        if name == "path":
+            folder = os.path.relpath(self.declared.folder, self.run.folder).replace(os.sep, "/")
+            return {"module": folder, "root": ".", "cwd": "."}
+        if name in ("terraform", "tofu", "ephemeral"):
+            return Unknown(name, is_reference=True)
+        if name == "data":
+            return Namespace(lambda kind: Namespace(partial(self._find, "data", kind)))
+        prefix = {"var": ("variable",), "local": ("local",), "module": ("module",)}.get(name, ("resource", name))
+        return Namespace(partial(self._find, *prefix))
+
+    def _find(self, *key: str) -> Any:
+        return self._cache.once(key, partial(self._compute, key))
+
+    def _compute(self, key: tuple[str, ...]) -> Any:
+        block = self.declared.blocks.get(key)
+        if key[0] == "variable":
+            return self._variable(key[1], block)
+        if key[0] == "local" and (argument := self.declared.locals.get(key[1])):
+            self.run.used.add(argument.at)
+            return self.scope.value(argument.expression)
+        if block is None or (key[0] == "module" and not self.source_of(block)):
+            return self.run.reference(".".join(key).removeprefix("resource."))
+        if key[0] == "output":
+            return Body(block, self.scope, key[1]).given("value")
+        return expand(block, self.scope, partial(self._create, block))
+
+    def _create(self, block: Block, scope: Scope, key: tuple[str, ...], uncertain: str = "") -> Resource | Module:
+        uncertain = self.call.uncertain or uncertain
+        if block.type != "module":
+            return Resource(block, scope, self.call.path, key, uncertain)
+        if self.call.depth >= MAX_MODULE_DEPTH:
+            raise Invalid(block.at, f"its modules are nested more than {MAX_MODULE_DEPTH} levels deep")
+        path = (*self.call.path, block.labels[0], *key)
+        call = Call(Body(block, scope, ".".join(path)), self, path, self.call.depth + 1, uncertain)
+        return Module(self.run, self._load, self.source_of(block) or "", call)
+
+    def _variable(self, name: str, block: Block | None) -> Any:
+        is_given = name in list(self.call.inputs)
+        value = self.call.inputs[name] if is_given else self.run.reference(".".join((*self.call.path, name)))
+        if block is None:
+            return value
+        self.run.used.add(block.extent)
+        if "default" in block.arguments and (not is_given or (value is None and block.literal("nullable") == "false")):
+            value = self.scope.value(block.arguments["default"].expression)
+        return conform(value, block.arguments["type"].expression, self.scope) if "type" in block.arguments else value

@@ -1,0 +1,175 @@
+"""Builds a project for each environment of each root module that configures brokers."""
+
+from __future__ import annotations
+
+import os
+import re
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from functools import cache, partial
+
+from momlint.base.access import Access
+from momlint.findings import Problem
+from momlint.formats.leftovers import leftovers
+from momlint.formats.model import Project
+from momlint.formats.terraform import VARIABLE_SUFFIXES, aws_mq, declarations
+from momlint.formats.terraform.blocks import Block
+from momlint.formats.terraform.declarations import Declarations
+from momlint.formats.terraform.ecs import add_ecs
+from momlint.formats.terraform.evaluation import Run
+from momlint.formats.terraform.files import ModuleFiles
+from momlint.formats.terraform.host_names import gives_names
+from momlint.formats.terraform.modules import Call, Module
+from momlint.formats.terraform.rabbitmq import link_hosts, setups_of
+from momlint.formats.terraform.rendered import add_rendered
+from momlint.formats.terraform.resources import Resource
+from momlint.formats.terraform.roots import Root
+from momlint.formats.terraform.variables import environments, read_values
+from momlint.products.addresses import is_loopback
+from momlint.source.values import Invalid, Scalar
+
+_BROKER_BLOCK = re.compile(r'(?m)^[ \t]*(?:resource|provider)\s+"?(?:rabbitmq|aws_mq_)')
+#: A resource that may hold rendered text.
+_RENDERS = re.compile(r"templatefile|\.rendered|<<|\b(?:content|user_data|custom_data|data)\w* *=|\bprovisioner\b")
+#: A registry module for another provider, such as ``terraform-aws-modules/vpc/aws``.
+_OTHER_PROVIDER = re.compile(r"[\w-]+/[\w-]+/(?!rabbitmq)\w+(?://.*)?")
+
+
+def read_roots(roots: Sequence[Root], access: Access, variables: Mapping[str, str]) -> Iterator[Project]:
+    """Yield the projects of the root modules."""
+    files = ModuleFiles(access)
+    load = cache(partial(declarations.load, files=files))
+    for root in roots:
+        module = load(root.folder)
+        if not module.files:
+            continue
+        new_run = partial(Run, root.folder, files, variables)
+        own = [name for name in files.find(root.folder, "*.tfvars*") if name.endswith(VARIABLE_SUFFIXES)]
+        found = environments(new_run(), module, [*own, *sorted(root.variable_files)])
+        projects = {file: one for file, names in found.items() if (one := _Reader(new_run(), load).read(names))}
+        are_sites = _are_sites(list(projects.values()))
+        for file, project in projects.items():
+            if are_sites:
+                project.file = file or project.file
+                project.texts.update({name: files.text(name) for names in found.values() for name in names})
+            elif file:
+                project.variant = os.path.relpath(file, root.folder).replace(os.sep, "/")
+            yield project
+
+
+def _are_sites(projects: Sequence[Project]) -> bool:
+    """Return whether the environments configure different brokers that connect to each other, and so run together."""
+    hosts = [{setup.host for setup in project.setups} for project in projects]
+    everywhere = {host for own in hosts for host in own}
+    return len(everywhere) == sum(map(len, hosts)) and any(
+        host in everywhere - own and not is_loopback(host)
+        for project, own in zip(projects, hosts, strict=True)
+        for setup in project.setups
+        for host in link_hosts(setup)
+    )
+
+
+class _Reader:
+    """Reads one environment of a root module."""
+
+    def __init__(self, run: Run, load: Callable[[str], Declarations]) -> None:
+        self.run, self.load = run, load
+        self.root = load(run.folder)
+        self.project = Project(min(self.root.files, key=lambda name: (os.path.basename(name) != "main.tf", name)))
+        self.declared = self._declarations()
+        self.modules: list[Module] = []
+
+    def read(self, variable_files: Sequence[str]) -> Project | None:
+        """Return the project, or None if it has nothing to do with brokers."""
+        project, run = self.project, self.run
+        sources = [file for module in self.declared for file in module.files]
+        project.problems += [problem for module in self.declared for problem in module.problems]
+        try:
+            self._evaluate(variable_files)
+        except Invalid as error:
+            project.problems.append(error.problem)
+        except RecursionError:
+            project.problems.append(
+                Invalid(Scalar("", run.files.open(project.file)), "it is nested too deeply").problem
+            )
+        project.texts = {file: run.files.text(file) for file in (*sources, *variable_files, *sorted(run.opened))}
+        if not project.services and not any(_BROKER_BLOCK.search(project.texts[file].text) for file in sources):
+            return None
+        failed = {problem.file for module in self.declared for problem in module.problems}
+        project.covers |= {*sources, *variable_files, *(one.source.file for one in run.consumed)}
+        for file in (one for one in sources if one not in failed):
+            used = [(one.start, one.end) for one in run.consumed if one.source.file == file]
+            project.problems += leftovers(file, project.texts[file], used)
+        project.problems[:] = {(one.file, one.span, one.message): one for one in project.problems}.values()
+        # Unread input may declare a name that a broker's other resources refer to.
+        for setup in project.setups:
+            setup.problems += project.problems
+        if project.setups:
+            project.problems.clear()
+        return project
+
+    def _declarations(self) -> list[Declarations]:
+        """Return the root module and the local modules below it, even those without an instance."""
+        folders = [self.run.folder]
+        for module in map(self.load, folders):
+            sources = dict.fromkeys(map(module.local_source, module.all("module")))
+            folders += [folder for folder in sources if folder and folder not in folders]
+        return [self.load(folder) for folder in folders]
+
+    def _evaluate(self, variable_files: Sequence[str]) -> None:
+        project, run = self.project, self.run
+        for block in (one for module in self.declared for one in module.all("resource") if _is_broker_resource(one)):
+            run.consumed.update((block.at, *(one.at for one in block.arguments.values())))
+            run.consumed.update(one.extent for one in block.blocks if one.type != "provisioner")
+        values = read_values(run, self.root, variable_files, project.problems)
+        self.modules = list(Module(run, self.load, run.folder, Call(values)).walk())
+        records = self._resources(gives_names)
+        project.setups = setups_of(self.modules, records)
+        managed = self._resources(lambda block: block.labels[0] in aws_mq.TYPES)
+        aws_mq.add_amazon_mq(project, managed, records, run.files.access)
+        run.consumed |= run.used
+        project.covers |= run.opened
+        project.problems += self._unread_modules()
+        if tasks := self._resources(_is_task):
+            add_ecs(project, run, tasks, self.modules)
+        others = self._resources(
+            lambda block: (
+                not (_is_broker_resource(block) or _is_task(block)) and bool(_RENDERS.search(block.extent.value))
+            )
+        )
+        add_rendered(project, run, others, records)
+
+    def _resources(self, wanted: Callable[[Block], bool]) -> list[Resource]:
+        return [
+            one
+            for module in self.modules
+            for block in filter(wanted, module.declared.all("resource"))
+            for one in module.instances(block)
+        ]
+
+    def _unread_modules(self) -> Iterator[Problem]:
+        """Report the modules that are not in the repository and can use a RabbitMQ provider."""
+        for module in self.modules:
+            # Resources without a provider block use a provider that the environment configures.
+            is_implicit = any(
+                one.labels[0].startswith("rabbitmq_") and "provider" not in one.arguments
+                for one in module.declared.all("resource")
+            )
+            inherits = is_implicit or module.provider("rabbitmq")[1] is not None
+            for call in module.declared.all("module"):
+                passed = call.literal("providers")
+                can_use = (
+                    "rabbitmq" in passed
+                    if passed
+                    else inherits and not _OTHER_PROVIDER.fullmatch(call.literal("source"))
+                )
+                if can_use and not module.source_of(call):
+                    message = "this module is not in the checked folder, and it may configure RabbitMQ"
+                    yield call.at.problem(message, "use a local copy, or widen the folder with `--root`")
+
+
+def _is_task(block: Block) -> bool:
+    return block.labels[0] == "aws_ecs_task_definition"
+
+
+def _is_broker_resource(block: Block) -> bool:
+    return block.labels[0].startswith(("rabbitmq_", *aws_mq.TYPES))

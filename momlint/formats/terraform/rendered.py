@@ -1,0 +1,131 @@
+"""Finds the broker configurations that resources render, and groups them by the machine that receives them."""
+
+from __future__ import annotations
+
+import posixpath
+import re
+from collections.abc import Iterator, Mapping, Sequence
+from itertools import groupby
+from typing import Any, NamedTuple
+
+from momlint.formats.config_services import add_service, rendered_mount
+from momlint.formats.filesystem import Mount, container_path, host_mount
+from momlint.formats.model import Project
+from momlint.formats.strings import Located
+from momlint.formats.terraform import MODULE_SUFFIXES
+from momlint.formats.terraform.bodies import Body
+from momlint.formats.terraform.evaluation import Run
+from momlint.formats.terraform.host_names import dns_names, service_names
+from momlint.formats.terraform.resources import Resource, uncertainty
+from momlint.formats.terraform.text_functions import Encoded
+from momlint.products.registry import kind_of
+
+#: The arguments that name the file whose content is in the same block.
+_DESTINATIONS = ("destination", "filename", "file", "path", "key")
+_TEMPLATE_SUFFIX = re.compile(r"\.(?:tftpl|tpl|tmpl|template)(?=\.|$)")
+_WRAPPER = re.compile(r"\s*#(?:!|cloud-config)")
+
+
+class _File(NamedTuple):
+    path: str
+    content: Located
+    kind: str | None
+    resource: Resource
+
+
+def add_rendered(project: Project, run: Run, resources: Sequence[Resource], records: Sequence[Resource]) -> None:
+    """Add a service for each main configuration file that `resources` render. `records` give further host names."""
+    machines: dict[str, list[Resource]] = {}
+    for resource in resources:
+        machines.setdefault(_host(resource), []).append(resource)
+    for host, owners in machines.items():
+        files = [file for owner in owners for file in _files(owner)]
+        mains = [one for one in files if one.kind and not any(_includes(other, one) for other in files)]
+        if not mains or all(_is_static(one.content) for one in files):
+            continue  # Static files are checked on their own, where `fix` can edit them.
+        mounts = [rendered_mount(project, one.path, one.content, one.resource.block.at) for one in files]
+        copied = [mount for owner in owners for mount in _copied(owner, run)]
+        for main in mains:
+            name = main.resource.block.at.with_value(_name(main, host))
+            hosts = {host, *dns_names(host, records), *_stated_names(main.resource)} if host else {name.value}
+            hosts.update(service_names(main.resource, records))
+            visible = [mounts[files.index(main)], *mounts, *copied]
+            service = add_service(project, name, main.kind or "", visible, hosts, run.files.access)
+            service.problems += [uncertainty(main.resource)] if main.resource.uncertain else []
+        for file in files:
+            if file.kind or any(_includes(other, file) for other in files):
+                run.consumed.update(file.content.pieces)
+
+
+def _name(file: _File, host: str) -> str:
+    return host.removesuffix(".computed") if host.endswith(".computed") else file.resource.name
+
+
+def _host(resource: Resource) -> str:
+    """Return the machine that receives a resource's files, or an empty string for Terraform's own machine."""
+    owners = (resource, *resource.blocks("provisioner"))
+    stated = (connection.string("host") for owner in owners for connection in owner.blocks("connection"))
+    return next(filter(None, stated), "" if resource.type.startswith("local_") else resource.host)
+
+
+def _stated_names(resource: Resource) -> Iterator[str]:
+    yield from map(resource.string, ("name", "hostname", "private_ip"))
+    for network in resource.blocks("networks_advanced"):
+        yield network.string("ipv4_address")
+        if isinstance(aliases := network.given("aliases"), list):
+            yield from (one for one in aliases if isinstance(one, str))
+
+
+def _copied(resource: Resource, run: Run) -> Iterator[Mount]:
+    for block in (*resource.blocks("provisioner"), *resource.blocks("upload")):
+        source, target = block.string("source"), block.string("destination") or block.string("file")
+        if source and target:
+            at = block.at("source").with_value(source)
+            yield host_mount(container_path("/", target), at, run.files.access, run.folder)
+
+
+def _files(resource: Resource) -> Iterator[_File]:
+    for path, content in _texts(resource, ""):
+        # A start-up script is not a configuration, but it may contain a template that is one.
+        if _WRAPPER.match(content):
+            groups = groupby(content.pieces, lambda piece: piece.source.file)
+            parts = [("", Located(pieces)) for file, pieces in groups if file != content.pieces[0].source.file]
+        else:
+            parts = [(path, content)]
+        for name, part in parts:
+            template = _TEMPLATE_SUFFIX.sub("", part.pieces[0].source.file)
+            names = [one for one in (name, template) if one and not one.endswith(MODULE_SUFFIXES)]
+            kinds = (kind_of(one, part.encode(errors="replace")) for one in names)
+            if names:
+                yield _File(container_path("/", names[0]), part, next(filter(None, kinds), None), resource)
+
+
+def _texts(value: Any, path: str) -> Iterator[tuple[str, Located]]:
+    """Yield the texts of several lines in a value, each with its file name if one is stated."""
+    if isinstance(value, Encoded) and not path.endswith(".json"):
+        yield from _texts(value.decoded if isinstance(value.decoded, str) else None, path)
+    elif isinstance(value, Located) and ("\n" in value or (path and value.startswith(("{", "<")))):
+        yield path, value
+    elif isinstance(value, list):
+        for item in value:
+            yield from () if isinstance(item, Resource) else _texts(item, "")
+    elif isinstance(value, Body | dict):
+        entries: Mapping[str, Any] = {key: value[key] for key in value if key not in ("triggers", "triggers_replace")}
+        stated = next((entries[key] for key in _DESTINATIONS if isinstance(entries.get(key), str)), "")
+        for key, item in entries.items():
+            yield from () if isinstance(item, Body) else _texts(item, key if "." in key else stated)
+
+
+def _is_static(content: Located) -> bool:
+    return content == content.pieces[0].source.text.text
+
+
+def _includes(parent: _File, child: _File) -> bool:
+    """Return whether one file has an include directive for another file or for its folder."""
+    if parent is child:
+        return False
+    targets = re.findall(
+        r"""(?m)^[ \t]*(?:include(?:_dir)?|acl_file|<import resource=)[ \t"']+([^\s"']+)""", parent.content
+    )
+    paths = {container_path(posixpath.dirname(parent.path), target) for target in targets}
+    return not paths.isdisjoint((child.path, posixpath.dirname(child.path)))

@@ -1,0 +1,80 @@
+"""Finds the root modules that may configure brokers, without parsing the others."""
+
+from __future__ import annotations
+
+import glob
+import os
+import re
+from collections import defaultdict
+from collections.abc import Iterator, Sequence
+from typing import NamedTuple
+
+from momlint.base.access import Access
+from momlint.formats.terraform import VARIABLE_SUFFIXES
+from momlint.source.decoding import decode
+from momlint.source.values import folder_of, join
+
+#: Words of which a module needs one to configure a broker.
+_KEYWORDS = (b"mq", b"nats", b"mosquitto", b"artemis", b"templatefile", b"template_file", b"mm2", b"aws_ecs_task")
+_LOCAL_SOURCE = re.compile(rb'(?m)^[^#/\n]{0,200}?\bsource[ \t]*=[ \t]*"(\.\.?(?:/[^"\n\0]*)?)"')
+
+
+class Root(NamedTuple):
+    """A module that no other module calls, and the variable files outside any module that are nearest to it."""
+
+    folder: str
+    variable_files: list[str]
+
+
+def find_roots(files: Sequence[str], access: Access) -> Iterator[Root]:
+    """Yield the relevant root modules among the folders of `files`."""
+    if all(file.endswith(VARIABLE_SUFFIXES) for file in files):
+        # A variable file that is named on its own stands for the module next to it.
+        files = [
+            name for folder in sorted({*map(folder_of, files)}) for name in access.find(f"{glob.escape(folder)}/*.tf")
+        ]
+    calls: dict[str, set[str]] = defaultdict(set)
+    relevant: set[str] = set()
+    for file in files:
+        if not file.endswith(VARIABLE_SUFFIXES):
+            folder, data = join("", folder_of(file)), access.read(file)
+            data = decode(data)[0].text.encode() if b"\0" in data else data
+            sources = _LOCAL_SOURCE.findall(data) if b"module" in data else ()
+            calls[folder].update(join(folder, os.fsdecode(source)) for source in sources)
+            if any(word in data for word in _KEYWORDS):
+                relevant.add(folder)
+    reached = {folder: _reachable(folder, calls) for folder in calls}
+    # A module that calls itself has no root, so it counts as one.
+    called = {one for folder, below in reached.items() for one in below if folder not in reached.get(one, ())}
+    roots = {folder: Root(folder, []) for folder in calls if folder not in called}
+    _assign([one for one in files if join("", folder_of(one)) not in calls], list(roots.values()))
+    for folder, root in roots.items():
+        if any(one in relevant or one not in calls for one in reached[folder]):
+            yield root
+
+
+def _reachable(start: str, calls: dict[str, set[str]]) -> set[str]:
+    seen, pending = {start}, [start]
+    while pending:
+        new = calls.get(pending.pop(), set()) - seen
+        seen |= new
+        pending += new
+    return seen
+
+
+def _assign(variable_files: Sequence[str], roots: Sequence[Root]) -> None:
+    """Give each file to the nearest root above it, or to the roots at most two levels below a folder above it."""
+    exact = {os.path.abspath(root.folder): [root] for root in roots} if variable_files else {}
+    below: dict[str, list[Root]] = defaultdict(list)
+    for folder, found in exact.items():
+        for parent in _parents(folder, 2):
+            below[parent] += found
+    for file in variable_files:
+        owners = (exact.get(folder) or below.get(folder) for folder in _parents(os.path.abspath(file), 4))
+        for root in next(filter(None, owners), ()):
+            root.variable_files.append(file)
+
+
+def _parents(path: str, count: int) -> Iterator[str]:
+    for _ in range(count):
+        yield (path := os.path.dirname(path))

@@ -1,0 +1,223 @@
+"""Terraform's functions for strings and encodings. The first argument of each is the location of the call."""
+
+from __future__ import annotations
+
+import base64
+import json
+import posixpath
+import re
+from collections.abc import Callable, Iterator, Mapping
+from typing import Any
+from urllib.parse import quote_plus
+
+from momlint.formats.strings import Located, concatenate, separated
+from momlint.formats.terraform.values import (
+    Failure,
+    Lazy,
+    NotKnown,
+    Unknown,
+    entries,
+    from_document,
+    number,
+    present,
+    sequence,
+    string,
+    text,
+)
+from momlint.source import value_parsing
+from momlint.source.decoding import Text
+from momlint.source.generated import MAX_CHARACTERS
+from momlint.source.values import Invalid, Scalar, Source
+
+_VERB = re.compile(r"(%[-+ #0]*[0-9]{0,3}(?:\.[0-9]+)?(?:\[[0-9]+\])?.)")
+_SIMPLE_VERB = re.compile(r"%([-0]?)([0-9]*)(?:\[([0-9]+)\])?([sdvtq])")
+#: Python's regular expressions backtrack. A match may take at most about this many steps.
+_MAX_MATCH_STEPS = 10**8
+
+
+class Encoded(Located):
+    """JSON or Base64 text that remembers the `decoded` value with its locations."""
+
+    decoded: Any
+
+
+def _encoded(written: Located, decoded: Any) -> Encoded:
+    result = Encoded(written.pieces, written.unknown)
+    result.decoded = decoded
+    return result
+
+
+def _format(at: Scalar, pattern: Any, *arguments: Any) -> Located:
+    parts, index = [], 0
+    for position, word in enumerate(_VERB.split(string(pattern))):
+        if position % 2 == 0 or word == "%%":
+            parts.append(text(word.replace("%%", "%"), at))
+            continue
+        verb = _SIMPLE_VERB.fullmatch(word)
+        index = int(verb[3]) if verb and verb[3] else index + 1
+        value = arguments[index - 1]
+        if verb is None or isinstance(value, list | Mapping):
+            raise NotKnown("format()")
+        if verb[4] == "q":
+            value = _jsonencode(at, text(value, at))
+        if verb[2]:
+            value = {"-": str.ljust, "0": str.zfill, "": str.rjust}[verb[1]](string(value), int(verb[2]))
+        parts.append(text(value, at))
+    return concatenate(parts)
+
+
+def _formatlist(at: Scalar, pattern: Any, *arguments: Any) -> list[Located]:
+    lengths = {len(one) for one in arguments if isinstance(one, list)}
+    if not lengths:
+        return [_format(at, pattern, *map(present, arguments))]
+    (length,) = lengths
+    results, size = [], 0
+    for row in range(length):
+        results.append(_format(at, pattern, *(one[row] if isinstance(one, list) else one for one in arguments)))
+        _check_size(size := size + len(results[-1]), at)
+    return results
+
+
+def _check_size(size: int, at: Scalar) -> None:
+    if size > MAX_CHARACTERS:
+        raise Invalid(at, f"it expands to more than {MAX_CHARACTERS:,} characters")
+
+
+def _json(at: Scalar, value: Any) -> Iterator[Located]:
+    if isinstance(value, Lazy):
+        raise NotKnown("jsonencode()")
+    if isinstance(value, dict | list):
+        brackets = "{}" if isinstance(value, dict) else "[]"
+        yield text(brackets[0], at)
+        for index, (key, item) in enumerate(entries(value)):
+            yield text("," * bool(index) + (f"{_quoted(key)}:" if isinstance(value, dict) else ""), at)
+            yield from _json(at, item)
+        yield text(brackets[1], at)
+    elif isinstance(value, str | Unknown):
+        written = text(value, at)
+        yield Located([at.with_value(_quoted(written))], written.unknown)
+    else:
+        yield text("null" if value is None else value, at)
+
+
+def _quoted(value: str) -> str:
+    return re.sub("[<>&]", lambda match: f"\\u{ord(match[0]):04x}", json.dumps(value, ensure_ascii=False))
+
+
+def _jsonencode(at: Scalar, value: Any) -> Encoded:
+    return _encoded(concatenate(_json(at, present(value))), value)
+
+
+def jsondecode(_at: Scalar, value: Any) -> Any:
+    """Parse JSON. Raise `Failure` if it is malformed."""
+    if isinstance(value, Encoded):
+        return value.decoded
+    try:
+        return json.loads(string(value))
+    except (ValueError, RecursionError) as error:
+        raise Failure("the text is not valid JSON") from error
+
+
+def _yamldecode(_at: Scalar, value: Any) -> Any:
+    # The YAML reader needs a mapping at the top level.
+    lines = (f" {line}\n" for line in string(value).split("\n") if line.rstrip() not in ("---", "..."))
+    try:
+        return from_document(value_parsing.parse(Source("", Text("value:\n" + "".join(lines)), ""))[0]["value"])
+    except Invalid as error:
+        raise NotKnown("yamldecode()") from error
+
+
+def _base64encode(at: Scalar, value: Any) -> Encoded:
+    written = text(present(value), at)
+    digits = Unknown(written.unknown) if written.unknown else base64.b64encode(written.encode()).decode()
+    return _encoded(text(digits, at), value)
+
+
+def _base64decode(_at: Scalar, value: Any) -> Any:
+    if isinstance(value, Encoded):
+        return value.decoded
+    return base64.b64decode(string(value), validate=True).decode()
+
+
+def _pattern(pattern: str, subject: str) -> re.Pattern[str]:
+    """Compile a regular expression, unless matching could be slow or differ from Go's."""
+    bare = re.sub(r"\\.|\[[^\]]*\]|(?<=\()\?", "x", pattern)
+    steps = (len(subject) + 1) ** (1 + len(re.findall("[*+{]", bare))) * 2 ** len(re.findall("[?|]", bare))
+    if steps > _MAX_MATCH_STEPS or re.search(r"\)[*+{]", bare) or re.search(r"\[\[|--|&&|\|\||~~|\\[1-9]", pattern):
+        raise NotKnown("regex()")
+    try:
+        return re.compile(pattern, re.ASCII)
+    except (re.error, RecursionError) as error:
+        raise NotKnown("regex()") from error
+
+
+def _regexall(pattern: str, subject: str) -> list[Any]:
+    return [
+        match.groupdict() or list(match.groups()) or match[0] for match in _pattern(pattern, subject).finditer(subject)
+    ]
+
+
+def _replace(at: Scalar, subject: Any, old: Any, new: Any) -> str:
+    old, subject, new = string(old), text(present(subject), at), text(new, at)
+    if len(old) > 1 and old[0] == old[-1] == "/":
+        _check_size((len(subject) + 1) * len(new), at)
+        return _pattern(old[1:-1], subject).sub(lambda match: _expanded(string(new), match), string(subject))
+    if any(old in name for name in re.findall(r"\$\{[^{}]*\}", subject)):
+        string(subject)
+    _check_size(subject.count(old) * (len(subject.pieces) + len(new) + 100), at)
+    bounds = [0, *(bound for match in re.finditer(re.escape(old), subject) for bound in match.span()), len(subject)]
+    return separated(new, map(subject.cut, bounds[::2], bounds[1::2]))
+
+
+def _expanded(replacement: str, match: re.Match[str]) -> str:
+    groups = {**match.groupdict(""), **{str(index): one for index, one in enumerate((match[0], *match.groups("")))}}
+    return re.sub(r"\$(?:(\w+)|\{(\w+)\})", lambda name: groups.get(name[1] or name[2], ""), replacement)
+
+
+def _trimmed(at: Scalar, value: Any, leading: str | None, trailing: str | None) -> Located:
+    written = text(present(value), at)
+    return written.cut(len(written) - len(written.lstrip(leading)), len(written.rstrip(trailing)))
+
+
+def _indent(at: Scalar, width: Any, value: Any) -> str:
+    _check_size(int(number(width)), at)
+    return _replace(at, value, "\n", "\n" + " " * int(number(width)))
+
+
+def _plain(function: Callable[..., Any]) -> Callable[..., Any]:
+    """Adapt a function of known strings."""
+    return lambda _at, *arguments: function(*map(string, arguments))
+
+
+TEXT_FUNCTIONS: Mapping[str, Callable[..., Any]] = {
+    "base64decode": _base64decode,
+    "base64encode": _base64encode,
+    "basename": _plain(posixpath.basename),
+    "chomp": lambda at, value: _trimmed(at, value, "", "\r\n"),
+    "dirname": _plain(lambda path: posixpath.dirname(path) or "."),
+    "endswith": _plain(str.endswith),
+    "format": _format,
+    "formatlist": _formatlist,
+    "indent": _indent,
+    "join": lambda at, glue, *lists: separated(
+        text(glue, at), (text(one, at) for items in lists for one in sequence(items))
+    ),
+    "jsondecode": jsondecode,
+    "jsonencode": _jsonencode,
+    "lower": _plain(str.lower),
+    "regex": _plain(lambda pattern, subject: _regexall(pattern, subject)[0]),
+    "regexall": _plain(_regexall),
+    "replace": _replace,
+    "split": _plain(lambda glue, value: value.split(glue) if glue else list(value)),
+    "startswith": _plain(str.startswith),
+    "strcontains": _plain(str.__contains__),
+    "substr": _plain(lambda value, start, length: value[int(start) :][: int(length) if int(length) >= 0 else None]),
+    "title": _plain(lambda value: re.sub(r"\b\w", lambda match: match[0].upper(), value)),
+    "trim": _plain(str.strip),
+    "trimprefix": _plain(str.removeprefix),
+    "trimspace": lambda at, value: _trimmed(at, value, None, None),
+    "trimsuffix": _plain(str.removesuffix),
+    "upper": _plain(str.upper),
+    "urlencode": _plain(quote_plus),
+    "yamldecode": _yamldecode,
+}

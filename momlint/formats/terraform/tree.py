@@ -1,0 +1,84 @@
+"""Runs the HCL parser and converts its byte offsets to source locations."""
+
+from __future__ import annotations
+
+import re
+from bisect import bisect_left
+from itertools import accumulate
+from typing import Any, NamedTuple
+
+import tree_sitter_hcl
+from tree_sitter import Language, Node, Parser
+
+from momlint.source.values import Invalid, Scalar, Source
+
+#: Limits of one file.
+MAX_CHARACTERS = 2_000_000
+MAX_LINES = 50_000
+MAX_NODES = 500_000
+MAX_NESTING = 64
+
+_LANGUAGE = Language(tree_sitter_hcl.language())
+#: The grammar ignores line breaks, so it mistakes a name before the key ``(key) = value`` for a function.
+_BEFORE_COMPUTED_KEY = re.compile(rb"(?<=\w)(\r?\n\s{0,200})[ \t](?=\([^\n]{1,200}\) *=[^=])")
+
+
+class Expression(NamedTuple):
+    """A node of an expression. `momlint.formats.terraform.evaluation` has a method for each `kind`."""
+
+    kind: str
+    at: Scalar
+    operands: tuple[Any, ...]
+
+
+class Tree:
+    """The syntax tree of a file between an ASCII `prefix` and `suffix`. Raises `Invalid` for a syntax error."""
+
+    def __init__(self, source: Source, prefix: str = "", suffix: str = "") -> None:
+        self.source = source
+        text = source.text.text
+        if len(text) > MAX_CHARACTERS or text.count("\n") > MAX_LINES:
+            raise Invalid(Scalar("", source), f"it has more than {MAX_CHARACTERS:,} characters or {MAX_LINES:,} lines")
+        self._skipped = len(prefix)
+        self._bytes = None if text.isascii() else [0, *accumulate(len(one.encode(errors="replace")) for one in text)]
+        data = f"{prefix}{text}{suffix}\n".encode(errors="replace")
+        self.root = Parser(_LANGUAGE).parse(data).root_node
+        if self.root.has_error and _BEFORE_COMPUTED_KEY.search(data):
+            self.root = Parser(_LANGUAGE).parse(_BEFORE_COMPUTED_KEY.sub(rb"\1,", data)).root_node
+        if self.root.descendant_count > MAX_NODES:
+            raise Invalid(Scalar("", source), f"it has more than {MAX_NODES:,} syntax nodes")
+        if self.root.has_error:
+            start = self.offset(_first_error(self.root).start_byte)
+            raise Invalid(self.between(start, min(start + 1, len(text))), "it is not valid HCL")
+
+    def offset(self, byte: int) -> int:
+        """Convert a byte offset of the parser to a character offset of the file."""
+        byte = max(byte - self._skipped, 0)
+        return min(byte if self._bytes is None else bisect_left(self._bytes, byte), len(self.source.text.text))
+
+    def at(self, node: Node) -> Scalar:
+        """Return the text and location of a node."""
+        return self.between(self.offset(node.start_byte), self.offset(node.end_byte))
+
+    def between(self, start: int, end: int) -> Scalar:
+        """Return the text between two character offsets."""
+        text = self.source.text.text[start:end]
+        return Scalar(text, self.source, start, end, text)
+
+    def check_depth(self, node: Node, depth: int) -> None:
+        """Raise `Invalid` if a node is nested too deeply."""
+        if depth > MAX_NESTING:
+            start = self.offset(node.start_byte)
+            raise Invalid(self.between(start, start + 1), f"it is nested more than {MAX_NESTING} levels deep")
+
+
+def children(node: Node, *types: str) -> list[Node]:
+    """Return the children that have one of `types`, or all children except comments."""
+    return [one for one in node.children if (one.type in types if types else one.type != "comment")]
+
+
+def _first_error(node: Node) -> Node:
+    while inner := next((one for one in node.children if one.has_error), None):
+        node = inner
+    complete = ("block", "attribute", "body", "comment")
+    return next((one for one in node.children if one.type not in complete), node) if node.is_error else node

@@ -1,0 +1,193 @@
+"""Reports packaging that could define links between brokers and that momlint has no reader for."""
+
+from __future__ import annotations
+
+import binascii
+import os
+import re
+from functools import cache
+
+from momlint.findings import Problem
+from momlint.formats import compose
+from momlint.formats.keywords import Keywords
+from momlint.formats.signatures import SIGNATURES, Signature
+from momlint.source.decoding import Text, decode
+
+MAX_PROBLEMS = 3
+
+_SECRET = b"kind: secret"
+
+_SUFFIXES = {
+    "script": "sh bash zsh ksh fish ps1 psm1 bat cmd py rb rake pp pl groovy mk dockerfile service http",
+    "template": "j2 jinja jinja2 tpl template tmpl gotmpl ctmpl tftpl erb epp in mustache hbs envsubst jsonnet",
+    "terraform": "tf tfvars tofu hcl nomad",
+    "yaml": "yaml yml sls",
+    "json": "json",
+    "config": "conf cfg config properties xml",
+}
+_KINDS = {suffix: kind for kind, suffixes in _SUFFIXES.items() for suffix in suffixes.split()}
+_BUILD_FILES = ("dockerfile", "containerfile", "makefile")
+#: A config with an extra suffix, such as ``.conf.prod``. Backups, samples and source code are not deployed configs.
+_SUFFIXED = re.compile(
+    r"\.(?:conf|config|properties|xml|json)\."
+    r"(?!ba?c?k|old|orig|save|rej$|sw.$|te?mp$|rpm|dpkg|ucf|pac(?:new|save)|[\d_-]{6}|disable|off$|unused"
+    r"|example|sample|dist$|default$|patch|diff|snap|golden|(?:[cm]?[jt]sx?|go|java|cs|php|map)$)[\w-]+$"
+)
+#: Documents, templates of documents, and Python and Ruby tests.
+_IGNORED = re.compile(
+    r"(?:readme|licen[cs]e|copying|notice|change(?:s|log)|history|news|todo|authors|contributing|notes)(?:\.|$)"
+    r"|.*\.(?:md|rst|adoc|html?)(?:\.|$)|test_.*\.py$|.*_(?:test|spec)\.(?:py|rb)$"
+)
+#: Schemas describe settings without applying them.
+_SCHEMA = r"""(?m)\A\s*\{\s*"\$schema"\s*:\s*"https?://json-schema|^ {0,4}"?(?:openapi|swagger|asyncapi)"? *:"""
+#: A file without a suffix is a script if it has a shebang or a line that starts with a known command.
+_SCRIPT = r"(?m)\A#!|^[ \t]*+(?:[\w./]*/)?(?:sudo|docker|kubectl|curl|exec|echo|cat|rabbitmq\w+|nats|gnatsd|RUN)\b"
+#: A line that only prints text, such as a usage message.
+_PRINTED = r"""(?im)^[ \t@]*(?:echo|printf|print|write-host)\b[^\n|>;&`]*$"""
+
+_COMMENTS = (
+    r"^[ \t]*(?:#(?!!)|//|%|::|@?(?i:rem) ).*",
+    r"""[ \t]#[ \t](?!(?:in|out|both)\b)[^\n"'#]*$""",
+    r"(?s:<!--.*?(?:-->|\Z))",
+    r"(?s:(?:^[ \t]*|\{\{-? ?)/\*[\s*].*?(?:\*/|\Z))",
+    r"(?s:(?<!\$)\{#[\s-].*?(?:#\}|\Z))",
+    r"(?s:^<#.*?(?:#>|\Z))",
+)
+_DOCSTRING = r'''(?s)(?:\A(?:#![^\n]*)?|:(?=[ \r]*\n))\s*+r?("""|\'\'\').*?\1'''
+#: The rest of a YAML line and the more deeply indented lines after it. Group 1 is the line's indentation.
+_BLOCK = r".*(?:\n(?:\1 .*|[ \r]*$))*+"
+_PROSE = rf"(?m)^( *)(?:description|summary|help|notes|openAPIV3Schema|alm-examples):{_BLOCK}"
+_INLINE_CONFIG = rf"(?m)^( *)(?:content:|x-[\w-]+: *&\S+ +[|>])(?!.*\n *#!){_BLOCK}"
+_COPIED_TEXT = r"""(?ms)^COPY [^\n<]*<<-?["']?(\w+)(?![^\n]*\n#!).*?(?:^\t*\1 *$|\Z)"""
+
+#: The names of YAML and JSON formats, by a pattern in their content.
+_FORMATS = (
+    (r"AWSTemplateFormatVersion|AWS::\w+::", "CloudFormation template"),
+    (r"\{\{[^{}\n]*\.(?:Values|Release)\b", "Helm template"),
+    (r"""apiVersion"? *:""", "Kubernetes manifest"),
+    (r"(?m)^- (?:name|hosts):", "Ansible file"),
+)
+_TITLES = {
+    "script": "script",
+    "template": "template",
+    "terraform": "Terraform or HCL file",
+    "compose": "Compose file",
+    "yaml": "YAML file",
+    "json": "JSON file",
+    "config": "config file",
+    "suffixed": "file with an unknown suffix",
+}
+
+
+def may_matter(name: str) -> bool:
+    """Return whether `find` can report anything for a file with this name."""
+    return _kind(os.path.basename(name).lower()) is not None
+
+
+def find(name: str, data: bytes, *, built: bool = False, only_commands: bool = False) -> list[Problem]:
+    """Return up to `MAX_PROBLEMS` places in a file that could define links. Messages never quote the file.
+
+    `built` marks a Dockerfile that a Compose project builds. Its flags, variables and copied texts are already read.
+    `only_commands` limits the search to command lines.
+    """
+    base = os.path.basename(name).lower()
+    kind = _kind(base)
+    if kind is None or (0 in data[:1024] and not data.startswith((b"\xff\xfe", b"\xfe\xff"))):
+        return []
+    keywords = _keywords(None if built else kind).found_in(data.replace(b"\0", b"").lower() + os.fsencode(base))
+    if not keywords:
+        return []
+    candidates = [one for one in SIGNATURES if not keywords.isdisjoint(one.keywords)]
+    has_secret = kind == "yaml" and _SECRET in keywords
+    text = decode(data)[0]
+    if _is_description(name, text.text):
+        return []
+    kind = "compose" if compose.detect(name, data) else kind
+    code = _without_comments(name, kind, text.text)
+    title = _title(name, kind, code)
+    whole = code
+    if built:
+        kind, code = "compose", _blank(_COPIED_TEXT, code)
+    found: dict[str, tuple[int, Signature]] = {}
+    for signature in candidates:
+        if kind in signature.kinds and signature.help not in found and (signature.is_command or not only_commands):
+            offset = _search(signature, name, kind, code if signature.has_reader else whole)
+            if offset is not None:
+                found[signature.help] = (offset, signature)
+    places = sorted(found.values()) or (_encoded(name, code) if has_secret else [])
+    return [problem_at(name, title, text, *place) for place in places[:MAX_PROBLEMS]]
+
+
+@cache
+def _keywords(kind: str | None) -> Keywords:
+    """Return the keywords for one kind of file, or for all kinds. A YAML file may turn out to be a Compose file."""
+    signatures = [one for one in SIGNATURES if kind in (None, "yaml", *one.kinds)]
+    return Keywords([_SECRET, *(keyword for one in signatures for keyword in one.keywords)])
+
+
+def _is_description(name: str, text: str) -> bool:
+    """Return whether a file is a schema, or is prose without a suffix."""
+    name = os.path.basename(name).lower()
+    if "." not in name and not name.endswith("file"):
+        return re.search(_SCRIPT, text) is None
+    return bool(re.search(_SCHEMA, text[:2_000])) or set(re.findall(r"\nkind: (\w+)", text)) == {
+        "CustomResourceDefinition"
+    }
+
+
+def _kind(name: str) -> str | None:
+    """Return the kind of a file, given its lower-case base name."""
+    kind = "script" if "." not in name or name.startswith(_BUILD_FILES) else _KINDS.get(name.rpartition(".")[2])
+    if kind is None and _SUFFIXED.search(name):
+        kind = "suffixed"
+    return None if kind is None or _IGNORED.match(name) else kind
+
+
+def _blank(pattern: str, text: str) -> str:
+    """Replace each match with spaces, keeping all offsets and line breaks."""
+    return re.sub(pattern, lambda match: "\n".join(" " * len(line) for line in match[0].split("\n")), text)
+
+
+def _without_comments(name: str, kind: str, text: str) -> str:
+    text = _blank("(?m)" + "|".join(_COMMENTS), text.replace("\r\n", " \n").replace("\r", "\n"))
+    if name.endswith(".py"):
+        return _blank(_DOCSTRING, text)
+    return _blank(_PROSE, text) if kind == "yaml" else text
+
+
+def _search(signature: Signature, name: str, kind: str, code: str) -> int | None:
+    if signature.is_command:
+        code = re.sub(r"[\\`^] ?\n", lambda match: " " * len(match[0]), _blank(_PRINTED, code))
+    elif kind == "compose" and signature.has_reader:
+        code = _blank(_INLINE_CONFIG, code)
+    match = re.search(signature.pattern, code, re.MULTILINE)
+    if match is None or not re.search(signature.context, f"{os.path.basename(name)}\n{code}", re.MULTILINE):
+        return None
+    return match.end() - len(match[0].lstrip())
+
+
+def _encoded(name: str, code: str) -> list[tuple[int, Signature]]:
+    """Search the Base64 values of Kubernetes Secrets."""
+    for match in re.finditer(r"""(?m)^ +([\w.-]+): *["']?([A-Za-z0-9+/]{24,}={0,2})["' ]*$""", code):
+        if len(match[2]) % 4 == 0:
+            content = _without_comments(name, "template", binascii.a2b_base64(match[2]).decode("latin-1"))
+            for signature in SIGNATURES:
+                if "template" in signature.kinds and _search(signature, match[1], "template", content) is not None:
+                    return [(match.start(1), signature)]
+    return []
+
+
+def _title(name: str, kind: str, code: str) -> str:
+    name = os.path.basename(name).lower()
+    if kind in ("yaml", "json", "template"):
+        if name == "chart.yaml" or (kind == "yaml" and "values" in name):
+            return "Helm file"
+        return next((title for pattern, title in _FORMATS if re.search(pattern, code)), _TITLES[kind])
+    return next((file.title() for file in _BUILD_FILES if file in name), _TITLES[kind])
+
+
+def problem_at(name: str, title: str, text: Text, offset: int, signature: Signature) -> Problem:
+    """Return the MOM816 for a signature that matches at an offset."""
+    word = re.match(r"[^\s:=]*", text.text[offset : offset + 60])
+    span = text.span(offset, offset + max(word.end() if word else 0, 1))
+    return Problem("MOM816", span, f"momlint does not read {signature.what} in this {title}", signature.help, file=name)

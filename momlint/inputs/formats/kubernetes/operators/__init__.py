@@ -1,1 +1,0 @@
-"""The readers of custom resources. `momlint.inputs.formats.kubernetes.registry` lists them."""

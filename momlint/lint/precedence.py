@@ -1,0 +1,93 @@
+"""Drops findings that another finding about the same subject supersedes.
+
+A rule's ``yields_to`` lists the rules that supersede it, and `Draft.about` lists a finding's subjects. Only a reported
+finding supersedes others, so suppressing it reveals the next one.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Mapping
+
+from momlint.base.errors import InternalError, ReplayError
+from momlint.base.records import dataclass
+from momlint.findings import Draft, Subject
+
+#: Maps a rule code to the codes that supersede it, each with the kinds of subject to which that applies.
+Yields = Callable[[str], Mapping[str, frozenset[str]]]
+
+
+@dataclass(frozen=True, slots=True)
+class Candidate:
+    """A draft finding of a selected rule. `is_reported` is False if the finding is suppressed at its location."""
+
+    draft: Draft
+    is_reported: bool
+
+
+def settle(candidates: Iterable[Candidate], yields: Yields, failed: Callable[[str, ReplayError], None]) -> list[Draft]:
+    """Return the findings that no other finding supersedes, in order of precedence.
+
+    If two rules supersede each other, the lower `Draft.rank` wins, and then the lower code. A draft is dropped if all
+    its subjects are already reported. A draft with `Draft.without` is reduced to its remaining subjects instead. If
+    that raises `ReplayError`, the draft is dropped and `failed` is called with its code.
+
+    Raises `InternalError` if the rules' precedence has a cycle.
+    """
+    found = list(candidates)
+    level = _levels({one.draft.code for one in found}, yields)
+    found.sort(key=lambda one: (level[one.draft.code], one.draft.rank, one.draft.code))
+    reported: dict[str, set[Subject]] = {}
+    kept: list[Draft] = []
+    for one in found:
+        is_superseded = _Superseded(yields(one.draft.code), reported)
+        try:
+            draft = _remainder(one.draft, is_superseded) if is_superseded.possible else one.draft
+        except ReplayError as error:
+            failed(one.draft.code, error)
+            continue
+        if draft is None:
+            continue
+        kept.append(draft)
+        if one.is_reported:
+            reported.setdefault(draft.code, set()).update(*draft.about)
+    return kept
+
+
+class _Superseded:
+    """Tests whether a rule with higher precedence has already reported the same route, hop or other subject."""
+
+    def __init__(self, yields: Mapping[str, frozenset[str]], reported: Mapping[str, set[Subject]]) -> None:
+        self.by = [(kinds, reported[code]) for code, kinds in yields.items() if code in reported]
+
+    @property
+    def possible(self) -> bool:
+        """Return whether any superseding rule has reported a finding."""
+        return bool(self.by)
+
+    def __call__(self, subject: Subject) -> bool:
+        return any(subject[0] in kinds and subject in subjects for kinds, subjects in self.by)
+
+
+def _remainder(draft: Draft, is_superseded: Callable[[Subject], bool]) -> Draft | None:
+    if draft.without is not None:
+        return draft.without(is_superseded)
+    if draft.about and all(any(map(is_superseded, names)) for names in draft.about):
+        return None
+    return draft
+
+
+def _levels(codes: set[str], yields: Yields) -> dict[str, int]:
+    """Map each code to the length of its longest chain of superseding rules. Mutual pairs share a level."""
+    yielding_to = {code: codes.intersection(yields(code)) for code in codes}
+    peers = {code: {other for other in yielding_to[code] if code in yielding_to[other]} for code in codes}
+    known: dict[str, int] = {}
+
+    def level(code: str, path: tuple[str, ...]) -> int:
+        if code in path:
+            raise InternalError(f"rule precedence has a cycle: {', '.join((*path, code))}")
+        if code not in known:
+            first = yielding_to[code].union(*(yielding_to[peer] for peer in peers[code])) - peers[code] - {code}
+            known[code] = 1 + max((level(other, (*path, code)) for other in first), default=-1)
+        return known[code]
+
+    return {code: level(code, ()) for code in codes}

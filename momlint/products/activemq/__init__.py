@@ -1,0 +1,29 @@
+"""Describes ActiveMQ Classic for the product registry."""
+
+from momlint.products.product import Family, Product, has
+from momlint.products.xml_detection import outline
+
+
+def _detect(data: bytes) -> bool:
+    if b"Connector" not in data:
+        return False
+    root, data = outline(data)
+    return root in (b"beans", b"blueprint", b"broker", b"networkConnectors", b"networkConnector") and has(
+        data, rb"<(?:[\w.-]+:)?(?:network|transport|jmsBridge)Connectors?[\s>/]"
+    )
+
+
+# A message records the brokers that it has visited. Only one of several bridges to a broker forwards it.
+_FAMILY = Family("jms", "jms", {"visited": "broker", "once": True}, connect=f"{__name__}.links:connect")
+ACTIVEMQ = Product(
+    "activemq",
+    "ActiveMQ Classic",
+    _FAMILY,
+    ("activemq.xml",),
+    (".xml",),
+    _detect,
+    f"{__name__}.reader:read",
+    f"{__name__}.launch:launch",
+    comments=("<!--",),
+    images=r"apache/activemq(?:-classic)?|(?:rmohr|webcenter|symptoma)/activemq",
+)

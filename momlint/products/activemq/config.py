@@ -1,0 +1,33 @@
+"""The XML of one ActiveMQ broker while it is read."""
+
+from __future__ import annotations
+
+from momlint.products.activemq.model import Settings
+from momlint.products.context import Context
+from momlint.products.form import NativeFile
+from momlint.products.xml_syntax import Element
+from momlint.products.xml_values import XmlConfig
+
+
+class Config(XmlConfig):
+    """Converts attributes as Spring does, and collects the file's `settings`."""
+
+    true = frozenset(("true", "on", "yes", "1"))
+    false = frozenset(("false", "off", "no", "0"))
+
+    def __init__(self, native: NativeFile, context: Context) -> None:
+        super().__init__(native, context)
+        self.settings = native.server = Settings()
+
+    def flag(self, element: Element, key: str, *, default: bool, unknown: bool | None = None) -> bool:
+        """Convert a boolean attribute."""
+        return self.truth(key, element.attributes.get(key), default=default, unknown=unknown)
+
+    def number(self, element: Element, key: str, default: int) -> int:
+        """Convert a hop limit."""
+        return self.whole(key, element.attributes.get(key), default)
+
+
+def attribute(element: Element, key: str, default: str = "") -> str:
+    """Return the text of an attribute."""
+    return element.attributes[key].text if key in element.attributes else default

@@ -1,0 +1,120 @@
+"""Reads a ``networkConnector`` element."""
+
+from __future__ import annotations
+
+from typing import Final
+
+from momlint.products.activemq.config import Config, attribute
+from momlint.products.activemq.destinations import read_lists
+from momlint.products.activemq.model import Connector
+from momlint.products.activemq.multicast import group_of
+from momlint.products.activemq.settings import check_connector
+from momlint.products.activemq.uris import scheme_of, split_uri
+from momlint.products.addresses import read_address
+from momlint.products.form import Address, Token
+from momlint.products.placeholders import unknown_names
+from momlint.products.xml_syntax import Element
+
+DECLARE_PEERS: Final = "list the brokers in a `static:(…)` URI, or declare their `links` in a manifest"
+#: URI schemes that discover brokers at run time.
+_DISCOVERIES: Final = ("multicast", "zeroconf", "discovery", "rendezvous", "http", "https", "ldap", "peer", "fanout")
+_TTLS: Final = ("messageTTL", "consumerTTL")
+
+
+def read_connector(config: Config, element: Element, broker: str) -> Connector | None:
+    """Return the connector of the broker with this key, or None if it cannot forward anything."""
+    if "discoveryAgent" in element.attributes or element.child("discoveryAgent"):
+        config.incomplete(element.at, "the brokers that this discovery agent finds are unknown", DECLARE_PEERS)
+        return None
+    check_connector(config, element)
+    uri = config.uri_of(element, "network connector", "static:(tcp://host:61616)")
+    if uri is None:
+        return None
+    group = group_of(uri)
+    parts = [] if group else split_uri(uri, "static", "simple") or [uri]
+    remotes = [one for part in parts if (one := _remote(config, part, uri))]
+    duplex = config.flag(element, "duplex", default=False)
+    message_ttl, consumer_ttl = _ttls(config, element)
+    static_only = config.flag(element, "staticBridge", default=False, unknown=True) or consumer_ttl == 0
+    if not config.flag(element, "autoStart", default=True, unknown=False):
+        return None
+    lists = read_lists(config, element, static_only=static_only)
+    attributes = element.attributes
+    if message_ttl == 0:
+        config.native.report(
+            "MOM805",
+            (attributes.get("networkTTL") or attributes["messageTTL"]).at,
+            "with a TTL of 0 nothing crosses this connector",
+            "set the TTL to 1, the default, to forward messages that are published at this broker",
+            label="nothing passes",
+        )
+        return None
+    name = attributes.get("name", Token("", element.at))
+    conduit = config.flag(element, "conduitSubscriptions", default=True)
+    has_virtual_demand = config.flag(element, "useVirtualDestSubs", default=False)
+    return Connector(
+        broker,
+        element.at,
+        Token(name.text or "NC", name.at),
+        remotes,
+        lists,
+        duplex,
+        message_ttl,
+        consumer_ttl,
+        defaults=frozenset(key for key in _TTLS if attributes.keys().isdisjoint((key, "networkTTL"))),
+        suppresses_duplicates=config.flag(element, "suppressDuplicateTopicSubscriptions", default=True),
+        no_conduit=None if conduit else attributes["conduitSubscriptions"].at,
+        group=group,
+        user=attribute(element, "userName"),
+        remote_user=attribute(element, "remoteUserName", attribute(element, "userName")),
+        virtual_demand=attributes["useVirtualDestSubs"].at if has_virtual_demand else None,
+    )
+
+
+def _ttls(config: Config, element: Element) -> list[int | None]:
+    """Return the message and consumer TTLs. Spring applies attributes alphabetically, so `networkTTL` wins."""
+    both, written = config.number(element, "networkTTL", 1), element.attributes.get("networkTTL")
+    ttls = {key: config.number(element, key, both) for key in _TTLS}
+    for key, ttl in ttls.items():
+        if written is not None and ttl != both and not unknown_names(written.text + element.attributes[key].text):
+            config.native.report(
+                "MOM805",
+                element.attributes[key].at,
+                f"`{key}` has no effect, because `networkTTL` overrides it with {both}",
+                "set either `networkTTL`, or `messageTTL` and `consumerTTL`",
+                label="overridden",
+            )
+    return [None if ttl < 0 else ttl for ttl in (ttls.values() if written is None else (both, both))]
+
+
+def _remote(config: Config, part: Token, uri: Token) -> list[Address]:
+    """Return the failover addresses of one remote broker in `uri`. The list is empty if they are unknown."""
+    scheme = scheme_of(part.text)
+    # Inside a list, `http:` is a transport.
+    discoveries = [one for one in _DISCOVERIES if not one.startswith("http")]
+    if scheme in (_DISCOVERIES if part == uri else discoveries):
+        config.incomplete(part.at, f"the brokers that `{scheme}:` discovers at run time are unknown", DECLARE_PEERS)
+        return []
+    addresses = [
+        read_address(inner.text, inner.at)
+        for one in split_uri(part, "masterslave", "failover")
+        for inner in split_uri(one, "failover", "static")
+    ]
+    unknown = [one for one in addresses if one.unknown]
+    for address in unknown:
+        config.native.is_unknown(address.text, address.at, "network connector address")
+    if unknown and addresses[0].unknown:
+        return []
+    hidden = [one for one in addresses if scheme_of(one.text) in ("vm", *discoveries)]
+    for address in hidden:
+        config.incomplete(address.at, f"momlint does not resolve `{scheme_of(address.text)}:` addresses")
+    addresses = [one for one in addresses if one.host and one not in unknown and one not in hidden]
+    if not (addresses or hidden or config.partial):
+        config.native.report(
+            "MOM813",
+            part.at,
+            f"`{read_address(part.text, part.at).text[:80]}` has no host name, so the connector cannot connect",
+            'write `uri="static:(tcp://host:61616)"`',
+            label="no address",
+        )
+    return addresses

@@ -1,0 +1,79 @@
+"""Warns if the default TTL of 1 stops messages between two brokers of a connected network."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Iterator, Sequence
+from contextlib import suppress
+from itertools import islice
+
+from momlint.findings import Problem, Severity
+from momlint.products.activemq.model import KINDS, Bridge
+from momlint.products.amqp_keys import TooMany, Words, example
+from momlint.products.network import Network
+from momlint.products.queues import BrokerId, QueueRoute, Routes
+
+#: The number of destination names of each kind that are tried.
+_MAX_NAMES = 32
+
+
+def check_default_ttl(bridges: Sequence[Bridge], network: Network) -> None:
+    """Report the first pair of brokers that would exchange a destination if the default TTLs were unlimited."""
+    bridges = [one for one in bridges if one.source[0] and one.target[0]]
+    if not any(one.connector.defaults for one in bridges):
+        return
+    standbys = _standbys(bridges)
+    for kind in KINDS:
+        for name in islice(_names(bridges, kind), _MAX_NAMES):
+            carrying = [(one, route) for one in bridges if (route := one.route(kind, name))]
+            actual, raised = Routes(route for _, route in carrying), Routes(_raised(*pair) for pair in carrying)
+            for start in actual.leaving:
+                reached = {*actual.paths(start), *standbys[start]}
+                if path := next((path for end, path in raised.paths(start).items() if end not in reached), None):
+                    _report(path, kind, name, network)
+                    return
+
+
+def _standbys(bridges: Sequence[Bridge]) -> dict[BrokerId, set[BrokerId]]:
+    """Return the brokers that share a failover list with each broker. They never run at the same time."""
+    found: dict[BrokerId, set[BrokerId]] = defaultdict(set)
+    group: set[BrokerId] = set()
+    for bridge in (one for one in bridges if one.source == (one.native.id, one.connector.broker)):
+        group = {bridge.target, *(group if bridge.is_standby else ())}
+        for member in group:
+            found[member] |= group
+    return found
+
+
+def _names(bridges: Sequence[Bridge], kind: str) -> Iterator[Words]:
+    """Yield a destination name for each different pattern."""
+    groups = ((pattern, tuple(one.excluded(kind))) for one in bridges for pattern in one.included(kind))
+    for pattern, excluded in dict.fromkeys(groups):
+        with suppress(TooMany):  # This warning is advice, and no proof depends on it.
+            yield from filter(None, [example(pattern, excluded)])
+
+
+def _raised(bridge: Bridge, route: QueueRoute) -> QueueRoute:
+    defaults = bridge.connector.defaults
+    return route._replace(
+        max_hops=None if "messageTTL" in defaults else route.max_hops,
+        demand_hops=None if "consumerTTL" in defaults else route.demand_hops,
+    )
+
+
+def _report(path: Sequence[QueueRoute], kind: str, name: Words, network: Network) -> None:
+    names = [network.name(*path[0].source), *(network.name(*one.target) for one in path)]
+    route = next((one for one in path[1:] if one.max_hops is None), None)
+    route = route or next(one for one in path if one.demand_hops is None)
+    message = (
+        f"{kind}s such as `{'.'.join(name)}` do not travel from `{names[0]}` to `{names[-1]}`: the path has "
+        f"{len(path)} hops, and the default TTL is 1"
+    )
+    help_ = (
+        f'set `networkTTL="{len(path)}"` on each connector of {" → ".join(names)} and check again for duplicates; '
+        'if the separation is intended, set `networkTTL="1"`'
+    )
+    file = route.native.texts[route.at.text][0]
+    route.native.problems.append(
+        Problem("MOM803", route.at.span, message, help_, (), file, "default TTL", severity=Severity.WARNING)
+    )

@@ -1,0 +1,65 @@
+"""Reads the destination lists of a network connector."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import Final
+
+from momlint.products.activemq.config import Config
+from momlint.products.activemq.model import KINDS, Lists
+from momlint.products.form import Token
+from momlint.products.xml_syntax import Element
+
+#: The field of `Lists` for each element.
+LISTS: Final = {
+    "excludedDestinations": "excluded",
+    "staticallyIncludedDestinations": "static",
+    "dynamicallyIncludedDestinations": "dynamic",
+}
+
+
+def read_lists(config: Config, connector: Element, *, static_only: bool) -> dict[str, Lists]:
+    """Return the lists of each kind. Without a dynamic entry of any kind, everything is forwarded on demand.
+
+    An unknown name follows `Context.widen`.
+    """
+    lists = {kind: Lists() for kind in KINDS}
+    blocked: set[str] = set()
+    children = [(child, LISTS[child.name]) for child in connector.children if child.name in LISTS]
+    for child, role in children:
+        if child.text is not None and config.partial:
+            blocked.update(KINDS)
+        for element in child.children:
+            if element.name not in (*KINDS, "tempTopic", "tempQueue"):
+                config.incomplete(
+                    element.at, f"momlint does not read `{element.name[:80]}` destinations", "use `topic` or `queue`"
+                )
+                blocked.update(KINDS if role == "excluded" else ())
+                continue
+            for name in _names(config, element):
+                into: list[Token] = getattr(lists[element.name], role)
+                if not config.native.is_unknown(name.text, name.at, f"{element.name} name", is_filter=True):
+                    into.append(name)
+                elif role == "excluded":
+                    blocked.update(() if config.context.widen else [element.name])
+                elif config.context.widen:
+                    into.append(Token(">", name.at))
+    for one in lists.values():
+        if static_only:
+            one.dynamic.clear()
+        elif not any(child.children for child, role in children if role == "dynamic"):
+            one.dynamic.append(Token(">", connector.at))
+    return {kind: Lists() if kind in blocked else one for kind, one in lists.items()}
+
+
+def _names(config: Config, element: Element) -> Iterator[Token]:
+    """Yield the comma-separated names in a ``physicalName``, without the options after ``?``."""
+    value = element.attributes.get("physicalName")
+    if value is None or not value.text:
+        message = "this destination has no `physicalName`; it matches nothing"
+        config.native.report(
+            "MOM813", element.at, message, f'write `<{element.name} physicalName="…"/>`', label="matches nothing"
+        )
+    elif element.name in KINDS:
+        names = (one.strip().partition("?")[0].removeprefix(f"{element.name}://") for one in value.text.split(","))
+        yield from (Token(name, element.at.to(value.at)) for name in names if name)

@@ -1,0 +1,85 @@
+"""Finds the connectors that send a topic to the same broker more than once.
+
+Each network subscription receives its own copy. A broker merges the subscriptions that it creates for one remote
+subscriber, but not those for static destinations.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Iterator, Sequence
+from itertools import product
+
+from momlint.products.activemq.model import Bridge, common_name, patterns
+from momlint.products.amqp_keys import TooMany, Words
+from momlint.products.form import At
+from momlint.products.network import Network
+from momlint.products.queues import BrokerId
+
+_SEPARATE = "give the two connectors topics that do not overlap"
+
+
+def check_duplicates(bridges: Sequence[Bridge], network: Network, *, has_subscriptions: bool) -> None:
+    """Report MOM804 at most once for each connector. The topic engine counts the copies for declared subscriptions."""
+    parallel: dict[tuple[BrokerId, BrokerId], list[Bridge]] = defaultdict(list)
+    reported: set[tuple[str, At]] = set()
+    for bridge in bridges:
+        if bridge.is_standby or bridge.connector.lists["topic"].is_empty:
+            continue
+        earlier, key = parallel[bridge.source, bridge.target], (bridge.native.id, bridge.connector.at)
+        try:
+            if key not in reported and (
+                _check_parallel(bridge, earlier, network) or _check_conduit(bridge, has_subscriptions)
+            ):
+                reported.add(key)
+        except TooMany:
+            message = "another connector joins the same brokers, and momlint does not check whether both forward a copy"
+            bridge.native.incomplete(bridge.connector.at, message, _SEPARATE)
+        earlier.append(bridge)
+
+
+def _subscriptions(bridge: Bridge) -> Iterator[tuple[list[Words], bool]]:
+    """Yield groups of topics, each with whether the broker merges its subscriptions with those of other bridges."""
+    lists = bridge.connector.lists["topic"]
+    yield patterns(lists.static), False
+    if bridge.sees_demand:
+        yield patterns(lists.dynamic), bridge.connector.suppresses_duplicates
+
+
+def _check_parallel(bridge: Bridge, earlier: Sequence[Bridge], network: Network) -> bool:
+    for other in (one for one in earlier if one.connector is not bridge.connector):
+        excluded = [*bridge.excluded("topic"), *other.excluded("topic")]
+        for (ours, merged), (theirs, also_merged) in product(_subscriptions(bridge), _subscriptions(other)):
+            if not (merged and also_merged) and (name := common_name(ours, theirs, excluded)):
+                source, target = (network.name(*one) if one[0] else one[1] for one in (bridge.source, bridge.target))
+                bridge.native.report(
+                    "MOM804",
+                    bridge.connector.at,
+                    f"two connectors each forward a copy of topics such as `{'.'.join(name)}` "
+                    f"from `{source}` to `{target}`",
+                    f"{_SEPARATE}; ActiveMQ merges only dynamic topics, and only with "
+                    "`suppressDuplicateTopicSubscriptions`",
+                    label="the second copy",
+                    related=(other.native.related(other.connector.at, "the first copy"),),
+                )
+                return True
+    return False
+
+
+def _check_conduit(bridge: Bridge, has_subscriptions: bool) -> bool:
+    at, lists = bridge.connector.no_conduit, bridge.connector.lists["topic"]
+    if at is None or not bridge.sees_demand:
+        return False
+    dynamic = patterns(lists.dynamic)
+    name = common_name(patterns(lists.static) if has_subscriptions else dynamic, dynamic, bridge.excluded("topic"))
+    if name:
+        bridge.native.report(
+            "MOM804",
+            at,
+            f"this connector forwards a copy of topics such as `{'.'.join(name)}` for each subscription, and every "
+            "remote subscriber receives all copies",
+            'keep `conduitSubscriptions="false"` for a connector that excludes all topics, and forward topics with a '
+            "second connector",
+            label="one copy per subscription",
+        )
+    return bool(name)

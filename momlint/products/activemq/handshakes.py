@@ -1,0 +1,40 @@
+"""Reports the network connectors whose transport contradicts the listener that they reach."""
+
+from __future__ import annotations
+
+from typing import Final
+
+from momlint.products.activemq.model import settings_of
+from momlint.products.activemq.uris import scheme_of
+from momlint.products.form import Address, NativeFile
+from momlint.products.network import Network
+from momlint.products.refused_links import direct_peer, is_literal, report_refused, tls_fault
+
+#: The parts of the schemes that carry OpenWire over a socket, such as ``auto+nio+ssl``.
+_OPENWIRE: Final = frozenset(("tcp", "nio", "ssl", "auto"))
+_OTHER_PROTOCOLS: Final = frozenset(("stomp", "mqtt", "amqp"))
+
+
+def check_transports(native: NativeFile, network: Network) -> None:
+    """Compare each address of each connector with the only listener on its port."""
+    for address in dict.fromkeys(native.peers):
+        peer = direct_peer(native, address, network)
+        listeners = settings_of(peer).listeners.get(network.port_at(native, address), []) if peer else []
+        if peer is None or len(listeners) != 1 or not (fault := _fault(address, listeners[0])):
+            continue
+        is_scripted = settings_of(native).is_scripted or settings_of(peer).is_scripted
+        if not is_scripted and is_literal(native, address.at) and is_literal(peer, listeners[0].at):
+            related = peer.related(listeners[0].at, "the listener")
+            report_refused(native, address.at, f"`{network.name_of(peer)}` {fault[0]}", fault[1], related)
+
+
+def _fault(address: Address, listener: Address) -> tuple[str, str] | None:
+    """Return why a listener refuses a connector, and the advice."""
+    used, expected = (scheme_of(one.text).split("+") for one in (address, listener))
+    if not _OPENWIRE.issuperset(used):
+        return None
+    if expected[0] in _OTHER_PROTOCOLS:
+        message = f"expects {expected[0].upper()} on this port, but a network connector uses OpenWire"
+        return message, "use the port of an OpenWire listener"
+    fault = tls_fault(address, uses="ssl" in used, expects="ssl" in expected)
+    return (fault, "use `ssl://` with the port of a TLS listener") if fault and _OPENWIRE.issuperset(expected) else None

@@ -1,0 +1,55 @@
+"""Finds the configuration of an ActiveMQ Classic container."""
+
+from __future__ import annotations
+
+import re
+from typing import Final
+
+from momlint.products.activemq import ACTIVEMQ
+from momlint.products.activemq.model import settings_of
+from momlint.products.activemq.reader import read
+from momlint.products.context import Container, Context
+from momlint.products.form import NativeFile
+from momlint.products.script_launch import ScriptLaunch, Signature
+
+_SIGNATURE: Final = Signature(
+    image=r"^(?!.*artemis).*active-?mq",
+    server=r"""\bactivemq(?:\.jar)?["']?\s+(?:console|start)\b|\bxbean:""",
+    client=r"\bactivemq\s+(?:producer|consumer|browse|query|[bd]stat|purge)\b",
+    config=r"activemq\.xml",
+    folder=r"(?:/(?:opt|usr|var|home)(?:/[^/\s]+)*)?/(?:apache-)?activemq[\d.-]*/conf(?:\.tmp)?|/etc/activemq",
+)
+
+
+def launch(container: Container, context: Context) -> NativeFile | None:
+    """Read the broker that a container runs, or return None if it does not run ActiveMQ Classic."""
+    startup = ScriptLaunch(ACTIVEMQ, _SIGNATURE, container, context)
+    if not startup.runs_product():
+        return None
+    named = startup.search(r"""\bxbean:(?:file:(?://)?)?([^\s"';?]+)""")
+    folder = startup.properties.get("activemq.conf") or startup.variable("ACTIVEMQ_CONF")
+    if named is None and folder is not None and not re.fullmatch(_SIGNATURE.folder, folder.value):
+        named = folder._replace(value=f"{folder.value}/activemq.xml")
+    uri = startup.search(r"\bbroker:\(.*\bnetwork:")
+    if uri is not None:
+        startup.gap(uri, "momlint does not read the network connectors in a `broker:` URI")
+    _check_unknown_folder(startup)
+    file = startup.config(named, startup.standard_paths())
+    if file is not None:
+        native = read(file, startup.context)
+        settings_of(native).is_scripted = container.is_scripted
+        return startup.finish(native, has_config=True)
+    for name, value in container.environment.items():
+        if re.search("NETWORK_?(?:CONNECTOR|OF_BROKERS)|MESH_", name) or re.search(r"static:/*\(", value.value):
+            startup.gap(value, f"momlint does not know which network connectors the image generates from `{name}`")
+    return startup.finish(startup.stock(), has_config=False)
+
+
+def _check_unknown_folder(startup: ScriptLaunch) -> None:
+    """Report a config below a variable of the image if another file or mount may have the same path."""
+    container = startup.container
+    path = next((one for one in container.paths if re.fullmatch(r"/\$\{ACTIVEMQ_.*/activemq\.xml", one)), None)
+    is_mounted = any(re.fullmatch(_SIGNATURE.folder, one.value.rstrip("/")) for one in container.opaque)
+    if path and (is_mounted or startup.standard_paths()):
+        message = f"another file or mount may replace `{path[1:]}`"
+        startup.gap(container.service, message, "write the path without a variable")

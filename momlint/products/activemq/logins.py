@@ -1,0 +1,48 @@
+"""Reports the network connectors that a ``simpleAuthenticationPlugin`` refuses. Passwords are not compared."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+
+from momlint.products.activemq.config import attribute
+from momlint.products.activemq.model import Bridge, settings_of
+from momlint.products.form import At, NativeFile
+from momlint.products.network import Network
+from momlint.products.placeholders import unknown_names
+from momlint.products.refused_links import is_fully_read, report_refused
+from momlint.products.xml_syntax import Element
+
+
+def read_logins(broker: Element) -> tuple[At, set[str]] | None:
+    """Return the plugin's location and its users, or None if any user may log in. An anonymous user has no name."""
+    plugins = [one for one in broker.walk() if one.name.endswith("AuthenticationPlugin")]
+    if [one.name for one in plugins] != ["simpleAuthenticationPlugin"]:
+        return None
+    users = {attribute(one, "username") for one in plugins[0].all("authenticationUser")}
+    if not users or "" in users:
+        return None  # Spring beans or nested properties declare the users.
+    if attribute(plugins[0], "anonymousAccessAllowed", "false") != "false" or plugins[0].child(
+        "anonymousAccessAllowed"
+    ):
+        users.add("")
+    return plugins[0].at, users
+
+
+def check_logins(files: Mapping[str, NativeFile], bridges: Sequence[Bridge], network: Network) -> None:
+    """Check the user of each connector at both ends, because a connector also logs in to its own broker."""
+    for bridge in bridges:
+        native, connector = bridge.native, bridge.connector
+        if bridge.source != (native.id, connector.broker):
+            continue
+        for (id_, key), user in ((bridge.target, connector.remote_user), (bridge.source, connector.user)):
+            logins = settings_of(files[id_]).logins.get(key) if id_ else None
+            if logins and _refuses(logins[1], user) and is_fully_read(native) and is_fully_read(files[id_]):
+                fault = "does not list this connector's user" if user else "refuses a connector without a `userName`"
+                help_ = "set `userName` and `password` to a user that both brokers accept"
+                related = files[id_].related(logins[0], "the accepted users")
+                report_refused(native, connector.at, f"`{network.name(id_, key)}` {fault}", help_, related)
+                break
+
+
+def _refuses(users: set[str], user: str) -> bool:
+    return user not in users and not (user and any(map(unknown_names, (user, *users))))

@@ -1,0 +1,180 @@
+"""The settings of ActiveMQ brokers whose effect depends on other brokers."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from dataclasses import dataclass, field
+from functools import lru_cache
+from typing import Final, NamedTuple
+
+from momlint.products.amqp_keys import EVERYTHING, Words, example, matches, normal, quoted, shared
+from momlint.products.discovery import Member
+from momlint.products.form import Address, At, NativeFile, Token
+from momlint.products.queues import BrokerId, QueueRoute
+
+KINDS: Final[tuple[str, ...]] = ("topic", "queue")
+
+
+@lru_cache(maxsize=10_000)
+def pattern_of(name: str) -> Words:
+    """Convert a destination name with the wildcards ``*`` and ``>``. The name ``a.>`` also matches ``a``."""
+    return normal({">": "#", "*": "*"}.get(word) or quoted(word) for word in name.split("."))
+
+
+def common_name(ones: Iterable[Words], others: list[Words], without: list[Words]) -> Words | None:
+    """Return a name that matches both groups of patterns and none of `without`. Raise `TooMany` beyond a limit."""
+    names = (example(both, without) for one in ones for other in others for both in shared(one, other))
+    return next(filter(None, names), None)
+
+
+@dataclass(slots=True)
+class Lists:
+    """The topics or the queues that a connector excludes, always forwards, and forwards on demand."""
+
+    excluded: list[Token] = field(default_factory=list)
+    static: list[Token] = field(default_factory=list)
+    dynamic: list[Token] = field(default_factory=list)
+
+    @property
+    def is_empty(self) -> bool:
+        """Return whether the connector clearly forwards nothing of this kind."""
+        return not (self.static or self.dynamic) or EVERYTHING in patterns(self.excluded)
+
+
+def patterns(names: Iterable[Token]) -> list[Words]:
+    """Convert destination names."""
+    return [pattern_of(one.text) for one in names]
+
+
+@dataclass(slots=True)
+class Connector:
+    """A network connector of the broker with the key `broker`. A TTL of None is unlimited.
+
+    `remotes` has the failover addresses of each remote broker, and `lists` the destinations of each kind.
+    """
+
+    broker: str
+    at: At
+    name: Token
+    remotes: list[list[Address]]
+    lists: dict[str, Lists]
+    duplex: bool
+    message_ttl: int | None
+    consumer_ttl: int | None
+    #: The names of the TTLs that are left at their default.
+    defaults: frozenset[str]
+    suppresses_duplicates: bool
+    #: The location of ``conduitSubscriptions="false"``.
+    no_conduit: At | None
+    #: The multicast group on which the connector finds its remote brokers.
+    group: Address | None
+    #: The location of ``useVirtualDestSubs="true"``, which makes the consumers of a target count as demand.
+    virtual_demand: At | None
+    #: The users with which the connector logs in to its own broker and to the remote one.
+    user: str
+    remote_user: str
+
+
+class Authorisation(NamedTuple):
+    """An ``authorizationPlugin``. `groups` holds the groups of each known user; the anonymous user has no name.
+
+    `entries` holds destination patterns and the groups that may use them, by kind and action.
+    """
+
+    at: At
+    groups: dict[str, frozenset[str]]
+    entries: dict[tuple[str, str], list[tuple[Words, frozenset[str]]]]
+
+
+class Target(NamedTuple):
+    """A destination that receives a copy, if the message matches its selector."""
+
+    kind: str
+    name: Words
+    has_selector: bool = False
+
+
+class Forward(NamedTuple):
+    """A virtual topic or composite destination of the broker with the key `broker`."""
+
+    broker: str
+    at: At
+    kind: str
+    name: Words
+    targets: tuple[Target, ...] = ()
+    #: The prefix and postfix of a virtual topic's queues.
+    affixes: tuple[Words, Words] | None = None
+    #: Whether the original destination receives the message too, and whether it does so only if no target does.
+    keeps: bool = True
+    is_fallback: bool = False
+    #: Whether messages from other brokers are skipped.
+    is_local: bool = False
+    is_built_in: bool = False
+    #: Whether these fields describe the element completely.
+    is_exact: bool = True
+
+    def queues(self, topic: Words) -> Words:
+        """Return the pattern of a virtual topic's queues for a topic."""
+        prefix, postfix = self.affixes or ((), ())
+        return (*prefix, *topic, *postfix)
+
+
+@dataclass(slots=True)
+class Settings(Member):
+    """The settings of one file."""
+
+    connectors: list[Connector] = field(default_factory=list)
+    forwards: list[Forward] = field(default_factory=list)
+    #: The URIs of the transport connectors, by port.
+    listeners: dict[int | None, list[Address]] = field(default_factory=dict)
+    #: Whether a script may have changed the transports.
+    is_scripted: bool = False
+    #: The location of ``advisorySupport="false"``, by broker key.
+    no_advisories: dict[str, At] = field(default_factory=dict)
+    #: The plugin of each broker key. Linking removes those that allow everything to every connector.
+    authorisation: dict[str, Authorisation] = field(default_factory=dict)
+    #: The location and users of the ``simpleAuthenticationPlugin``, by broker key.
+    logins: dict[str, tuple[At, set[str]]] = field(default_factory=dict)
+    #: The location and message of each setting that is not modelled and matters only in a network, by broker key.
+    unmodelled: dict[str, list[tuple[At, str]]] = field(default_factory=dict)
+
+
+def settings_of(native: NativeFile) -> Settings:
+    """Return the settings of a file. A stock broker has none."""
+    return native.server if isinstance(native.server, Settings) else Settings()
+
+
+class Bridge(NamedTuple):
+    """One direction of a connector in `native`. An external broker has an empty id and its address as the key.
+
+    `sees_demand` says whether the target announces its consumers. `is_standby` marks a failover address.
+    """
+
+    native: NativeFile
+    connector: Connector
+    source: BrokerId
+    target: BrokerId
+    sees_demand: bool
+    is_standby: bool
+    #: The position of the remote broker in the connector. Its failover addresses have the same position.
+    remote: int
+
+    def included(self, kind: str) -> list[Words]:
+        """Return the patterns that the bridge forwards, unless they are excluded."""
+        lists = self.connector.lists[kind]
+        return patterns([*lists.static, *(lists.dynamic if self.sees_demand else ())])
+
+    def excluded(self, kind: str) -> list[Words]:
+        """Return the patterns that the bridge never forwards."""
+        return patterns(self.connector.lists[kind].excluded)
+
+    def route(self, kind: str, name: Words) -> QueueRoute | None:
+        """Return the hop for one destination, or None if the bridge does not forward it."""
+        connector = self.connector
+        groups = (self.excluded(kind), self.included(kind), patterns(connector.lists[kind].static))
+        excluded, included, static = (any(matches(one, name) for one in group) for group in groups)
+        if excluded or not included:
+            return None
+        return QueueRoute(
+            self.source, self.target, self.native, connector.at, connector.message_ttl, connector.consumer_ttl, static
+        )

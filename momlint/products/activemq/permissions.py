@@ -1,0 +1,63 @@
+"""Decides whether an ``authorizationPlugin`` lets a network connector use every destination that it forwards.
+
+The entries that match a destination add up, so a more specific entry never withdraws a permission.
+"""
+
+from __future__ import annotations
+
+from momlint.products.activemq.config import attribute
+from momlint.products.activemq.model import KINDS, Authorisation, Connector, pattern_of, patterns
+from momlint.products.amqp_keys import Words, covered
+from momlint.products.placeholders import unknown_names
+from momlint.products.xml_syntax import Element
+
+_ACTIONS = ("read", "write", "admin")
+_ADVISORIES = pattern_of("ActiveMQ.Advisory.>")
+
+
+def read_authorisation(broker: Element) -> Authorisation | None:
+    """Return a broker's entries, and the users of its ``simpleAuthenticationPlugin``."""
+    plugins = [*broker.all("authorizationPlugin")]
+    if not plugins:
+        return None
+    found = Authorisation(plugins[-1].at, {}, {(kind, action): [] for kind in KINDS for action in _ACTIONS})
+    logins = [one for one in broker.walk() if one.name.endswith("AuthenticationPlugin")]
+    if len(plugins) > 1 or len(logins) != 1 or any("groupClass" in one.attributes for one in plugins[0].walk()):
+        return found
+    for user in logins[0].all("authenticationUser"):
+        if name := attribute(user, "username"):
+            found.groups[name] = _groups(attribute(user, "groups"))
+    if attribute(logins[0], "anonymousAccessAllowed") == "true":
+        found.groups[""] = _groups(attribute(logins[0], "anonymousGroup", "anonymous"))
+    for entry in (one for parent in plugins[0].all("authorizationEntries") for one in parent.all("authorizationEntry")):
+        for (kind, action), granted in found.entries.items():
+            if kind in entry.attributes:
+                granted.append((pattern_of(attribute(entry, kind)), _groups(attribute(entry, action))))
+    return found
+
+
+def _groups(text: str) -> frozenset[str]:
+    return frozenset(filter(None, map(str.strip, text.split(","))))
+
+
+def allows(authorisation: Authorisation, connector: Connector, *, is_local: bool) -> bool:
+    """Return whether a broker certainly allows everything to its own connector, or to that of another broker."""
+    # The far end of a duplex connector logs in to its own broker with `userName` too.
+    users = {connector.user} if is_local or connector.duplex else set()
+    users |= set() if is_local else {connector.remote_user}
+    return all((is_local or not unknown_names(user)) and _allows_user(authorisation, connector, user) for user in users)
+
+
+def _allows_user(authorisation: Authorisation, connector: Connector, user: str) -> bool:
+    if not authorisation.groups.get(user):
+        return False
+    groups = authorisation.groups[user] | {"*"}
+    for (kind, _), entries in authorisation.entries.items():
+        lists = connector.lists[kind]
+        granted: list[Words] = [pattern for pattern, allowed in entries if allowed & groups]
+        if kind == "topic" and not covered(_ADVISORIES, granted):
+            return False
+        granted += patterns(lists.excluded)
+        if not all(covered(one, granted) for one in patterns([*lists.static, *lists.dynamic])):
+            return False
+    return True

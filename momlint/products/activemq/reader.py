@@ -1,0 +1,137 @@
+"""Reads the brokers, listeners and network connectors of ActiveMQ Classic's ``activemq.xml``."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import Final
+
+from momlint.products.activemq.config import Config, attribute
+from momlint.products.activemq.connectors import DECLARE_PEERS, read_connector
+from momlint.products.activemq.forwards import read_forwards
+from momlint.products.activemq.logins import read_logins
+from momlint.products.activemq.model import Connector
+from momlint.products.activemq.multicast import group_of
+from momlint.products.activemq.permissions import read_authorisation
+from momlint.products.activemq.settings import check_names, unmodelled
+from momlint.products.activemq.spring import load_context
+from momlint.products.activemq.topic_links import topic_links
+from momlint.products.activemq.uris import scheme_of
+from momlint.products.addresses import ANY_HOST, read_address
+from momlint.products.context import Context
+from momlint.products.form import TOP, Broker, Client, NativeFile, Token
+from momlint.products.placeholders import unknown_names
+from momlint.products.xml_syntax import Element
+from momlint.source.files import File
+
+#: The default `brokerName`.
+UNNAMED: Final = "localhost"
+
+
+def read(file: File, context: Context) -> NativeFile:
+    """Read an ``activemq.xml`` and its imports. Bad content becomes a problem, never an exception."""
+    native = NativeFile("activemq", [], id=context.id)
+    config = Config(native, context)
+    root = load_context(config, file)
+    found = [one for one in root.all("broker") if one.closed or one.children]
+    native.fragment = not found and not config.partial
+    for stray in root.all("broker", "networkConnector"):
+        if stray.name != "broker":
+            help_ = "move it into the broker's `networkConnectors`, or check the file that includes this one"
+            config.incomplete(stray.at, "this network connector is outside a `broker` element", help_)
+    names = [attribute(one, "brokerName") or UNNAMED for one in found]
+    for number, (element, name) in enumerate(zip(found, names, strict=True)):
+        given = not unknown_names(name) and name != UNNAMED and bool(name.strip())
+        key = name if given and names.count(name) == 1 else f"{number + 1}"
+        if len(found) == 1:
+            key, native.called = "", name if given else None
+        _read_broker(config, element, key, name)
+    if not native.brokers:
+        native.brokers.append(Broker("", TOP))
+        native.ports_known = False
+    return native
+
+
+def _read_broker(config: Config, element: Element, key: str, name: str) -> None:
+    settings = config.settings
+    broker = Broker(key, element.attributes.get("brokerName", element).at)
+    config.native.brokers.append(broker)
+    _read_listeners(config, element, broker)
+    if not config.flag(element, "advisorySupport", default=True):
+        settings.no_advisories[key] = element.attributes["advisorySupport"].at
+    if authorisation := read_authorisation(element):
+        settings.authorisation[key] = authorisation
+    if logins := read_logins(element):
+        settings.logins[key] = logins
+    settings.unmodelled[key] = list(unmodelled(element))
+    settings.forwards += read_forwards(config, element, key)
+    uris = element.attributes.get("networkConnectorURIs") or element.child("networkConnectorURIs")
+    if uris is not None:
+        config.incomplete(uris.at, "momlint does not read `networkConnectorURIs`", "use `networkConnectors`")
+    if name == UNNAMED and _is_named_at_start(element):
+        name = f"broker-in-{config.native.id}"
+    elements = list(_connectors(config, element))
+    for one in elements:
+        if connector := read_connector(config, one, key):
+            _add_connector(config, connector, name)
+    check_names(config, element, elements)
+
+
+def _is_named_at_start(broker: Element) -> bool:
+    """Return whether a broker takes its name from its host or from Amazon MQ, whose listeners have no URI."""
+    has_listener = any("uri" in one.attributes for one in broker.all("transportConnector"))
+    return attribute(broker, "useLocalHostBrokerName") == "true" or not (
+        has_listener or "brokerName" in broker.attributes
+    )
+
+
+def _read_listeners(config: Config, element: Element, broker: Broker) -> None:
+    for listener in element.all("transportConnector"):
+        if announced := listener.attributes.get("discoveryUri"):
+            _announce(config, announced, broker)
+        value = listener.attributes.get("uri")
+        if value is None:
+            continue
+        address = read_address(value.text.partition("?")[0], value.at)
+        if address.port:
+            broker.ports.add(address.port)
+            config.settings.listeners.setdefault(address.port, []).append(address)
+        elif scheme_of(value.text) != "vm":
+            config.native.ports_known = False
+        if address.host not in ANY_HOST and not unknown_names(address.host):
+            broker.hosts.add(address.host)
+    has_others = "transportConnectorURIs" in element.attributes or element.child("transportConnectorURIs")
+    if config.partial or has_others or not broker.ports:
+        config.native.ports_known = False
+
+
+def _announce(config: Config, uri: Token, broker: Broker) -> None:
+    if (group := group_of(uri)) and not broker.key:
+        config.settings.broadcasts.add(group.host)
+        # Brokers with the same name are copies or alternatives.
+        config.settings.advertised.update([(config.native.called, None)] if config.native.called else [])
+    elif group or unknown_names(uri.text):
+        config.incomplete(uri.at, "the brokers that discover this listener are unknown", DECLARE_PEERS)
+
+
+def _connectors(config: Config, broker: Element) -> Iterator[Element]:
+    """Yield the well-formed network connectors of a broker, and report the other kinds of connector."""
+    for parent in broker.all("networkConnectors", "networkConnector"):
+        for element in [parent] if parent.name == "networkConnector" else parent.children:
+            if element.name != "networkConnector":
+                config.incomplete(element.at, f"the brokers behind this `{element.name}` are unknown", DECLARE_PEERS)
+            elif element.closed:
+                yield element
+
+
+def _add_connector(config: Config, connector: Connector, broker_name: str) -> None:
+    native, name = config.native, connector.name
+    config.settings.connectors.append(connector)
+    if connector.group:
+        config.settings.discovers.add(connector.group.host)
+    for remote in connector.remotes:
+        native.peers += remote
+        native.links += topic_links(connector, config.unique_id(name.text), remote)
+        if not unknown_names(name.text + broker_name) and name.text.strip() and broker_name.strip():
+            advice = "give each network connector a unique `name`, and each broker a unique `brokerName`"
+            client_id = f"{name.text}_{broker_name}_outbound"
+            native.clients.append(Client(client_id, True, remote[0], name.at, "so that the second is refused", advice))

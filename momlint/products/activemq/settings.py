@@ -1,0 +1,129 @@
+"""Reports the settings that momlint does not model, and those that stop a broker from starting."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator, Sequence
+from typing import Final
+
+from momlint.products.activemq import ACTIVEMQ
+from momlint.products.activemq.config import Config, attribute
+from momlint.products.activemq.destinations import LISTS
+from momlint.products.form import At
+from momlint.products.placeholders import unknown_names
+from momlint.products.support import support_of
+from momlint.products.versions import Version
+from momlint.products.xml_syntax import Element
+
+_XML_ATTRIBUTES: Final = ("lang", "base", "schemaLocation", "space")
+#: The first release of each major version that has a connector attribute.
+_SINCE: Final = {
+    "messageTTL": [(5, 9)],
+    "consumerTTL": [(5, 9)],
+    "useVirtualDestSubs": [(5, 13)],
+    "syncDurableSubs": [(5, 14)],
+    "autoStart": [(5, 19), (6, 2)],
+}
+#: The sections whose children are beans, so that an unknown child is the user's own code.
+_BEAN_LISTS: Final = (
+    "plugins",
+    "destinationInterceptors",
+    "virtualDestinations",
+    "dispatchPolicy",
+    "networkBridgeFilterFactory",
+)
+_SHIPPED_CLASS: Final = re.compile(
+    r"org\.apache\.activemq\.(?:plugin|security|broker\.(?:util|view|region\.policy))\.(\w)(\w+)"
+)
+#: Settings that are reported elsewhere, with more specific messages.
+_REPORTED: Final = (
+    "authorizationPlugin",
+    "jmsBridgeConnectors",
+    "proxyConnectors",
+    "networkConnectorURIs",
+    "camelRoutesBrokerPlugin",
+)
+_FEATURES: Final = {
+    "mirroredQueue": "mirrored queues",
+    "destinationPathSeparatorPlugin": "custom path separators",
+    "priorityNetworkDispatchPolicy": "network dispatch priorities",
+}
+
+
+def check_connector(config: Config, element: Element) -> None:
+    """Report the settings of a connector that are unknown, not modelled, or missing from the broker's version."""
+    support, version = support_of("activemq"), config.context.version
+    for key, value in element.attributes.items():
+        setting = support.find("networkConnector", key)
+        if setting is None:
+            if key not in _XML_ATTRIBUTES:
+                config.unknown_setting(key, value.at, "a network connector")
+        elif needed := _needed_release(key, version):
+            assumption = version.assumed(ACTIVEMQ.title, support.current)
+            message = f"`{key}` needs version {needed}, so the broker refuses this file ({assumption})"
+            config.native.report("MOM813", value.at, message, "upgrade the broker, or remove the attribute")
+        elif key in LISTS or (setting.status == "not_modelled" and value.text not in ("false", ">")):
+            config.incomplete(value.at, f"momlint does not evaluate the `{key}` attribute")
+    for child in element.children:
+        setting = support.find("networkConnector", child.name)
+        if setting is None:
+            config.unknown_setting(child.name, child.at, "a connector")
+        elif setting.status != "irrelevant" and child.name not in LISTS:
+            config.incomplete(child.at, f"momlint does not evaluate `{child.name}`")
+
+
+def _needed_release(key: str, version: Version) -> str:
+    """Return the release that a broker must upgrade to for an attribute, or an empty string."""
+    releases = (one for one in _SINCE.get(key, ()) if version.at_least(one[0]) and not version.at_least(*one))
+    return next((f"{major}.{minor}" for major, minor in releases), "")
+
+
+def unmodelled(broker: Element) -> Iterator[tuple[At, str]]:
+    """Yield the location and message of each setting that could change how a broker behaves in a network."""
+    support = support_of("activemq")
+    for element in broker.walk():
+        if element.name not in support.sections or element.name == "networkConnector":
+            continue
+        used = [(key, one.at) for key, one in element.attributes.items() if one.text != "false"]
+        for name, at in [*used, *((_element_name(child), child.at) for child in element.children)]:
+            setting = support.find(element.name, name)
+            if name in _FEATURES:
+                yield at, f"momlint does not check {_FEATURES[name]}"
+            elif setting is None:
+                if element.name in _BEAN_LISTS and name != "include":
+                    yield at, f"momlint does not know how this entry of `{element.name}` affects messages"
+            elif setting.status == "not_modelled" and name not in _REPORTED:
+                yield at, f"momlint does not model `{name}`, which {setting.effect}"
+
+
+def _element_name(element: Element) -> str:
+    """Return the name of an element, or the short form of a bean that ships with ActiveMQ and leaves routing alone."""
+    if shipped := _SHIPPED_CLASS.fullmatch(attribute(element, "class")):
+        name = shipped[1].lower() + shipped[2]
+        settings = (support_of("activemq").find(section, name) for section in _BEAN_LISTS)
+        if any(one and one.status == "irrelevant" for one in settings):
+            return name
+    return element.name
+
+
+def check_names(config: Config, broker: Element, connectors: Sequence[Element]) -> None:
+    """Report connectors with the same name. Spring rejects a repeated `name`, and JMX a repeated default name."""
+    has_jmx = attribute(broker, "useJmx", "true").lower() in config.true
+    seen = {name: one for one in broker.all("transportConnector") if (name := attribute(one, "name"))}
+    peers = {one.at: {(remote[0].host, remote[0].port) for remote in one.remotes} for one in config.settings.connectors}
+    for element in connectors:
+        name = attribute(element, "name") or "NC"
+        first = seen.setdefault(name, element)
+        is_explicit = "name" in element.attributes and "name" in first.attributes
+        if first is element or unknown_names(name) or not (is_explicit or has_jmx) or config.partial:
+            continue
+        # Connectors to the same broker are reported as a clash of client ids.
+        if not peers.get(element.at, set()) & peers.get(first.at, set()):
+            config.native.report(
+                "MOM813",
+                element.attributes["name"].at if "name" in element.attributes else element.at,
+                f"two connectors are named `{name[:80]}`, so the broker does not start",
+                "give each connector a unique `name`",
+                label="already in use",
+                related=(config.native.related(first.at, "the same name"),),
+            )

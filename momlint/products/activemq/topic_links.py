@@ -1,0 +1,57 @@
+"""Turns a network connector into links for topics."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+
+from momlint.products.activemq.model import Connector
+from momlint.products.form import Address, Link, Pass
+from momlint.source.link_traits import QUEUES
+
+#: The hop count that stands for an unlimited `consumerTTL`.
+_UNLIMITED = 1_000_000
+ALSO_QUEUES = "also forwards queues, which `fix` does not model"
+
+
+def topic_links(connector: Connector, group: str, remote: Sequence[Address]) -> Iterator[Link]:
+    """Yield the links to one remote broker: in each direction, one for static topics and one that follows demand."""
+    lists, queues = connector.lists["topic"], connector.lists["queue"]
+    names_queues = any(one.at != connector.at for one in (*queues.static, *queues.dynamic))
+    if lists.is_empty and all(one.at == connector.at for one in (*lists.static, *lists.dynamic)):
+        yield from () if queues.is_empty else _queue_links(connector, group, remote)
+        return
+    denied = [Pass(one.text, "", "", one.at, denied=True) for one in lists.excluded]
+    demand_hops = _UNLIMITED if connector.consumer_ttl is None else connector.consumer_ttl
+    parts = [(" static" if lists.dynamic else "", lists.static, None), ("", lists.dynamic, demand_hops)]
+    for outward in (True, False) if connector.duplex else (True,):
+        for suffix, names, hops in parts:
+            if names:
+                yield Link(
+                    f"{group}.{'out' if outward else 'in'}{suffix}",
+                    connector.broker,
+                    outward,
+                    connector.at,
+                    [*denied, *(Pass(one.text, "", "", one.at) for one in names)],
+                    list(remote),
+                    connection=group,
+                    max_hops=connector.message_ttl,
+                    demand_hops=hops,
+                    per_subscription=hops is not None and connector.no_conduit is not None,
+                    guarantees=frozenset(() if queues.is_empty else (QUEUES,)),
+                    unmodelled=ALSO_QUEUES if names_queues else "",
+                )
+
+
+def _queue_links(connector: Connector, group: str, remote: Sequence[Address]) -> Iterator[Link]:
+    """Yield links without topics, so that reports and diagrams show a connector that forwards only queues."""
+    for direction in ("out", "in")[: 1 + connector.duplex]:
+        yield Link(
+            f"{group}.{direction}",
+            connector.broker,
+            direction == "out",
+            connector.at,
+            [],
+            list(remote),
+            connection=group,
+            unmodelled=ALSO_QUEUES,
+        )

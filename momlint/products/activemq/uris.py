@@ -1,0 +1,70 @@
+"""Splits ActiveMQ's composite URIs, such as ``static:(tcp://a:61616,tcp://b:61616)``, and keeps their locations."""
+
+from __future__ import annotations
+
+import re
+from typing import Final
+
+from momlint.products.form import At, Token
+
+_NEXT_URI: Final = re.compile(r"\s*(?:(?:[A-Za-z][\w+.-]*:)+(?://|\()|\$\{|\$[A-Z_]+\s*[,)]|\{\{)")
+_USER_INFO: Final = re.compile(r"(?:(?!://)[^@]){0,500}@")
+_SCHEME: Final = re.compile(r"[A-Za-z][A-Za-z0-9+.-]*:(?://)?")
+
+
+def scheme_of(text: str) -> str:
+    """Return the scheme of a URI in lower case, or an empty string."""
+    found = _SCHEME.match(text)
+    return found[0].rstrip(":/").lower() if found else ""
+
+
+def split_uri(uri: Token, *schemes: str) -> list[Token]:
+    """Return the parts of ``scheme:(a,b)?options`` if its scheme is one of `schemes`, else the URI itself."""
+    text = uri.text
+    start = len(text) - len(text.lstrip())
+    found = _SCHEME.match(text, start)
+    if found is None or scheme_of(text[start:]) not in schemes:
+        return [uri]
+    index = found.end()
+    end = len(text.rstrip())
+    if text[index : index + 1] == "(":
+        end = _closing(text, index)
+        index += 1
+    else:
+        end = min(end, (text.find("?", index) + 1 or end + 1) - 1)
+    parts, depth, first = [], 0, index
+    for place in range(index, end + 1):
+        letter = text[place] if place < end else ","
+        if letter == "," and (place == end or (depth == 0 and _ends_uri(text, first, place))):
+            part = text[first:place]
+            bare = part.strip()
+            if bare:
+                at = first + len(part) - len(part.lstrip())
+                parts.append(Token(bare, _within(uri, at, at + len(bare))))
+            first = place + 1
+        depth += (letter == "(") - (letter == ")")
+    return parts
+
+
+def _ends_uri(text: str, start: int, comma: int) -> bool:
+    """Return whether a comma ends the URI at `start`. In a query or user information, it may be part of a password."""
+    if _NEXT_URI.match(text, comma + 1):
+        return True
+    return text.find("?", start, comma) < 0 and not _USER_INFO.match(text, comma)
+
+
+def _closing(text: str, opening: int) -> int:
+    depth = 0
+    for place in range(opening, len(text)):
+        depth += (text[place] == "(") - (text[place] == ")")
+        if depth == 0:
+            return place
+    return len(text)
+
+
+def _within(whole: Token, start: int, end: int) -> At:
+    """Return the location of a slice of a token, or of the whole token if it contains escapes or placeholders."""
+    at = whole.at
+    if at.line != at.end_line or at.end_column - at.column != len(whole.text):
+        return at
+    return At(at.line, at.column + start, at.line, at.column + end, at.text)

@@ -1,0 +1,153 @@
+"""Follows a message through virtual destinations and connectors, and finds the copies that meet again.
+
+A topic sends a copy over every bridge, and a queue moves its message over at most one. A copy that a virtual
+destination makes keeps the list of brokers that the message has visited, so it cannot loop between brokers.
+"""
+
+from __future__ import annotations
+
+import math
+from collections import defaultdict
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from functools import cache
+from typing import NamedTuple, TypeAlias
+
+from momlint.products.activemq.model import Bridge, Forward, Target
+from momlint.products.activemq.virtual_names import Names
+from momlint.products.amqp_keys import TooMany, Words, matches
+from momlint.products.queues import BrokerId, QueueRoute, Routes
+
+#: The largest numbers of copies that are followed in one deployment, and of hops and forwards for one copy.
+MAX_COPIES, _MAX_DEPTH = 100_000, 60
+
+
+class Copy(NamedTuple):
+    """A message at a destination of the last broker in `path`. `forwards` are the virtual destinations that made it.
+
+    `demand` is the number of further hops that the consumer TTLs allow a queued message.
+    """
+
+    kind: str
+    name: Words
+    path: tuple[BrokerId, ...]
+    forwards: tuple[tuple[BrokerId, Forward], ...] = ()
+    has_selector: bool = False
+    demand: float = math.inf
+
+    @property
+    def origin(self) -> BrokerId:
+        """Return the broker where the message entered this destination."""
+        return self.forwards[-1][0] if self.forwards else self.path[0]
+
+    def duplicates(self, other: Copy) -> bool:
+        """Return whether consumers can receive both of two copies at one destination."""
+        if self.kind == "queue":
+            # A queue drops a message id that it has already seen.
+            return self.origin != other.origin
+        # The topic engine reports copies that differ only in their path.
+        return self.forwards != other.forwards or len(self.path) == 1
+
+
+_Deliveries: TypeAlias = dict[tuple[BrokerId, str, Words], Copy]
+
+
+class Copies:
+    """The virtual destinations and bridges of one deployment. If nothing is `subscribed`, every broker subscribes."""
+
+    def __init__(
+        self,
+        forwards: Mapping[BrokerId, Sequence[Forward]],
+        bridges: Sequence[Bridge],
+        subscribed: Mapping[BrokerId, Sequence[Words]],
+    ) -> None:
+        self._forwards, self._bridges, self._subscribed = forwards, bridges, subscribed
+        every = [one for some in forwards.values() for one in some]
+        self.names = Names(every, bridges, (one for some in subscribed.values() for one in some))
+        self._remaining = MAX_COPIES
+        self._pairs: list[tuple[Copy, Copy]] = []
+        self._hops, self._matching = cache(self._find_hops), cache(self._find_matching)
+
+    def duplicates(self, broker: BrokerId, kind: str, name: Words) -> list[tuple[Copy, Copy]]:
+        """Return the pairs of copies of one message that reach one destination of a broker. May raise `TooMany`."""
+        self._pairs = []
+        self._arrive(Copy(kind, name, (broker,)))
+        return self._pairs
+
+    def _arrive(self, copy: Copy) -> _Deliveries:
+        self._remaining -= 1
+        if self._remaining < 0 or len(copy.path) + len(copy.forwards) > _MAX_DEPTH:
+            raise TooMany
+        forwards = self._matching(copy.path[-1], copy.kind, copy.name)
+        if copy.kind == "queue" and not any(self._matching(one, "queue", copy.name) for one in self._forwards):
+            return self._consumers(copy)
+        parts = [self._arrive(one) for forward in forwards for one in self._forwarded(copy, forward)]
+        keeping = [one for one in forwards if one.keeps]
+        if keeping or not forwards:
+            parts.append(self._deliver(copy))
+        # Each matching virtual destination passes the original on.
+        parts += (self._deliver(copy._replace(forwards=(*copy.forwards, (copy.path[-1], one)))) for one in keeping[1:])
+        return self._combine(parts)
+
+    def _forwarded(self, copy: Copy, forward: Forward) -> Iterator[Copy]:
+        if forward.is_local and len(copy.path) > 1:
+            return
+        queues = self.names.queues(forward, copy.name) if forward.affixes else ()
+        forwards = (*copy.forwards, (copy.path[-1], forward))
+        for kind, name, has_selector in (*forward.targets, *(Target("queue", one) for one in queues)):
+            yield Copy(kind, name, copy.path, forwards, has_selector or copy.has_selector)
+
+    def _consumers(self, copy: Copy) -> _Deliveries:
+        """Return the brokers where an ordinary queue can deliver a copy. One path to each is enough."""
+        made = len(copy.path) - 1
+        routes = Routes(
+            route._replace(max_hops=route.max_hops and route.max_hops - made)
+            for hops in self._hops("queue", copy.name).values()
+            for _, route in hops
+            if route.target not in copy.path
+        )
+        return {
+            (end, "queue", copy.name): copy._replace(path=(*copy.path, *(one.target for one in path)))
+            for end, path in routes.paths(copy.path[-1]).items()
+        }
+
+    def _deliver(self, copy: Copy) -> _Deliveries:
+        """Return the local delivery and those over bridges. Each entry of `choices` holds exclusive alternatives."""
+        broker, is_queue = copy.path[-1], copy.kind == "queue"
+        choices: dict[object, _Deliveries] = defaultdict(dict)
+        if is_queue or self._subscribes(broker, copy.name):
+            choices[None][broker, copy.kind, copy.name] = copy
+        for bridge, route in self._hops(copy.kind, copy.name).get(broker, ()) if copy.demand else ():
+            if route.target in copy.path or len(copy.path) > (route.max_hops or math.inf):
+                continue
+            demand = min(copy.demand, route.demand_hops or math.inf) - 1 if is_queue and not route.static else math.inf
+            moved = self._arrive(copy._replace(path=(*copy.path, route.target), demand=demand))
+            key = None if is_queue else (id(bridge.connector), bridge.remote)
+            choices[key] = moved | choices[key]
+        return self._combine(choices.values())
+
+    def _combine(self, parts: Iterable[_Deliveries]) -> _Deliveries:
+        found: _Deliveries = {}
+        for part in parts:
+            for key, copy in part.items():
+                first = found.setdefault(key, copy)
+                if first is not copy and first.duplicates(copy):
+                    self._pairs.append((first, copy))
+        return found
+
+    def _find_matching(self, broker: BrokerId, kind: str, name: Words) -> list[Forward]:
+        return [one for one in self._forwards.get(broker, ()) if one.kind == kind and matches(one.name, name)]
+
+    def _find_hops(self, kind: str, name: Words) -> dict[BrokerId, list[tuple[Bridge, QueueRoute]]]:
+        hops = [(one, route) for one in self._bridges if (route := one.route(kind, name))]
+        leaving = defaultdict(list)
+        for bridge, route in hops:
+            if kind == "queue" or not self._subscribed or self._has_demand(route, (one for _, one in hops), name):
+                leaving[route.source].append((bridge, route))
+        return leaving
+
+    def _has_demand(self, first: QueueRoute, routes: Iterable[QueueRoute], topic: Words) -> bool:
+        paths = Routes([first, *(one for one in routes if one.source != first.source)]).paths(first.source)
+        return any(path[-1].static or self._subscribes(end, topic) for end, path in paths.items() if path)
+
+    def _subscribes(self, broker: BrokerId, topic: Words) -> bool:
+        return not self._subscribed or any(matches(one, topic) for one in self._subscribed.get(broker, ()))

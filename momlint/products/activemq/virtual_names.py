@@ -1,0 +1,66 @@
+"""Chooses the destination names that stand for all the names that a virtual destination matches."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterable, Sequence
+
+from momlint.products.activemq.model import KINDS, Bridge, Forward
+from momlint.products.amqp_keys import EVERYTHING, TooMany, Words, example, matches, shared
+
+#: The largest number of groups that the names of one pattern are split into.
+_MAX_GROUPS = 200
+
+
+class Names:
+    """Two names behave alike if the same connector lists, virtual destinations and subscriptions match them."""
+
+    def __init__(self, forwards: Sequence[Forward], bridges: Sequence[Bridge], subscribed: Iterable[Words]) -> None:
+        self._virtual_topics = list({one.affixes: one for one in forwards if one.affixes}.values())
+        self._patterns = {
+            kind: {pattern for one in bridges for pattern in (*one.included(kind), *one.excluded(kind))}
+            | {one.name for one in forwards if one.kind == kind}
+            for kind in KINDS
+        }
+        self._patterns["topic"].update(subscribed)
+        self._queues: dict[Words, list[Words]] = {}
+
+    def sources(self, forward: Forward) -> list[Words]:
+        """Return the names to publish to. May raise `TooMany`."""
+        pattern = ("*", "#") if forward.name == EVERYTHING else forward.name
+        if forward.affixes is None:
+            return _examples(pattern, self._patterns[forward.kind])
+        prefix, postfix = forward.affixes
+        others = {*self._patterns["queue"], *map(forward.queues, self._patterns["topic"])}
+        queues = _examples(forward.queues(pattern), others)
+        return list(dict.fromkeys(one[len(prefix) : len(one) - len(postfix)] for one in queues))
+
+    def queues(self, forward: Forward, topic: Words) -> list[Words]:
+        """Return the consumer queues of a virtual topic. All brokers get the same names. May raise `TooMany`."""
+        if topic not in self._queues:
+            every = [one.queues(topic) for one in self._virtual_topics]
+            others = {*self._patterns["queue"], *every}
+            self._queues[topic] = list(dict.fromkeys(name for one in every for name in _examples(one, others)))
+        return [one for one in self._queues[topic] if matches(forward.queues(topic), one)]
+
+
+def _examples(pattern: Words, others: Collection[Words]) -> list[Words]:
+    """Return a name that matches `pattern` for each combination of `others` that can match it too."""
+    if not {"*", "#"} & {*pattern}:
+        return [pattern]
+    groups: list[tuple[Words, list[Words]]] = [(pattern, [])]
+    for other in sorted(others):
+        split = []
+        for inside, without in groups:
+            common = [(one, [each for each in without if shared(one, each)]) for one in shared(inside, other)]
+            parts = [(inside, [*without, other]), *common]
+            split += [one for one in parts if _example(*one)] if common else [(inside, without)]
+        groups = split
+        if len(groups) > _MAX_GROUPS:
+            raise TooMany
+    return [name for one in groups if (name := _example(*one))]
+
+
+def _example(pattern: Words, without: Sequence[Words]) -> Words | None:
+    """Return a name that matches only `pattern`. Filling each wildcard with one word usually avoids a search."""
+    name = tuple("x" if word in ("*", "#") else word for word in pattern)
+    return example(pattern, without) if any(matches(one, name) for one in without) else name

@@ -1,0 +1,69 @@
+"""Parses broker addresses: ``host``, ``host:1883``, ``[::1]:1883`` and ``amqp://user@host:5672/vhost``."""
+
+from __future__ import annotations
+
+import re
+from urllib.parse import unquote
+
+from momlint.products.form import Address, At
+from momlint.products.placeholders import PLACEHOLDER
+
+#: Replaces the characters of a placeholder, so that its punctuation does not split the address.
+_MASK = "\0"
+_SCHEME = re.compile(r"[A-Za-z\0][A-Za-z0-9+.\0-]*://")
+_BRACKETS = re.compile(r"\[([^\]]*)\](?::(.*))?")
+_BEFORE_QUERY = re.compile(r"(?:\[[^\]@]*\]|[\w.\0-]*)(?::[0-9\0]+)?(?:/[^@?]*)?[?;][\w.-]+=")
+_PARTS = re.compile(r"([^/?;]*)(?:/([^?]*))?")
+
+#: Host names of the local machine.
+LOOPBACK = frozenset(("localhost", "127.0.0.1", "::1", "0.0.0.0", "::"))
+#: Bind addresses that mean every interface.
+ANY_HOST = frozenset(("", "0.0.0.0", "::", "*", "0"))
+
+
+def read_address(written: str, at: At) -> Address:
+    """Split an address into its parts, and drop its user information and query. An invalid port becomes None."""
+    written = written.strip()
+    masked = PLACEHOLDER.sub(_mask, written)
+    scheme = _SCHEME.match(masked)
+    prefix = written[: scheme.end()] if scheme else ""
+    parts = _PARTS.match(masked, _host_start(masked, len(prefix)))
+    assert parts is not None
+    start, authority = parts.start(), parts[1]
+    brackets = _BRACKETS.fullmatch(authority)
+    if brackets:
+        host, port = brackets[1], brackets[2] or ""
+        start += 1
+    elif authority.count(":") > 1:
+        host, port = authority, ""
+    else:
+        host, _, port = authority.partition(":")
+    host = written[start : start + len(host)] if _MASK in host else host.lower().rstrip(".")
+    path = unquote(written[parts.start(2) : parts.end(2)])
+    return Address(prefix + written[parts.start() : parts.end()], host, read_port(port), at, path, _MASK in authority)
+
+
+def read_port(text: str) -> int | None:
+    """Return the number in `text` if it has one to five digits, else None."""
+    return int(text) if text.isascii() and text.isdigit() and len(text) <= 5 else None
+
+
+def is_loopback(host: str) -> bool:
+    """Return whether `host` names the local machine."""
+    return host in LOOPBACK or host.startswith("127.")
+
+
+def _mask(match: re.Match[str]) -> str:
+    # In ``user:p@SSWORD@host``, the text between the at signs is part of the password.
+    if match[0].endswith("@") and match.string[match.end() : match.end() + 1] not in ("", ":", "/", "@", "."):
+        return match[0]
+    return _MASK * len(match[0])
+
+
+def _host_start(text: str, start: int) -> int:
+    """Return the index after the user information. Both a password and a query may contain an unescaped ``@``."""
+    if text.startswith(("nats", "tls://")):
+        return max(start, text.rfind("@") + 1)  # A NATS URL has no query.
+    while not _BEFORE_QUERY.match(text, start) and (sign := text.find("@", start)) >= 0:
+        start = sign + 1
+    return start

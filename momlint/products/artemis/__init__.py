@@ -1,0 +1,45 @@
+"""Describes ActiveMQ Artemis for the product registry."""
+
+from momlint.products.product import Family, Product, has, has_line
+from momlint.products.xml_detection import outline
+
+#: The root elements of included files that define links.
+_FRAGMENTS = (b"cluster-connections", b"federations", b"bridges", b"broker-connections")
+_COLLECTIONS = rb"(?:AMQPConnections|(?:bridge|cluster|federation|acceptor)Configurations)"
+
+
+def is_properties(data: bytes) -> bool:
+    """Return whether the content is broker properties that define links or acceptors."""
+    if b"AMQPConnections" not in data and b"Configurations" not in data:
+        return False
+    if data.lstrip().startswith(b"{") and has(data, b'"' + _COLLECTIONS + rb'"\s*:\s*\{'):
+        return has(data, rb'"(?:uri|staticConnectors|params)"\s*:') and b'"$schema"' not in data
+    is_xml = data.lstrip().startswith(b"<")
+    return not is_xml and has_line(data.replace(b"\r", b"\n"), _COLLECTIONS + rb"\.[^=\n]+\.")
+
+
+def _detect(data: bytes) -> bool:
+    if b"urn:activemq" not in data:
+        return is_properties(data)
+    # Files from before Artemis 2.0 may lack the namespace of the `core` element.
+    if not has(data, rb"[\"']urn:activemq(?::core)?[\"']"):
+        return False
+    root, data = outline(data)
+    is_jms_only = has(data, rb"<jms\s") and not has(data, rb"<(?:[\w.-]+:)?core[\s>/]")
+    return root in (b"configuration", b"core", *_FRAGMENTS) and not is_jms_only
+
+
+# AMQP federation does not return a message to the broker that it came from.
+_FAMILY = Family("artemis", "amqp", {"split_horizon": "connection"}, connect=f"{__name__}.linking:connect")
+ARTEMIS = Product(
+    "artemis",
+    "ActiveMQ Artemis",
+    _FAMILY,
+    (),
+    (".xml", ".properties", ".json"),
+    _detect,
+    f"{__name__}.reader:read",
+    f"{__name__}.launch:launch",
+    comments=("<!--", "#"),
+    images="apache/(?:activemq-)?artemis|vromero/activemq-artemis",
+)

@@ -1,0 +1,80 @@
+"""Turns Artemis core bridges, and the diverts that feed them, into links. Bridges have no loop prevention."""
+
+from __future__ import annotations
+
+from momlint.products.artemis.config import Config, undeclared_note
+from momlint.products.artemis.ends import Brokers
+from momlint.products.form import Link, Pass, Token
+from momlint.products.xml_syntax import Element
+
+
+def read_bridge(config: Config, element: Element) -> None:
+    """Add the link for a core bridge."""
+    config.check(element, "bridge", "a bridge")
+    name, queue = element.attributes.get("name"), element.child("queue-name")
+    at = element.at if name is None else name.at
+    if queue is None or queue.text is None:
+        if config.lacks_xml:
+            config.incomplete(at, "the source queue of this bridge is unknown", "set `queueName`")
+        if config.partial or config.lacks_xml:
+            return
+        config.native.report(
+            "MOM813",
+            at,
+            "this bridge has no `queue-name`; the broker refuses this file",
+            "add `<queue-name>…</queue-name>` with the bridge's source queue",
+            label="no source queue",
+        )
+        return
+    addresses = config.failover_addresses(element)
+    config.native.peers += addresses[:1]
+    config.report_unmodelled(element)
+    address = config.bound_to(queue.text)
+    source = config.pattern(Token(address, queue.text.at))
+    forwarding = element.value("forwarding-address")
+    target = None if forwarding is None else config.pattern(forwarding)
+    if source is None or not addresses or (forwarding is not None and target is None):
+        return
+    own = _renamed(config, source, target)
+    if own is not None:
+        called = config.unique_id("bridge" if name is None else name.text)
+        consumes = f"consumes the queue `{queue.text.text}`, which could fill up"
+        link = Link(called, "", True, at, [own], addresses, unguarded=True, unmodelled=consumes)
+        _include_diverts(config, link, address, target or source)
+        config.add_forwarder(link, element)
+        config.server.bridges.append((link, queue.text.text))
+        config.add_selector(config.selector(element) or config.queue_filters.get(queue.text.text), at)
+        if config.is_undeclared(queue.text):
+            config.server.undeclared.append((link, queue.text))
+
+
+def report_undeclared(brokers: Brokers) -> None:
+    """Report MOM816 for an undeclared source queue, unless no address can make its bridge loop or duplicate."""
+    for native, server in brokers:
+        for link, queue in server.undeclared:
+            others = (brokers.ends(owner, one) for owner, _ in brokers for one in owner.links if one is not link)
+            is_only_link = brokers.remote(native, link) != native.id and not any(native.id in ends for ends in others)
+            if brokers.has_declarations or server.diverts or not is_only_link:
+                native.incomplete(*undeclared_note(queue))
+
+
+def _include_diverts(config: Config, link: Link, address: str, target: Token) -> None:
+    """Add a filter for each divert to the bridge's source `address`. The messages arrive as `target`."""
+    for given, divert in config.diverts.get(address, ()):
+        if diverted := config.pattern(given):
+            config.add_selector(config.selector(divert), link.at, diverted.text)
+            config.bridged_diverts.setdefault(id(divert), []).append(link)
+            # Filters at one location count as used if either is, so nothing need publish to the bridge's own address.
+            link.passes += filter(None, [_renamed(config, diverted._replace(at=link.passes[0].at), target)])
+
+
+def _renamed(config: Config, source: Token, target: Token | None) -> Pass | None:
+    """Return the filter that forwards `source` as `target`. Report MOM816 if it would merge several addresses."""
+    if target is None or target.text == source.text:
+        return Pass(source.text, "", "", source.at)
+    if {"#", "*"} & set(source.text.split(".")):
+        config.incomplete(
+            target.at, f"momlint does not check a bridge that merges `{source.text[:80]}` into one address"
+        )
+        return None
+    return Pass(source.text, source.text, target.text, source.at)

@@ -1,0 +1,93 @@
+"""Reads cluster connections, as elements or URIs, and the address prefixes of clusters and mirrors."""
+
+from __future__ import annotations
+
+import re
+from typing import Final
+from urllib.parse import unquote
+
+from momlint.products.artemis.config import Config
+from momlint.products.artemis.model import Cluster
+from momlint.products.artemis.prefixes import EVERYTHING, NOTHING, AddressSet
+from momlint.products.artemis.properties import Properties
+from momlint.products.form import Token
+from momlint.products.placeholders import unknown_names
+from momlint.products.xml_syntax import Element
+
+#: The largest number of cluster connections that are read from one broker, and the longest list of prefixes.
+_MAX_CLUSTERS, _MAX_LENGTH = 50, 10_000
+_MODES: Final = ("OFF", "STRICT", "ON_DEMAND", "OFF_WITH_REDISTRIBUTION")
+_URI: Final = re.compile(r"(?s)(?:static|multicast):(?://)?(?:\((.*)\)|([^?()]+))(?:\?(.*))?")
+
+
+def expand_uris(config: Config, core: Element) -> None:
+    """Rewrite each ``cluster-connection-uri`` as a ``cluster-connection``. Its parameters are broker properties."""
+    for element in list(core.all("cluster-connection-uri")):
+        uri = element.attributes.pop("address", Token("", element.at))
+        match = _URI.fullmatch(uri.text.strip())
+        if match is None:
+            config.invalid("address", uri, "a `static:` or `multicast:` URI")
+            continue
+        element.name = "cluster-connection"
+        name = element.attributes.setdefault("name", Token("cluster", element.at)).text
+        members = {f"{name} member {n}": Token(one, uri.at) for n, one in enumerate((match[1] or "").split(",")) if one}
+        config.connectors.update(members)
+        peers = f"discoveryGroupName={match[2]}" if match[2] else f"staticConnectors={','.join(members)}"
+        properties = Properties(config, core)
+        for parameter in (peers, *re.split("[;&]", match[3] or "")):
+            key, _, value = parameter.partition("=")
+            properties.set(Token(f'clusterConfigurations."{name}".{key}', uri.at), Token(unquote(value), uri.at))
+
+
+def read_cluster(config: Config, element: Element) -> None:
+    """Record a cluster connection."""
+    config.check(element, "cluster-connection", "a cluster connection")
+    name, limit = element.attributes.get("name", Token("cluster", element.at)), element.value("max-hops")
+    cluster = Cluster(name.text, (limit or name).at, hops=config.whole("max-hops", limit, 1))
+    cluster.announced = config.advertise(element.child("connector-ref"))
+    static = element.child("static-connectors")
+    only = None if static is None else static.attributes.get("allow-direct-connections-only")
+    cluster.direct = config.truth("allow-direct-connections-only", only, default=False, unknown=True)
+    cluster.seeds = [addresses for addresses in config.peers(element) if addresses]
+    config.native.peers += [addresses[0] for addresses in cluster.seeds]
+    if address := element.value("address"):
+        # The broker puts each prefix in a `LIKE 'prefix%'` selector, so a final `%` changes nothing.
+        plain = address if unknown_names(address.text) else Token(re.sub(r"%(?=,|$)", "", address.text), address.at)
+        cluster.carries, cluster.carries_at = read_prefixes(config, plain, "cluster address"), address.at
+    if mode := element.value("message-load-balancing"):
+        cluster.balancing = mode.text.upper()
+        if cluster.balancing not in _MODES and not unknown_names(mode.text):
+            config.invalid("message-load-balancing", mode, "OFF, STRICT, ON_DEMAND or OFF_WITH_REDISTRIBUTION")
+    if len(config.server.clusters) < _MAX_CLUSTERS:
+        config.server.clusters.append(cluster)
+    else:
+        config.incomplete(cluster.at, f"momlint reads only the first {_MAX_CLUSTERS} cluster connections of a broker")
+
+
+def read_prefixes(config: Config, given: Token, what: str) -> AddressSet:
+    """Convert a comma-separated list of literal prefixes, in which ``!`` excludes. Report one that cannot match."""
+    assumed = EVERYTHING if config.context.widen else NOTHING
+    if config.native.is_unknown(given.text, given.at, what, is_filter=True):
+        return assumed
+    if len(given.text) > _MAX_LENGTH or re.search(r"[%?\\]", given.text):
+        help_ = f"use plain prefixes, in at most {_MAX_LENGTH:,} characters"
+        config.incomplete(given.at, f"momlint does not support this {what}", help_, is_filter=True)
+        return assumed
+    parts = [one for one in given.text.split(",") if one not in ("", "!")]
+    usable = [config.dotted(one) for one in parts if _can_match(config, Token(one, given.at))]
+    includes = AddressSet.starting(one for one in usable if not one.startswith("!"))
+    excludes = AddressSet.starting(one[1:] for one in usable if one.startswith("!"))
+    return (EVERYTHING if all(one.startswith("!") for one in parts) else includes) - excludes
+
+
+def _can_match(config: Config, prefix: Token) -> bool:
+    text = prefix.text
+    if text != text.strip():
+        why, help_ = "the white space is part of the prefix", "remove the white space around the commas"
+    elif any(sign in text for sign in ("#", "*", *config.wildcards[1:])):
+        why, help_ = "Artemis reads it as a literal prefix", "remove the wildcard and the text after it"
+    else:
+        return True
+    message = f"`{text.strip()[:80]}` matches no address, because {why}"
+    config.native.report("MOM805", prefix.at, message, help_, label="never used")
+    return False

@@ -1,0 +1,182 @@
+"""Links the members of Artemis clusters.
+
+A cluster member learns of remote queues up to `max-hops` away. It sends each message to a specific queue, and brokers
+on the path only forward it. Each member therefore gets a direct link to every member that it knows, and the links of a
+cluster form one split-horizon group. Static connectors are seeds: members discover each other through them, unless
+``allow-direct-connections-only`` is set.
+"""
+
+from __future__ import annotations
+
+from typing import TypeAlias
+
+from momlint.products.addresses import is_loopback
+from momlint.products.artemis.ends import Brokers, is_match
+from momlint.products.artemis.model import BY_CLUSTER, DISCOVERY, STOCK_QUEUES, Cluster, Server, server_of
+from momlint.products.artemis.prefixes import EVERYTHING, NOTHING, AddressSet
+from momlint.products.discovery import Discovery
+from momlint.products.form import Address, Broker, Link, NativeFile
+from momlint.products.refused_links import is_fully_read, report_refused
+
+#: The addresses that travel from one broker to another, by sender and receiver.
+Carried: TypeAlias = dict[tuple[str, str], AddressSet]
+#: A cluster connection, as (broker id, index). The index is -1 for a seed that has no cluster connection.
+_Node: TypeAlias = tuple[str, int]
+
+
+def link_clusters(brokers: Brokers, discovery: Discovery) -> Carried:
+    """Add the cluster links, and return what they carry."""
+    clusters = _Clusters(brokers)
+    for node in clusters.clusters:
+        clusters.find_seeds(node, discovery)
+    for node, known in clusters.known().items():
+        clusters.add(node, known)
+        clusters.check_announced(node)
+    return clusters.carried
+
+
+def report_unknown(native: NativeFile, group: Address) -> None:
+    """Report a discovery group on which no known broker announces itself."""
+    native.incomplete(
+        group.at,
+        "the brokers that this discovery group finds at run time are unknown",
+        "list the brokers in `static-connectors`, or declare their `links` in a manifest",
+    )
+
+
+class _Clusters:
+    def __init__(self, brokers: Brokers) -> None:
+        self.brokers = brokers
+        self.clusters: dict[_Node, Cluster] = {
+            (native.id, number): one for native, server in brokers for number, one in enumerate(server.clusters)
+        }
+        #: The seeds of each cluster connection that belong to the deployment.
+        self.named: dict[_Node, list[_Node]] = {node: [] for node in self.clusters}
+        self.outside: dict[_Node, list[list[Address]]] = {node: [] for node in self.clusters}
+        self.group: dict[_Node, _Node] = {node: node for node in self.clusters}
+        self.carried: Carried = {}
+        #: The first cluster connection that lists each external seed, by cluster name, host and port.
+        self.first_user: dict[tuple[str, str, int | None], _Node] = {}
+
+    def find_seeds(self, node: _Node, discovery: Discovery) -> None:
+        cluster, native = self.clusters[node], self.brokers.files[node[0]]
+        for addresses in cluster.seeds:
+            first = addresses[0]
+            if first.path == DISCOVERY:
+                found = discovery.announcers(native, first)
+                if not found and not self.add_replica(node, first):
+                    report_unknown(native, first)
+            elif (there := self.brokers.network.file_at(native, first)) is not None:
+                found = [] if there is native else [there]
+            else:
+                found = []
+                self.outside[node].append(addresses)
+                self.join_through(node, first)
+            for seed in found:
+                self.named[node].append(self.counterpart(cluster, seed))
+                self.join(node, self.named[node][-1])
+
+    def check_announced(self, node: _Node) -> None:
+        """Report a member that announces a loopback address to members outside its container or machine."""
+        address, native = self.clusters[node].announced, self.brokers.files[node[0]]
+        if address is None or not is_loopback(address.host) or not native.has_own_network or not is_fully_read(native):
+            return
+        members = (self.brokers.files[one[0]] for one in self.clusters if self.group[one] == self.group[node])
+        if any(one is not native and one.has_own_network for one in members):
+            message = f"this broker announces `{address.text}` to its cluster, so the other members cannot reach it"
+            report_refused(native, address.at, message, "use a host name that the other members can resolve")
+
+    def join_through(self, node: _Node, seed: Address) -> None:
+        """Join the members that list the same external seed, because they belong to its cluster."""
+        if self.brokers.network.resolution(self.brokers.files[node[0]], seed).kind not in ("private", "ambiguous"):
+            self.join(node, self.first_user.setdefault((self.clusters[node].name, seed.host, seed.port), node))
+
+    def add_replica(self, node: _Node, group: Address) -> bool:
+        """Link a template to a second instance of itself, if the cluster is the deployment's only connection."""
+        native, server = self.brokers.files[node[0]], self.brokers.server(node[0])
+        has_others = native.links or server.mirrors or server.queue_policies or len(self.brokers.files) > 1
+        if has_others or not server.is_template or group.host not in server.broadcasts:
+            return False
+        cluster = self.clusters[node]
+        native.brokers.append(Broker("replica", group.at))
+        for name, outward in (("replica.out", True), ("replica.in", False)) if cluster.hops > 0 else ():
+            self.append(node, Link(name, "", outward, cluster.at, [], other=(native.id, "replica")), cluster.carries)
+        return True
+
+    def counterpart(self, cluster: Cluster, there: NativeFile) -> _Node:
+        """Return the matching cluster connection of another broker: the one with the same name, else the first."""
+        others = server_of(there).clusters
+        named = [number for number, one in enumerate(others) if one.name == cluster.name]
+        return there.id, (named or [*range(len(others)), -1])[0]
+
+    def join(self, one: _Node, other: _Node) -> None:
+        first, second = sorted((self.group[one], self.group.setdefault(other, other)))
+        for node, group in self.group.items() if first != second else ():
+            if group == second:
+                self.group[node] = first
+
+    def neighbours(self, node: _Node) -> list[_Node]:
+        """Return the members that a broker connects to: its seeds and the members that it discovers."""
+        found = dict.fromkeys(self.named[node])
+        if not self.clusters[node].direct:
+            mates = [one for one in self.clusters if self.group[one] == self.group[node] and one[0] != node[0]]
+            found.update(dict.fromkeys(mates))
+        return list(found)
+
+    def known(self) -> dict[_Node, dict[_Node, AddressSet]]:
+        """Return the members whose queues each broker knows, with the addresses of those queues."""
+        near = {node: self.neighbours(node) if one.hops > 0 else [] for node, one in self.clusters.items()}
+        found = {node: dict.fromkeys(near[node], one.carries) for node, one in self.clusters.items()}
+        for distance in range(2, len(self.clusters) + 1):
+            before = {node: dict(known) for node, known in found.items()}
+            for node, cluster in self.clusters.items():
+                paths = (path for middle in near[node] for path in before.get(middle, {}).items())
+                for far, carries in paths if cluster.hops >= distance else ():
+                    if far[0] != node[0] and found[node].get(far) != cluster.carries:
+                        found[node][far] = found[node].get(far, NOTHING) | (carries & cluster.carries)
+            if found == before:
+                break
+        return found
+
+    def add(self, node: _Node, known: dict[_Node, AddressSet]) -> None:
+        """Add the links of a cluster connection."""
+        cluster = self.clusters[node]
+        balanced = _balanced(cluster, self.brokers.server(node[0]))
+        for far in sorted(known):
+            taken = self.carried.get((node[0], far[0]), NOTHING)
+            link = Link(self.brokers.name(far[0]), "", True, cluster.at, [], other=(far[0], ""))
+            self.append(node, link, (known[far] & balanced) - taken)
+            self.carried[node[0], far[0]] = taken | (known[far] & balanced)
+        for number, addresses in enumerate(self.outside[node], 1):
+            if cluster.hops > 0:
+                link = Link(f"outside {number}.out", "", True, cluster.at, [], addresses)
+                self.append(node, link, cluster.carries & balanced)
+            if not cluster.direct:
+                self.append(node, Link(f"outside {number}.in", "", False, cluster.at, [], addresses), cluster.carries)
+
+    def append(self, node: _Node, link: Link, carries: AddressSet) -> None:
+        cluster, first = self.clusters[node], self.group[node]
+        link.id = f"{cluster.name}.{node[1] + 1}.{link.id}"
+        link.connection = f"cluster {self.clusters.get(first, cluster).name} of {self.brokers.name(first[0])}"
+        link.global_connection, link.counter = True, BY_CLUSTER
+        if carries:
+            self.brokers.files[node[0]].links.append(carries.restrict(link, cluster.carries_at or cluster.at))
+
+
+def _balanced(cluster: Cluster, server: Server) -> AddressSet:
+    """Return the addresses that load balancing or redistribution can move.
+
+    Multicast messages reach remote queues in every mode (`BindingsImpl.matchBinding`).
+    """
+    if not cluster.balancing.startswith("OFF"):
+        return EVERYTHING
+    queues = server.anycast - STOCK_QUEUES
+    return EVERYTHING - AddressSet.named(
+        one for one in queues if cluster.balancing == "OFF" or not _redistributes(server, one)
+    )
+
+
+def _redistributes(server: Server, address: str) -> bool:
+    """Return whether the most specific address setting turns redistribution on."""
+    found = [one for one in server.redistributes if is_match(one, address)]
+    return bool(found) and server.redistributes[max(found, key=lambda one: ("#" not in one, "*" not in one, len(one)))]

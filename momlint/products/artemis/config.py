@@ -1,0 +1,275 @@
+"""Holds the declarations that Artemis links refer to, and converts the values that every kind of link has."""
+
+from __future__ import annotations
+
+import re
+from typing import Final, NamedTuple
+
+from momlint.products.addresses import ANY_HOST, is_loopback
+from momlint.products.artemis.extensions import only_adds_headers
+from momlint.products.artemis.model import DISCOVERY, Filters, Selector, Server
+from momlint.products.artemis.uris import parse_uri
+from momlint.products.context import Context
+from momlint.products.form import TOP, Address, At, Link, NativeFile, Token
+from momlint.products.placeholders import unknown_names
+from momlint.products.support import support_of
+from momlint.products.xml_syntax import Element
+from momlint.products.xml_values import XmlConfig
+
+#: The largest number of links that are read from one broker.
+_MAX_LINKS: Final = 20_000
+SELECTOR_NOTE: Final = (
+    "momlint does not evaluate this message filter",
+    "momlint checks addresses only; make sure that the filter does not let messages loop",
+)
+
+
+def undeclared_note(queue: Token) -> tuple[At, str, str]:
+    """Return the location, message and help of the MOM816 for a queue whose address is unknown."""
+    message = f"the queue `{queue.text[:80]}` is not declared; momlint assumes that its address has the same name"
+    return queue.at, message, "declare the queue in `addresses`"
+
+
+class Wildcards(NamedTuple):
+    """The special characters of address patterns."""
+
+    delimiter: str = "."
+    any_words: str = "#"
+    single_word: str = "*"
+
+
+class Config(XmlConfig):
+    """The declarations of one Artemis broker, and the look-ups that every kind of link needs."""
+
+    true = frozenset(("true", "1"))
+    false = frozenset(("false", "0"))
+
+    def __init__(self, native: NativeFile, context: Context) -> None:
+        super().__init__(native, context)
+        self.server = native.server = Server(version=context.version)
+        self.wildcards = Wildcards()
+        #: The URI of each connector.
+        self.connectors: dict[str, Token] = {}
+        #: The address that each queue is bound to, and the location of the queue's filter.
+        self.queues: dict[str, str] = {}
+        self.queue_filters: dict[str, At] = {}
+        #: The transformers that federations declare, by name.
+        self.transformers: dict[str, list[Element]] = {}
+        #: The UDP address or JGroups channel of each discovery group.
+        self.groups: dict[str, str] = {}
+        #: Whether only broker properties are known, which may refer to an unknown ``broker.xml``.
+        self.lacks_xml = False
+        #: The source address and element of each divert, by forwarding address.
+        self.diverts: dict[str, list[tuple[Token, Element]]] = {}
+        #: The links of the core bridges that include a divert, by the id of its element.
+        self.bridged_diverts: dict[int, list[Link]] = {}
+
+    def dotted(self, address: str) -> str:
+        """Return an address with the default delimiter."""
+        return address.replace(self.wildcards.delimiter, ".")
+
+    def standard(self, pattern: str) -> str:
+        """Return the `match` of a setting with the default delimiter and wildcards."""
+        return pattern.translate(dict(zip(map(ord, self.wildcards), Wildcards(), strict=True)))
+
+    def add_forwarder(self, link: Link, element: Element) -> None:
+        """Add the link of a core bridge or divert."""
+        self.native.links.append(link)
+        if given := element.value("routing-type"):
+            self.server.routing_types.append((link, given))
+
+    def advertise(self, ref: Element | None) -> Address | None:
+        """Record the connector that this broker gives to its peers, and return its first address."""
+        uri = None if ref is None else self._connector(ref)
+        addresses = [] if uri is None else list(parse_uri(uri))
+        for address in addresses:
+            if address.unknown or re.search(r"[{}]|__", address.host):
+                self.server.is_template = True
+            elif address.host not in ANY_HOST:
+                self.server.advertised.add((address.host, address.port))
+            self.add_host(address)
+        return addresses[0] if addresses else None
+
+    def add_host(self, address: Address) -> None:
+        """Record a host name of this broker, if other brokers could use it."""
+        if address.host not in ANY_HOST and not is_loopback(address.host) and not unknown_names(address.host):
+            self.native.brokers[0].hosts.add(address.host)
+
+    def bound_to(self, queue: Token) -> str:
+        """Return the address of a queue, which is given by name or as ``address::queue``."""
+        address, parted, _ = queue.text.partition("::")
+        return address if parted else self.queues.get(queue.text, queue.text)
+
+    def is_undeclared(self, queue: Token) -> bool:
+        """Return whether `bound_to` has to assume the address of a queue."""
+        return "::" not in queue.text and queue.text not in self.queues and not unknown_names(queue.text)
+
+    def peers(self, element: Element) -> list[list[Address]]:
+        """Return the addresses of each static connector or discovery group. An unusable connector has none."""
+        found = []
+        for group in element.all("discovery-group-ref"):
+            name = group.attributes.get("discovery-group-name", Token("", group.at)).text
+            key = self.groups.get(name, "")
+            self.server.discovers.update([key] if key else [])
+            found.append([Address(f"{DISCOVERY} {name[:80]}".strip(), key, None, group.at, DISCOVERY, unknown=True)])
+        static = element.child("static-connectors")
+        for ref in static.all("connector-ref") if static is not None else ():
+            uri = self._connector(ref)
+            if ref.text is not None:
+                if uri is None:
+                    self.native.is_unknown(ref.text.text, ref.text.at, "connector name")
+                found.append([one._replace(at=ref.text.at) for one in self.addresses(uri)] if uri else [])
+        return found
+
+    def failover_addresses(self, element: Element) -> list[Address]:
+        """Return the addresses of an element's static connectors in order, or none if the first is unusable."""
+        peers = self.peers(element)
+        return [address for one in peers for address in one] if peers and peers[0] else []
+
+    def _connector(self, ref: Element) -> Token | None:
+        """Return the URI of the connector that an element names. Report MOM808 if it certainly does not exist."""
+        if ref.text is None:
+            return None
+        name = ref.text.text
+        if name in self.connectors or unknown_names(name):
+            return self.connectors.get(name)
+        if self.lacks_xml:
+            message = f"the connector `{name[:80]}` is not declared in these properties"
+            self.incomplete(ref.text.at, message, "declare it here, or keep `broker.properties` next to `broker.xml`")
+        elif not self.partial and not self.native.is_unknown(" ".join(self.connectors), ref.text.at, "connector name"):
+            self.native.report(
+                "MOM808",
+                ref.text.at,
+                f"the connector `{name[:80]}` is not declared",
+                "correct the name, or declare it in `connectors`",
+                label="unknown connector",
+                about={"broker": name[:80]},
+            )
+        return None
+
+    def addresses(self, uri: Token) -> list[Address]:
+        """Return the known addresses in a peer's URI, or none if the first is unknown or has no host."""
+        found = parse_uri(uri)
+        for address in found:
+            if address.unknown:
+                self.native.is_unknown(address.text, uri.at, "connector address")
+        if not found:
+            self.incomplete(uri.at, "momlint does not resolve in-VM, UDP or JGroups connectors")
+        elif uri.text.startswith(('"', "'")):
+            message = "the quotes are part of this address, so the broker cannot connect"
+            self.native.report("MOM813", uri.at, message, "remove the quotes", label="quoted")
+            return []
+        elif not found[0].host:
+            message = "this URI has no host name, so the broker cannot connect"
+            self.native.report("MOM813", uri.at, message, "write `tcp://host:port`", label="no host")
+        usable = [one for one in found if one.host and not one.unknown]
+        return usable if usable[:1] == found[:1] else []
+
+    def pattern(self, given: Token, *, is_filter: bool = False) -> Token | None:
+        """Convert an address match to an AMQP topic pattern. Report MOM816 and return None if that is impossible."""
+        if self.native.is_unknown(given.text, given.at, "address", is_filter=is_filter):
+            return None
+        delimiter, any_words, single_word = self.wildcards
+        words = []
+        for word in given.text.split(delimiter):
+            if word in (any_words, single_word):
+                words.append("#" if word == any_words else "*")
+                continue
+            if any_words in word or single_word in word:
+                message = f"momlint does not support the wildcard inside a word of `{given.text[:80]}`"
+                self.incomplete(given.at, message, "use wildcards only as whole words", is_filter=is_filter)
+                return None
+            if "." in word:
+                message = f"momlint treats the dot inside a word of `{given.text[:80]}` as a delimiter"
+                self.incomplete(given.at, message, f"avoid dots in addresses when the delimiter is `{delimiter}`")
+            words.append(word)
+        return Token(".".join(words), given.at)
+
+    def matches(self, policy: Element, *, independent: bool = True) -> Filters:
+        """Return a policy's filters. Without an `include`, it includes everything.
+
+        An unknown pattern follows `Context.widen`. That covers every value only if the policy is `independent`, which
+        means that it cannot take an address away from another policy.
+        """
+        includes = [] if policy.child("include") else [Token("#", policy.at)]
+        excludes: list[Token] = []
+        blocked = False
+        for child in policy.children:
+            given = child.attributes.get("address-match")
+            if child.name not in ("include", "exclude") or given is None:
+                continue
+            pattern = self.pattern(given, is_filter=independent)
+            if pattern is not None:
+                (includes if child.name == "include" else excludes).append(pattern)
+            elif child.name == "exclude":
+                blocked = not self.context.widen
+            elif self.context.widen:
+                includes.append(Token("#", given.at))
+        return Filters(()) if blocked else Filters(tuple(includes), tuple(excludes))
+
+    def selector(self, element: Element) -> At | None:
+        """Return the location of an element's message filter, or None if it has none or an empty one."""
+        child = element.child("filter")
+        given = None if child is None else child.attributes.get("string", child.text)
+        return child.at if child is not None and given is not None and given.text.strip() else None
+
+    def passes_selector(self, at: At) -> bool:
+        """Report a message selector that momlint cannot evaluate, and return whether to assume that it matches."""
+        self.incomplete(at, *SELECTOR_NOTE, is_filter=True)
+        return self.context.widen
+
+    def add_selector(self, at: At | None, link: At, address: str | None = None) -> None:
+        """Record the message filter of a core bridge or divert, if it has one."""
+        if at is not None:
+            self.server.selectors.append(Selector(at, link, address, self.context.widen))
+
+    def has_room(self) -> bool:
+        """Return whether the broker is below the link limit. Report MOM816 if it is not."""
+        count = len(self.native.links) + len(self.server.queue_policies)
+        if count >= _MAX_LINKS:
+            self.incomplete(TOP, f"momlint reads only the first {_MAX_LINKS:,} links of a broker", "use fewer policies")
+        return count < _MAX_LINKS
+
+    def limit(self, policy: Element) -> tuple[At, int]:
+        """Return the location and value of a policy's ``max-hops``, which defaults to 0."""
+        given = policy.attributes.get("max-hops")
+        if given is None:
+            name = policy.attributes.get("name")
+            return policy.at if name is None else name.at, 0
+        return given.at, self.whole("max-hops", given, 0)
+
+    def report_unmodelled(self, element: Element) -> None:
+        """Report the transformers of a policy, bridge or divert."""
+        for key in ("transformer-ref", "transformer-class-name", "transformer"):
+            transformer = element.attributes.get(key) or element.child(key)
+            if transformer is not None and not self._is_harmless(transformer):
+                help_ = "if it changes addresses, declare equivalent `links` in a manifest"
+                self.incomplete(transformer.at, "momlint does not know what a transformer does to messages", help_)
+
+    def _is_harmless(self, transformer: Element | Token) -> bool:
+        if isinstance(transformer, Element):
+            return only_adds_headers(transformer)
+        named = self.transformers.get(transformer.text, ())
+        return bool(named) and all(map(only_adds_headers, named))
+
+    def add_policy(self, link: Link, policy: Element) -> None:
+        """Add the link of an address policy."""
+        given = policy.attributes.get("enable-divert-bindings")
+        ignores_demand = policy.name == "bridge-to-address"
+        self.native.links.append(link)
+        self.server.policies.append((link, self.truth("enable-divert-bindings", given, default=ignores_demand)))
+
+    def requires(self, element: Element, what: str, *release: int) -> bool:
+        """Return whether the broker's version has a feature that came with `release`. Report MOM813 if not."""
+        version, needed = self.context.version, ".".join(map(str, release))
+        if not version.at_least(*release):
+            message = f"{what} needs Artemis {needed}; {version.assumed('Artemis', support_of('artemis').current)}"
+            self.native.report("MOM813", element.at, message, "upgrade the broker", label="not in this version")
+        return version.at_least(*release)
+
+    def check(self, element: Element, section: str, what: str) -> None:
+        """Report the attributes and children of an element that a section of the support table does not list."""
+        attributes = [(key, one.at) for key, one in element.attributes.items() if key not in ("xmlns", "base", "xi")]
+        for name, at in (*attributes, *((one.name, one.at) for one in element.children)):
+            if support_of("artemis").find(section, name) is None:
+                self.unknown_setting(name, at, what)

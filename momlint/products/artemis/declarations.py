@@ -1,0 +1,105 @@
+"""Reads the parts of ``broker.xml`` that links refer to: wildcards, transports, discovery groups and addresses."""
+
+from __future__ import annotations
+
+from momlint.products.artemis.config import Config, Wildcards
+from momlint.products.artemis.uris import parameters, parse_uri, transport_uri
+from momlint.products.form import At
+from momlint.products.xml_syntax import Element
+
+
+def read_declarations(config: Config, core: Element) -> None:
+    """Record a broker's declarations in `config`."""
+    _read_wildcards(config, core)
+    _read_transports(config, core)
+    _read_groups(config, core)
+    _read_addresses(config, core)
+    _read_queues(config, core)
+    _read_redistribution(config, core)
+    config.server.backup = _backup(core)
+    for transformer in core.all("transformer"):
+        if name := transformer.attributes.get("name"):
+            config.transformers.setdefault(name.text, []).append(transformer)
+    for divert in () if any(core.all("cluster-connection")) else core.all("divert"):
+        source, target = divert.value("address"), divert.value("forwarding-address")
+        if source is not None and target is not None:
+            config.diverts.setdefault(target.text, []).append((source, divert))
+
+
+def _read_wildcards(config: Config, core: Element) -> None:
+    element = core.child("wildcard-addresses")
+    for key in Wildcards._fields:
+        name = key.replace("_", "-")
+        given = None if element is None else element.value(name)
+        if given is not None and len(given.text) == 1:
+            config.wildcards = config.wildcards._replace(**{key: given.text})
+        elif given is not None:
+            config.invalid(name, given, "a single character")
+
+
+def _read_transports(config: Config, core: Element) -> None:
+    for element in core.all("connector"):
+        if name := element.attributes.get("name"):
+            config.connectors.setdefault(name.text, transport_uri(element))
+    ports = []
+    for element in core.all("acceptor"):
+        uri = transport_uri(element)
+        for address in parse_uri(uri):
+            config.add_host(address)
+            ports.append(address.port)
+            if "router=" in uri.text or "router" in parameters(element):
+                config.server.routed_ports.add(address.port)
+    config.native.brokers[0].ports.update(filter(None, ports))
+    config.native.ports_known = bool(ports) and all(ports) and not config.partial and not config.lacks_xml
+
+
+def _read_groups(config: Config, core: Element) -> None:
+    for element in core.all("broadcast-group", "discovery-group"):
+        parts = map(element.value, ("group-address", "group-port", "jgroups-channel"))
+        key, name = " ".join(one.text for one in parts if one), element.attributes.get("name")
+        if element.name == "discovery-group" and name is not None:
+            config.groups[name.text] = key
+        elif element.name == "broadcast-group" and key:
+            config.server.broadcasts.add(key)
+            config.advertise(element.child("connector-ref"))
+
+
+def _read_addresses(config: Config, core: Element) -> None:
+    for address in core.all("address"):
+        name = address.attributes.get("name")
+        if name is None:
+            continue
+        stated = [address.attributes.get("routing-types"), *(one.text for one in address.all("routing-type"))]
+        types = " ".join([*(one.name for one in address.children), *(one.text.lower() for one in stated if one)])
+        if "cast" in types and name.text and not {"*", "#"} & {*name.text}:
+            (config.server.multicast if "multicast" in types else config.server.anycast).add(config.dotted(name.text))
+        for queue in address.all("queue"):
+            if called := queue.attributes.get("name"):
+                config.queues.setdefault(called.text, name.text)
+
+
+def _read_queues(config: Config, core: Element) -> None:
+    for queue in core.all("queue"):
+        called, address = queue.attributes.get("name"), queue.value("address")
+        if called is not None and address is not None:
+            config.queues.setdefault(called.text, address.text)
+        if called is not None and (selector := config.selector(queue)) is not None:
+            config.queue_filters[called.text] = selector
+    config.server.queues = {(config.dotted(one), config.dotted(queue)) for queue, one in config.queues.items() if one}
+
+
+def _read_redistribution(config: Config, core: Element) -> None:
+    for setting in core.all("address-setting"):
+        match, delay = setting.attributes.get("match"), setting.value("redistribution-delay")
+        if match is not None and delay is not None:
+            config.server.redistributes[config.standard(match.text)] = not delay.text.startswith("-")
+
+
+def _backup(core: Element) -> At | None:
+    """Return the location of the policy that makes a broker a backup. A colocated broker is active."""
+    for policy in core.all("ha-policy"):
+        if policy.text is not None:
+            return policy.at if "BACKUP" in policy.text.text else None
+        modes = (mode for kind in policy.children for mode in kind.children)
+        return next((mode.at for mode in modes if mode.name in ("backup", "slave")), None)
+    return None

@@ -1,0 +1,122 @@
+"""Turns Artemis core federation into links."""
+
+from __future__ import annotations
+
+from collections import deque
+from collections.abc import Iterator
+
+from momlint.products.artemis.config import Config
+from momlint.products.artemis.filters import passes_apart
+from momlint.products.artemis.model import BY_ADDRESS, Filters
+from momlint.products.artemis.queues import read_queue_policy
+from momlint.products.form import Address, Link
+from momlint.products.xml_syntax import Element
+
+
+def read_federation(config: Config, element: Element) -> None:
+    """Add a link for each address policy of each upstream and downstream."""
+    config.check(element, "federation", "a federation")
+    name = element.attributes.get("name")
+    called = "federation" if name is None else name.text
+    known = {
+        key.text: child
+        for child in element.children
+        if child.name in ("address-policy", "queue-policy", "policy-set")
+        if (key := child.attributes.get("name")) is not None
+    }
+    for child in element.children:
+        if child.name == "address-policy":
+            config.check(child, "address-policy", "an address policy")
+        if child.name == "queue-policy":
+            config.check(child, "queue-policy", "a queue policy")
+        if child.name not in ("upstream", "downstream") or not child.closed:
+            continue
+        config.check(
+            child, "upstream and downstream", f"an {child.name}" if child.name == "upstream" else f"a {child.name}"
+        )
+        config.advertise(child.child("upstream-connector-ref"))
+        addresses = config.failover_addresses(child)
+        config.native.peers += addresses[:1]
+        key = child.attributes.get("name")
+        stream = f"{called}.{child.name if key is None else key.text}"
+        _check_has_policy(config, child)
+        taken: list[Filters] = []
+        policies, outward = list(_policies(config, child, known)), child.name == "downstream"
+        last = next((one for one in reversed(policies) if one.name == "address-policy"), None)
+        for policy in policies:
+            if policy.name == "address-policy":
+                _federate(config, stream, policy, addresses, taken, outward=outward, last=policy is last)
+            elif addresses and config.has_room():
+                config.server.queue_policies.append(
+                    read_queue_policy(config, policy, stream, addresses, outward=outward)
+                )
+
+
+def _check_has_policy(config: Config, stream: Element) -> None:
+    if stream.child("policy") is None and not config.partial and not config.lacks_xml:
+        message = f"this {stream.name} names no policy, so it federates nothing"
+        config.native.report("MOM805", stream.at, message, 'add `<policy ref="NAME"/>`', label="never used")
+
+
+def _policies(config: Config, stream: Element, known: dict[str, Element]) -> Iterator[Element]:
+    """Yield the policies of an upstream or downstream once each, in order. Report missing ones."""
+    waiting = deque(one for one in stream.children if one.name == "policy")
+    seen: set[int] = set()
+    while waiting:
+        one = waiting.popleft()
+        ref = one.attributes.get("ref")
+        if ref is None:
+            continue
+        policy = known.get(ref.text)
+        if policy is None:
+            if config.partial or config.native.is_unknown(" ".join((ref.text, *known)), ref.at, "policy name"):
+                continue
+            config.native.report(
+                "MOM808",
+                ref.at,
+                f"this federation has no policy `{ref.text[:80]}`; nothing is federated by it",
+                "correct the name, or declare the policy in this federation",
+                label="unknown policy",
+                about={"broker": ref.text[:80]},
+            )
+        elif id(policy) not in seen:
+            seen.add(id(policy))
+            if policy.name == "policy-set":
+                waiting.extendleft(child for child in reversed(policy.children) if child.name == "policy")
+            else:
+                yield policy
+
+
+def _federate(
+    config: Config,
+    stream: str,
+    policy: Element,
+    addresses: list[Address],
+    taken: list[Filters],
+    *,
+    outward: bool,
+    last: bool,
+) -> None:
+    """Add the link for one policy. A stream has one queue for each address, which its first matching policy owns."""
+    at, hops = config.limit(policy)
+    if not config.has_room():
+        return
+    filters = config.matches(policy, independent=last)
+    is_open = not any(child.name == "include" for child in policy.children)
+    config.report_unmodelled(policy)
+    name = policy.attributes.get("name")
+    link = Link(
+        config.unique_id(f"{stream}.{'policy' if name is None else name.text}"),
+        "",
+        outward,
+        at,
+        passes_apart(filters, taken, lambda why, help_: config.incomplete(at, why, help_)),
+        addresses,
+        # In Artemis' source, a limit of 0 (the default) admits only messages that have made no hop.
+        max_hops=None if hops == -1 else max(hops, 1),
+        counter=BY_ADDRESS,
+        unfiltered=is_open and not filters.excludes and not taken,
+    )
+    taken.append(filters)
+    if link.passes and addresses:
+        config.add_policy(link, policy)

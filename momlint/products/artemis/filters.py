@@ -1,0 +1,64 @@
+"""Converts overlapping Artemis address policies to ordered link filters."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator, Sequence
+from itertools import islice
+
+from momlint.products.amqp_keys import TooMany, shared, words_of
+from momlint.products.artemis.model import Filters
+from momlint.products.form import Pass, Token
+
+#: Limits on subtracting policies: resulting filters, earlier policies, those with exclusions, and words in a pattern.
+_MAX_PASSES, _MAX_TAKEN, _MAX_EXCLUDING, _MAX_WORDS = 500, 60, 3, 20
+
+
+def passes_of(filters: Filters, taken: Sequence[Filters]) -> list[Pass]:
+    """Return first-match link filters for the addresses in `filters` and in none of `taken`. May raise `TooMany`."""
+    denied = [Pass(one.text, "", "", one.at, denied=True) for one in filters.excludes]
+    if not filters.includes:
+        return []
+    given = [one for some in (filters, *taken) for one in (*some.includes, *some.excludes)] if taken else []
+    if (
+        len(taken) > _MAX_TAKEN
+        or sum(bool(one.excludes) for one in taken) > _MAX_EXCLUDING
+        or any(one.text.count(".") >= _MAX_WORDS for one in given)
+    ):
+        raise TooMany
+    left = list(islice(_left(filters.includes, tuple(taken)), _MAX_PASSES + 1))
+    if len(left) > _MAX_PASSES:
+        raise TooMany
+    return [*denied, *left]
+
+
+def passes_apart(filters: Filters, taken: Sequence[Filters], report: Callable[[str, str], None]) -> list[Pass]:
+    """Return link filters that skip addresses already matched. If too complex, report that and allow overlaps."""
+    try:
+        return passes_of(filters, taken)
+    except TooMany:
+        why = "these addresses overlap earlier ones in too many ways; momlint assumes that each match sends a copy"
+        report(why, "use address patterns that do not overlap")
+        return passes_of(filters, ())
+
+
+def _left(includes: Sequence[Token], taken: tuple[Filters, ...]) -> Iterator[Pass]:
+    if not taken:
+        yield from (Pass(one.text, "", "", one.at) for one in includes)
+        return
+    first, rest = taken[0], taken[1:]
+    for excluded in first.excludes:
+        inside = [one for given in includes for one in _both(given, excluded)]
+        if len(inside) > _MAX_PASSES:
+            raise TooMany
+        if inside:
+            yield from _left(inside, rest)
+    for given in includes:
+        for other in first.includes:
+            yield from (Pass(one.text, "", "", other.at, denied=True) for one in _both(given, other))
+    yield from _left(includes, rest)
+
+
+def _both(given: Token, other: Token) -> Iterator[Token]:
+    """Yield the intersection of two patterns, located at the first."""
+    for words in shared(words_of(given.text), words_of(other.text)):
+        yield Token(".".join(words), given.at)

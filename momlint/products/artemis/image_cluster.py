@@ -1,0 +1,40 @@
+"""Generates the clustered configuration that an image creates from its environment on its first start."""
+
+from __future__ import annotations
+
+import re
+from typing import Final
+
+from momlint.products.artemis.create_options import CLUSTERED, CreateOptions
+from momlint.products.artemis.created import outline
+from momlint.products.placeholders import unknown_names
+from momlint.products.script_launch import ScriptLaunch
+from momlint.source.origin import Sourced
+
+#: The images whose start script reads ``AMQ_CLUSTERED``, and those of them that replace UDP discovery with JGroups.
+_AMQ_IMAGE: Final = re.compile("amq-broker|artemis-broker|arkmq-org-broker")
+_JGROUPS_IMAGE: Final = re.compile("amq-broker|-kubernetes")
+
+
+def created_config(startup: ScriptLaunch) -> Sourced | None:
+    """Return the ``broker.xml`` that a container without one creates, or None if it has no cluster."""
+    extra, switch = startup.variable("EXTRA_ARGS", "AMQ_EXTRA_ARGS"), startup.variable("AMQ_CLUSTERED")
+    if switch is None or switch.value != "true" or not _AMQ_IMAGE.search(startup.image):
+        return _create(startup, extra, extra.value) if extra and CLUSTERED.search(extra.value) else None
+    if not _JGROUPS_IMAGE.search(startup.image):
+        return _create(startup, extra or switch, f"--clustered {extra.value if extra else ''}")
+    names = map(startup.variable, ("APPLICATION_NAME", "PING_SVC_NAME", "OPENSHIFT_DNS_PING_SERVICE_NAME"))
+    channel = f"<jgroups-channel>{'-'.join(one.value for one in names if one) or 'ping'}</jgroups-channel>"
+    config = _create(startup, switch, "--clustered --max-hops 1")
+    return config._replace(value=config.value.replace("</group-port>", f"</group-port>{channel}"))
+
+
+def _create(startup: ScriptLaunch, at: Sourced, arguments: str) -> Sourced:
+    words = re.sub("[\"']", "", arguments).split()
+    options = CreateOptions(words)
+    is_unknown = options.is_unsupported or any(unknown_names(words[index]) for index in options.operands)
+    if is_unknown or "apache/" not in startup.container.repository:
+        options.values.setdefault("host", "${BROKER_IP}")  # Only Apache's start script passes no `--host`.
+    if is_unknown:
+        startup.gap(at, "momlint cannot evaluate all of these `artemis create` options")
+    return at._replace(value="\n".join(line.text for line in outline(options, startup.context.version)))

@@ -1,0 +1,43 @@
+"""Finds the instance folder that a container runs, and reports changes to it that are not read."""
+
+from __future__ import annotations
+
+import posixpath
+import re
+
+from momlint.products.commands import artemis_instance, commands_of
+from momlint.products.script_launch import ScriptLaunch
+
+
+def instance_configs(startup: ScriptLaunch) -> list[str]:
+    """Return the path of ``broker.xml`` for each instance that the container starts and whose files are known."""
+    container = startup.container
+    commands = ([one.value for one in words] for words in commands_of(container))
+    folders = dict.fromkeys(filter(None, map(artemis_instance, commands)))
+    paths = [posixpath.normpath(f"{folder}/etc/broker.xml") for folder in folders]
+    paths = [path for path in paths if path in container.edited or startup.optional(path)]
+    if len({(file.name if (file := startup.optional(path)) else path) for path in paths}) > 1:
+        message = "this container starts several Artemis instances, and momlint checks only the first"
+        startup.gap(container.service, message, "run one broker in each container")
+    return paths
+
+
+def report_replacements(startup: ScriptLaunch) -> None:
+    """Report what could replace or extend a generated ``broker.xml``."""
+    container = startup.container
+    for folder in (posixpath.dirname(path) for path in container.paths if path.endswith("/etc/broker.xml")):
+        files = r"[^/]*[*$][^/]*|bootstrap\.xml|broker\.properties"
+        for path, writer in container.edited.items():
+            if re.fullmatch(rf"{re.escape(posixpath.dirname(folder))}(?:/etc)?(?:/(?:{files}))?", path):
+                startup.gap(writer, "the start-up command writes the broker's configuration")
+        own = rf"(?:file:/*)?(?:{re.escape(folder)}|\$\{{artemis[\w.]*\}}(?:/*etc)?)/+broker\.xml"
+        redirects = {
+            "bootstrap.xml": rf"""<server\s+configuration=["'](?!{own}["'])""",
+            "artemis.profile": r"-Dbroker(?:config\.|\.properties)",
+        }
+        for name, pattern in redirects.items():
+            file = startup.optional(f"{folder}/{name}")
+            if file and re.search(pattern, file.data.decode(errors="replace")):
+                startup.gap(container.service, f"momlint does not apply `{name}` to the broker's configuration")
+    if named := startup.search(r"\bartemis run .*\bxml:\S+"):
+        startup.gap(named, "momlint does not read the bootstrap file that this command names")

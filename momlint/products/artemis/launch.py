@@ -1,0 +1,121 @@
+"""Finds the configuration of an ActiveMQ Artemis container."""
+
+from __future__ import annotations
+
+import posixpath
+import re
+from typing import Final
+
+from momlint.products.artemis import ARTEMIS, is_properties
+from momlint.products.artemis.create_options import CLUSTERED
+from momlint.products.artemis.created import OUTLINE
+from momlint.products.artemis.image_cluster import created_config
+from momlint.products.artemis.instance import instance_configs, report_replacements
+from momlint.products.artemis.reader import read_layers
+from momlint.products.context import Container, Context
+from momlint.products.form import NativeFile
+from momlint.products.script_launch import ScriptLaunch, Signature
+from momlint.source.files import File
+from momlint.source.generated import TextBuilder, embedded
+from momlint.source.values import Scalar
+
+_SIGNATURE: Final = Signature(
+    # Other projects also publish an image named `artemis`, so `launch` checks the publisher of that name.
+    image=r"activemq-artemis|artemis-(?:broker|adoptopenjdk|centos|debian|ubuntu|alpine)|amq-broker|arkmq-org-broker",
+    server=r"""\bartemis(?:["']?\s+run|-service (?:re)?start)\b""",
+    client=r"(?:^|\bartemis\s+)(?:producer|consumer|browser|queue|address|check|perf|transfer|shell)\b",
+    config=r"broker\.xml",
+    folder=r"(?:/(?:opt|usr|var|home)(?:/[^/\s]+)*)?/[\w.-]*(?:artemis|broker|amq)[\w.-]*/(?:etc(?:-override)?|conf)",
+)
+#: Files that some images merge into ``broker.xml`` or apply to it.
+_PATCH: Final = re.compile(r"/etc-override/(?:broker-[^/]*\.xml|[^/]*\.xslt)$")
+#: The images that read ``BROKER_XML``, and the comment that makes them skip it.
+_INLINE_IMAGE: Final = re.compile("amq|artemis-broker|arkmq")
+_DISABLED: Final = "<!-- Remove this tag to enable custom configuration -->"
+#: Starts the Java system properties that are broker properties.
+_SYSTEM: Final = "brokerconfig."
+#: Finds a routing property that is not a system property.
+_ROUTING: Final = re.compile(
+    r"(?<!-Dbrokerconfig\.)\b(?:AMQPConnections|(?:bridge|cluster|federation|divert|connector)Configurations)\."
+)
+
+
+def launch(container: Container, context: Context) -> NativeFile | None:
+    """Read the broker that a container runs, or return None if it does not run Artemis."""
+    is_official = re.search(r"(?:^|/)apache/artemis(?:$|[:@])", container.image)
+    has_config = "artemis" in container.image and any(
+        path.endswith(("/broker.xml", "/broker.properties")) for path in container.paths
+    )
+    signature = _SIGNATURE._replace(image="artemis") if is_official or has_config else _SIGNATURE
+    if "amq" in container.image_name and "AMQ_CLUSTERED" in container.environment:
+        signature = signature._replace(image="amq")  # A custom build of an AMQ Broker image.
+    startup = ScriptLaunch(ARTEMIS._replace(suffixes=(".xml",)), signature, container, context)
+    # The scale-down controller only starts temporary pods that drain a removed broker.
+    if "scaledown" in container.image_name or not startup.runs_product():
+        return None
+    named = startup.search(r"""--broker[ =](?:file:)?([^\s"';]+)""")
+    # The images copy `etc-override` over `etc` when they create the broker.
+    standard = sorted(startup.standard_paths(), key=lambda path: "etc-override" not in path)
+    file = startup.config(named, [*instance_configs(startup), *standard])
+    if file is not None and OUTLINE.encode() in file.data:
+        report_replacements(startup)
+    origins = {}
+    if (inline := startup.variable("BROKER_XML")) and _is_inline_config(inline.value, container):
+        name = f"{context.id}/BROKER_XML"
+        file, origins[name] = embedded(name, Scalar.of(inline))
+    files = _property_files(startup)
+    system = {key.removeprefix(_SYSTEM): one for key, one in startup.properties.items() if key.startswith(_SYSTEM)}
+    has_config = file is not None or bool(files)
+    if created := created_config(startup) if file is None else None:
+        builder = TextBuilder(Scalar.of(created))
+        builder.add(created.value, Scalar.of(created))
+        name = f"{context.id}/broker.xml"
+        file, origins[name] = builder.build(name)
+    if file is not None or files or system:
+        native = read_layers(file, files or (None if has_config else []), system, startup.context)
+        native.ports_known &= not created  # An image's start script may add acceptors.
+    else:
+        native = startup.stock()
+    native.origins.update(origins)
+    _report_unread(startup, native, has_cluster=file is not None)
+    return startup.finish(native, has_config=has_config)
+
+
+def _is_inline_config(text: str, container: Container) -> bool:
+    """Return whether the start script of an AMQ Broker or ArkMQ image writes this ``BROKER_XML`` to ``broker.xml``."""
+    return "<core" in text and _DISABLED not in text and _INLINE_IMAGE.search(container.image) is not None
+
+
+def _is_unread_inline(text: str, container: Container) -> bool:
+    """Return whether the effect of ``BROKER_XML`` is unknown. The start script skips a blank or disabled value."""
+    is_skipped = not text.strip() or (_DISABLED in text and _INLINE_IMAGE.search(container.image))
+    return not is_skipped and not _is_inline_config(text, container)
+
+
+def _property_files(startup: ScriptLaunch) -> list[File]:
+    """Return the files of broker properties in the order that the broker applies them."""
+    paths = sorted(startup.container.paths)
+    named = startup.search(r"""--properties[ =]([^\s"';]+)""") or startup.variable("ARTEMIS_PROPERTIES")
+    named = named or startup.properties.get("broker.properties")
+    if named is None:
+        standard = [one for one in paths if re.fullmatch(rf"(?:{_SIGNATURE.folder})/broker\.properties", one)]
+        named = startup.container.service._replace(value=",".join(standard[:1]))
+    wanted: list[str] = []
+    for path in filter(None, named.value.split(",")):
+        inside = [one for one in paths if posixpath.dirname(one) + "/" == path]
+        wanted += [one for one in inside if one.endswith((".properties", ".json"))] if inside else [path]
+    return [file for path in dict.fromkeys(wanted) if (file := startup.required(named._replace(value=path)))]
+
+
+def _report_unread(startup: ScriptLaunch, native: NativeFile, *, has_cluster: bool) -> None:
+    """Report the files and settings from which an image may generate more configuration."""
+    container, applied = startup.container, {name for name, _ in native.texts}
+    for path in container.paths:
+        file = startup.optional(path) if path.endswith(".properties") else None
+        if _PATCH.search(path) or (file and file.name not in applied and is_properties(file.data)):
+            startup.gap(container.service, f"momlint does not apply `{path}` to the broker's configuration")
+    for name, value in (*container.environment.items(), *(("", one) for one in startup.commands)):
+        is_clustered = CLUSTERED.search(value.value) or (name.endswith("_CLUSTERED") and value.value != "false")
+        is_unread = name == "BROKER_XML" and _is_unread_inline(value.value, container)
+        if is_unread or _ROUTING.search(value.value) or (not has_cluster and is_clustered):
+            startup.gap(value, "momlint does not read the connections that this setting generates")

@@ -1,0 +1,85 @@
+"""Sets of addresses that are described by literal prefixes and names, as clusters and mirrors use them."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Callable, Iterable, Mapping
+from dataclasses import dataclass
+from typing import Final
+
+from momlint.products.form import At, Link, Pass
+
+#: Ends a prefix that matches only one name.
+_END: Final = "\0"
+
+
+@dataclass(frozen=True)
+class AddressSet:
+    """A set of addresses. The longest prefix in `rules` decides. No rule is redundant, so equal sets compare equal."""
+
+    rules: Mapping[str, bool]
+
+    @classmethod
+    def starting(cls, prefixes: Iterable[str]) -> AddressSet:
+        """Return the addresses that start with one of the prefixes."""
+        return cls(dict.fromkeys(prefixes, True)) | NOTHING
+
+    @classmethod
+    def named(cls, names: Iterable[str]) -> AddressSet:
+        """Return exactly these addresses."""
+        return cls({name + _END: True for name in names})
+
+    @classmethod
+    def around(cls, pattern: str) -> AddressSet:
+        """Return a set that encloses a wildcard pattern. It is exact if `is_exact` holds for the pattern."""
+        start = re.split(r"[*#]", pattern)[0]
+        if start == pattern:
+            return cls.named([pattern])
+        return cls.starting([start]) | cls.named([start[:-1]] if pattern[len(start)] == "#" else [])
+
+    def __bool__(self) -> bool:
+        return bool(self.rules)
+
+    def __contains__(self, name: str) -> bool:
+        return _decide(self.rules, name + _END)
+
+    def __and__(self, other: AddressSet) -> AddressSet:
+        return self._combine(other, lambda one, two: one and two)
+
+    def __or__(self, other: AddressSet) -> AddressSet:
+        return self._combine(other, lambda one, two: one or two)
+
+    def __sub__(self, other: AddressSet) -> AddressSet:
+        return self._combine(other, lambda one, two: one and not two)
+
+    def _combine(self, other: AddressSet, keep: Callable[[bool, bool], bool]) -> AddressSet:
+        rules: dict[str, bool] = {}
+        for prefix in sorted({*self.rules, *other.rules}):
+            wanted = keep(_decide(self.rules, prefix), _decide(other.rules, prefix))
+            if wanted != _decide(rules, prefix):
+                rules[prefix] = wanted
+        return AddressSet(rules)
+
+    def restrict(self, link: Link, at: At) -> Link:
+        """Make a link carry this set, with filters that are located at `at`."""
+        # Only the Kafka syntax has a wildcard for the rest of a word.
+        by_word = all(prefix[-1:] in ("", ".", _END) for prefix in self.rules)
+        link.syntax, link.unfiltered, link.passes = None if by_word else "kafka", self == EVERYTHING, []
+        for prefix in sorted(self.rules, key=lambda one: (-len(one), one)):
+            rest = "*" if not by_word else "*.#" if prefix else "#"
+            text = prefix[:-1] if prefix.endswith(_END) else prefix + rest
+            link.passes.append(Pass(text, "", "", at, denied=not self.rules[prefix]))
+        return link
+
+
+def is_exact(pattern: str) -> bool:
+    """Return whether a pattern's only wildcard, if any, is a final ``#``."""
+    return re.search(r"\*|#.", pattern) is None
+
+
+def _decide(rules: Mapping[str, bool], text: str) -> bool:
+    return next((rules[text[:end]] for end in range(len(text), -1, -1) if text[:end] in rules), False)
+
+
+NOTHING: Final = AddressSet({})
+EVERYTHING: Final = AddressSet({"": True})

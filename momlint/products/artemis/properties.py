@@ -1,0 +1,178 @@
+"""Applies Artemis broker properties, in Java properties or JSON syntax, to the elements of ``broker.xml``."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator, Mapping, Sequence
+from functools import lru_cache
+from typing import Final, TypeAlias
+
+from momlint.products.artemis.config import Config
+from momlint.products.artemis.property_names import COMMON, KEYS, TARGETS
+from momlint.products.form import Token
+from momlint.products.java_placeholders import fill
+from momlint.products.placeholders import PLACEHOLDER, unknown_names
+from momlint.products.properties_syntax import read_properties
+from momlint.products.template_masking import RENDER, mask_template
+from momlint.products.text import read_text
+from momlint.products.xml_syntax import Element
+from momlint.source.decoding import Text
+from momlint.source.files import File
+from momlint.source.json_values import parse_json
+from momlint.source.origin import Sourced
+from momlint.source.values import Invalid, Scalar, Source, Table, Value
+
+#: The largest number of segments in a key. Real keys have up to ten.
+MAX_SEGMENTS: Final = 32
+#: The segments of a key, and the value.
+_Property: TypeAlias = tuple[Sequence[Token], Token]
+
+
+class Properties:
+    """Changes a ``core`` element as the broker changes its configuration. Later properties win."""
+
+    def __init__(self, config: Config, core: Element) -> None:
+        self._config = config
+        self._core = core
+        #: The members of each collection by name. The parent is kept so that its id stays unique.
+        self._members: dict[tuple[int, str], tuple[Element, dict[str, Element]]] = {}
+
+    def load(self, file: File) -> None:
+        """Apply a file, and add it to the broker's texts."""
+        native = self._config.native
+        text, problems, is_text = read_text(file.data, file.name, latin1=True)
+        native.texts.append((file.name, text))
+        native.problems += problems
+        self._config.partial |= not is_text
+        try:
+            if re.match(r"\s*\{(?![{%#])", text.text):
+                whole = Source(file.name, text, ".").whole()
+                for path, value in self._flatten(parse_json(whole), ()):
+                    self._apply(path, value, "-")
+            elif is_text:
+                self._load_lines(len(native.texts) - 1)
+        except Invalid as error:
+            self._config.partial = True
+            native.problems.append(error.problem)
+
+    def update(self, values: Mapping[str, Sourced]) -> None:
+        """Apply properties from a command line or the environment."""
+        for key, value in values.items():
+            at = self._config.native.at(value)
+            self.set(Token(key, at), Token(value.value, at))
+
+    def set(self, key: Token, value: Token, quote: str = '"', removal: str = "-") -> None:
+        """Apply one property. `quote` surrounds a segment that contains dots, and `removal` deletes a member."""
+        text, at, mark = fill(key.text, self._config.context.variables), key.at, re.escape(quote)
+        is_verbatim = at.line == at.end_line and at.end_column - at.column == len(text)
+        path = [
+            Token(
+                one[1] or one[0],
+                at._replace(column=at.column + one.start(), end_column=at.column + one.end()) if is_verbatim else at,
+            )
+            for one in re.finditer(rf"{mark}(.{{1,500}}?){mark}|(?:\$\{{[^{{}}]*\}}|\{{\{{[^{{}}]*\}}\}}|[^.])+", text)
+        ]
+        if path and PLACEHOLDER.match(path[0].text):
+            self._config.partial = True
+            self._config.incomplete(at, "a template generates the settings on this line", RENDER)
+        elif path:
+            self._apply(path, value, removal)
+
+    def _load_lines(self, number: int) -> None:
+        source, is_partial = mask_template(self._config.native, number)
+        self._config.partial |= is_partial
+        settings = list(read_properties(Text(source)))
+        values = {key.text: value.text for key, value in settings}
+        quote, removal = values.get("key.surround") or '"', values.get("remove.value", "-")
+        for key, value in settings:
+            name, given = (Token(one.text, one.at._replace(text=number)) for one in (key, value))
+            self.set(name, given, quote, removal)
+
+    def _flatten(self, value: Value, path: tuple[Token, ...]) -> Iterator[_Property]:
+        at = self._config.native.at
+        if isinstance(value, Table):
+            for key, item in value.items():
+                yield from self._flatten(item, (*path, Token(key.strip('"'), at(value.at[key].sourced()))))
+        elif isinstance(value, Scalar):
+            yield path, Token(value.value, at(value.sourced()))
+        elif value is not None:
+            yield path, Token(",".join(one.value for one in value if isinstance(one, Scalar)), path[-1].at)
+
+    def _apply(self, path: Sequence[Token], value: Token, removal: str) -> None:
+        if len(path) > MAX_SEGMENTS:
+            self._config.incomplete(path[0].at, f"this key has more than {MAX_SEGMENTS} segments", "correct the key")
+        elif path[0].text in TARGETS["core"]:
+            text = fill(value.text, self._config.context.variables).strip()
+            self._descend(self._core, path, None if text == removal else Token(text, value.at))
+        elif len(path) > 2 and re.match(r"(?i)amqp.?conn|(?:bridge|cluster|federation|divert)s?conf", path[0].text):
+            self._config.unknown_setting(path[0].text, path[0].at, "the broker properties")
+
+    def _descend(self, element: Element, path: Sequence[Token], value: Token | None) -> None:
+        """Set the property at `path` below an element. A `value` of None removes it."""
+        first, *rest = path
+        if unknown_names(first.text):
+            self._config.partial = self._config.native.is_unknown(first.text, first.at, "setting name")
+            return
+        if element.name == "mirror" and first.text == "type" and value and value.text in ("SENDER", "RECEIVER", "PEER"):
+            element.name = value.text.lower()
+        target = _target(element.name, first.text)
+        if not target:
+            return
+        names, _, attribute = target.rstrip("*+").partition("@")
+        *parents, name = names.split("/")
+        for parent in parents:
+            element = _child(element, parent, first)
+        if target.endswith("*"):
+            self._set_member(element, name, rest, value)
+        elif target.endswith("+") or (value is None and not rest and name):
+            element.children = [one for one in element.children if one.name != name]
+            for item in [Token(one.strip(), value.at) for one in value.text.split(",") if one.strip()] if value else ():
+                element.children.append(Element(name, item.at, {}, closed=True))
+                _assign(element.children[-1], attribute, item)
+        elif rest:
+            self._descend(_child(element, name, first), rest, value)
+        elif value is not None and name != ".":
+            _assign(_child(element, name, first), attribute, value)
+
+    def _set_member(self, parent: Element, name: str, path: Sequence[Token], value: Token | None) -> None:
+        if not path:
+            return
+        key, (called, *rest) = KEYS.get(name, "name"), path
+        if (id(parent), name) not in self._members:
+            known = {one.attributes[key].text: one for one in parent.all(name) if key in one.attributes}
+            self._members[id(parent), name] = parent, known
+        members = self._members[id(parent), name][1]
+        if value is None and not rest:
+            removed = members.pop(called.text, None)
+            for holder in (parent, *parent.children):
+                holder.children = [one for one in holder.children if one is not removed]
+            return
+        if called.text not in members:
+            members[called.text] = Element(name, called.at, {key: called}, closed=True)
+            parent.children.append(members[called.text])
+        if rest:
+            self._descend(members[called.text], rest, value)
+        elif value is not None and key == "key":
+            members[called.text].attributes["value"] = value
+
+
+@lru_cache(maxsize=1024)
+def _target(element: str, name: str) -> str:
+    own = next((targets for pattern, targets in TARGETS.items() if re.fullmatch(pattern, element)), {})
+    return own.get(name, COMMON.get(name, re.sub(r"(?<=[a-z])(?=[A-Z])|[^\w-]", "-", name).lower()))
+
+
+def _child(parent: Element, name: str, key: Token) -> Element:
+    """Return a child element, which is created at `key` if it is missing."""
+    child = parent if name in ("", ".") else parent.child(name)
+    if child is None:
+        child = Element(name, key.at, {}, closed=True)
+        parent.children.append(child)
+    return child
+
+
+def _assign(element: Element, attribute: str, value: Token) -> None:
+    if attribute:
+        element.attributes[attribute] = value
+    else:
+        element.text = value if value.text else None

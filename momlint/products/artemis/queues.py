@@ -1,0 +1,89 @@
+"""Reads queue policies, and works out which addresses they apply to."""
+
+from __future__ import annotations
+
+from collections.abc import Collection
+
+from momlint.products.artemis.config import Config
+from momlint.products.artemis.ends import Brokers, filter_for, is_match
+from momlint.products.artemis.model import STOCK_QUEUES, QueuePolicy
+from momlint.products.artemis.prefixes import NOTHING, AddressSet, is_exact
+from momlint.products.form import Address, Link, NativeFile, Token
+from momlint.products.xml_syntax import Element
+
+
+def read_queue_policy(
+    config: Config, element: Element, owner: str, addresses: list[Address], *, outward: bool
+) -> QueuePolicy:
+    """Read a queue policy of the connection `owner`. Without an `include`, it matches every queue."""
+    config.report_unmodelled(element)
+    found: dict[str, list[tuple[str, str]]] = {"include": [], "exclude": []}
+    for child in element.all(*found):
+        given = (child.attributes.get(key) for key in ("address-match", "queue-match"))
+        address, queue = (config.pattern(one) if one and one.text else Token("#", child.at) for one in given)
+        if address and queue:
+            found[child.name].append((address.text, queue.text))
+    name = element.attributes.get("name", Token(element.name, element.at))
+    link = Link(config.unique_id(f"{owner}.{name.text}"), "", outward, name.at, [], addresses)
+    link.unmodelled = "moves queued messages to their consumers"
+    is_bridge = element.name.startswith("bridge-")
+    chains = config.truth("include-federated", element.attributes.get("include-federated"), default=is_bridge)
+    return QueuePolicy(link, found["include"] if element.child("include") else [("#", "#")], found["exclude"], chains)
+
+
+def matched(policy: QueuePolicy, queues: Collection[tuple[str, str]]) -> AddressSet:
+    """Return the addresses of the queues that a policy matches.
+
+    The result is exact for the known (address, queue) pairs in `queues`. Any other queue has the name of its address.
+    """
+
+    def has(patterns: list[tuple[str, str]], address: str, queue: str) -> bool:
+        return any(is_match(one, address) and is_match(two, queue) for one, two in patterns)
+
+    found = NOTHING
+    for address, queue in policy.includes:
+        found |= AddressSet.around(address) & AddressSet.around(queue)
+    for address, queue in policy.excludes:
+        if is_exact(address) and is_exact(queue):
+            found -= AddressSet.around(address) & AddressSet.around(queue)
+    known = (one[0] for one in queues if has(policy.includes, *one) and not has(policy.excludes, *one))
+    return (found - AddressSet.named(address for address, _ in queues)) | AddressSet.named(known)
+
+
+class QueueNames:
+    """Distinguishes the queues of a deployment from its topics, which share one namespace.
+
+    An address is a topic if it is declared as multicast, or if it is undeclared and a policy or bridge copies it.
+    """
+
+    def __init__(self, brokers: Brokers) -> None:
+        self._queues = {one for _, server in brokers for one in server.queues}
+        declared = {address for address, _ in self._queues}
+        anycast = {one for _, server in brokers for one in server.anycast}
+        multicast = {one for _, server in brokers for one in server.multicast} - declared
+        subscribed = {one for native, _ in brokers for one in brokers.network.subscribed(native, "")}
+        self._queues |= {(one, one) for one in (subscribed | anycast) - declared if not {"*", "#"} & {*one}}
+        links = [link for native, _ in brokers for link in native.links if link.other != (native.id, "diverts")]
+        self._bridged = {one for one in anycast - STOCK_QUEUES if any(filter_for(link, one) for link in links)}
+        self._topics = AddressSet.named(multicast)
+        for link in links:
+            self._topics |= _enclosing(link)
+        self._topics -= AddressSet.named(anycast - self._bridged - STOCK_QUEUES)
+
+    def moved_by(self, native: NativeFile, policy: QueuePolicy) -> AddressSet:
+        """Return the addresses whose messages a policy moves. Report a queue that another link also consumes."""
+        found = matched(policy, self._queues)
+        if shared := sorted(one for one in self._bridged if one in found):
+            message = f"momlint does not check this policy for `{shared[0][:80]}`, which another link also forwards"
+            native.incomplete(policy.link.at, message, "make sure that the two links do not compete for its messages")
+        return found - self._topics
+
+
+def _enclosing(link: Link) -> AddressSet:
+    found = NOTHING
+    for one in reversed(link.passes):
+        if not one.denied:
+            found |= AddressSet.around(one.filter)
+        elif is_exact(one.filter):
+            found -= AddressSet.around(one.filter)
+    return found

@@ -1,0 +1,108 @@
+"""Reads an ActiveMQ Artemis broker from ``broker.xml``, from broker properties, or from both."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from typing import Final
+
+from momlint.products.artemis import is_properties
+from momlint.products.artemis.amqp import read_amqp
+from momlint.products.artemis.bridges import read_bridge
+from momlint.products.artemis.cluster_settings import expand_uris, read_cluster
+from momlint.products.artemis.config import Config
+from momlint.products.artemis.declarations import read_declarations
+from momlint.products.artemis.diverts import read_diverts
+from momlint.products.artemis.federation import read_federation
+from momlint.products.artemis.properties import Properties
+from momlint.products.artemis.refusals import read_permissions
+from momlint.products.artemis.settings import check_settings, remove_misplaced
+from momlint.products.context import Context
+from momlint.products.form import TOP, Broker, NativeFile, Token
+from momlint.products.placeholders import unknown_names
+from momlint.products.xml_syntax import Element
+from momlint.source.files import File
+from momlint.source.origin import Sourced
+
+#: The default names from `artemis create`, which do not identify a broker.
+_DEFAULT_NAMES: Final = frozenset(("0.0.0.0", "localhost", "127.0.0.1", ""))
+_SECTIONS: Final = frozenset(
+    (
+        *("configuration", "core", "connectors", "acceptors", "static-connectors", "diverts", "bridges", "bridge"),
+        *("cluster-connections", "cluster-connection", "federations", "federation", "upstream", "downstream"),
+        *("broker-connections", "amqp-connection", "address-policy", "local-address-policy", "remote-address-policy"),
+    )
+)
+
+
+def read(file: File, context: Context) -> NativeFile:
+    """Read a ``broker.xml`` or a file of broker properties. Bad content becomes a problem, never an exception."""
+    if file.name.lower().endswith((".properties", ".json")) or is_properties(file.data):
+        return read_layers(None, [file], {}, context)
+    return read_layers(file, None, {}, context)
+
+
+def read_layers(
+    xml: File | None, files: Sequence[File] | None, system: Mapping[str, Sourced], context: Context
+) -> NativeFile:
+    """Read `xml`, then apply the property `files` and the `system` properties. There must be at least one of them.
+
+    If `files` is None, the ``broker.properties`` next to `xml` applies.
+    """
+    native = NativeFile("artemis", [], brokers=[Broker("", TOP)], id=context.id, ports_known=False)
+    config = Config(native, context)
+    config.lacks_xml = xml is None
+    core = Element("core", TOP, {}) if xml is None else _load_core(config, xml)
+    if core is None:
+        return native
+    remove_misplaced(config, core)
+    expand_uris(config, core)
+    properties = Properties(config, core)
+    for file in [config.resource(Token("broker.properties", TOP))] if files is None else files:
+        if file is not None:
+            properties.load(file)
+    properties.update(system)
+    _read_core(config, core)
+    return native
+
+
+def _load_core(config: Config, file: File) -> Element | None:
+    root = config.load(file)
+    for element in root.walk():
+        if element.name == "include" and "href" in element.attributes:
+            config.include(element, element.attributes["href"])
+    config.fill(root, config.context.variables, _SECTIONS)
+    core = next(root.all("core"), None)
+    if core is None and not config.partial:
+        config.native.fragment = True
+        message = "this file has no `core` element, so it is only part of a broker's configuration"
+        config.incomplete(root.children[0].at, message, "check it together with the `broker.xml` that includes it")
+    return core
+
+
+def _read_core(config: Config, core: Element) -> None:
+    broker, name = config.native.brokers[0], core.value("name")
+    broker.at = core.at if name is None else name.at
+    if name is not None and name.text not in _DEFAULT_NAMES and not unknown_names(name.text):
+        config.native.called = name.text
+    read_declarations(config, core)
+    read_permissions(config, core)
+    check_settings(config, core)
+    for section in core.children:
+        for element in section.children:
+            if element.closed:
+                _read_link(config, section.name, element)
+    read_diverts(config, core)
+
+
+def _read_link(config: Config, section: str, element: Element) -> None:
+    match section, element.name:
+        case "cluster-connections", "cluster-connection":
+            read_cluster(config, element)
+        case "federations", "federation" if config.requires(element, "federation", 2, 7):
+            read_federation(config, element)
+        case "bridges", "bridge":
+            read_bridge(config, element)
+        case "broker-connections" | "broker-connects", "amqp-connection":
+            read_amqp(config, element)
+        case "broker-connections" | "broker-connects", _:
+            config.incomplete(element.at, f"momlint does not know the connection `{element.name[:80]}`")

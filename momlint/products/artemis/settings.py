@@ -1,0 +1,61 @@
+"""Reports misplaced elements, and the broker-wide settings that can affect routing and are not modelled."""
+
+from __future__ import annotations
+
+from typing import Final
+
+from momlint.products.artemis.config import Config
+from momlint.products.artemis.extensions import is_observer
+from momlint.products.support import support_of
+from momlint.products.versions import parse_version
+from momlint.products.xml_syntax import Element
+
+#: The elements for which the support table lists every child that a release allows, by the name of their parent.
+_COMPLETE: Final = {"cluster-connections": "cluster-connection", "bridges": "bridge", "diverts": "divert"}
+
+
+def remove_misplaced(config: Config, core: Element) -> None:
+    """Report and remove known settings in the wrong element. `FileDeploymentManager` validates `core` at start-up."""
+    support = support_of("artemis")
+    if config.partial or config.context.version.numbers[:2] > parse_version(support.current, "").numbers:
+        return  # Unread text may change the nesting, and a newer schema may allow more.
+    known = {name for section in support.sections.values() for name in section} - {"include"}  # May be an XInclude.
+    for link in (one for part in core.children for one in part.children if one.name == _COMPLETE.get(part.name)):
+        misplaced = known.difference(support.sections[link.name])
+        for name, at in {one.name: one.at for one in link.children if one.name in misplaced}.items():
+            message = f"the schema does not allow `{name}` in `{link.name}`; the broker refuses this file"
+            config.native.report("MOM813", at, message, "move or remove this element", label="not allowed here")
+        link.children = [one for one in link.children if one.name not in misplaced]
+
+
+def check_settings(config: Config, core: Element) -> None:
+    """Report MOM816 for each unmodelled setting that is in effect, and MOM814 for an unknown section."""
+    support, native = support_of("artemis"), config.native
+    for element in core.children:
+        if (
+            _in_effect(element)
+            and not support.check(native, "core", element.name, element.at)
+            and _is_section(config, element)
+        ):
+            config.unknown_setting(element.name, element.at, "`core`")
+    for section in core.all("wildcard-addresses"):
+        for element in filter(_in_effect, section.children):
+            support.check(native, "wildcard-addresses", element.name, element.at)
+    for queue in core.all("queue"):
+        enabled = queue.attributes.get("enabled")
+        if enabled is not None and enabled.text.lower() not in config.true:
+            support.check(native, "queue", "enabled", enabled.at)
+
+
+def _in_effect(element: Element) -> bool:
+    """Return whether a list has a member, or a switch that defaults to true is off."""
+    if element.name == "security-settings":
+        return False  # `refusals` reports the settings that concern a link.
+    if element.text is not None:
+        return element.text.text.lower() not in Config.true
+    return not all(map(is_observer, element.children))
+
+
+def _is_section(config: Config, element: Element) -> bool:
+    """Return whether an unknown element could hold links. Partly read input is already reported."""
+    return bool(element.children) and not config.partial

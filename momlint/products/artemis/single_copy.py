@@ -1,0 +1,120 @@
+"""Links the brokers that mirrors and queue policies connect. Neither delivers a message twice.
+
+A queue policy moves a message, and a mirror target drops one that it has seen. As in a cluster, each broker therefore
+gets a direct link to every broker that its messages can reach, and connected links form one split-horizon group.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict, deque
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import replace
+from typing import Final, Literal, NamedTuple, TypeAlias
+
+from momlint.products.artemis.clusters import Carried
+from momlint.products.artemis.ends import Brokers
+from momlint.products.artemis.model import BY_CLUSTER
+from momlint.products.artemis.prefixes import NOTHING, AddressSet
+from momlint.products.artemis.queues import QueueNames
+from momlint.products.form import Link, NativeFile
+
+_Kind: TypeAlias = Literal["cluster", "mirror", "queue", "chained queue"]
+#: The hops that can follow each kind of hop. A mirror target routes to local queues only. A queue policy pulls only
+#: for a consumer on its own broker, and the consumer of another policy counts only with ``include-federated``.
+_NEXT: Final[dict[_Kind, tuple[_Kind, ...]]] = {
+    "cluster": ("mirror", "queue", "chained queue"),
+    "mirror": ("mirror", "queue", "chained queue"),
+    "queue": (),
+    "chained queue": ("queue", "chained queue"),
+}
+
+
+class Hop(NamedTuple):
+    """One step between two ends. `setting` holds the mirror or policy, and is None in a cluster."""
+
+    kind: _Kind
+    sender: str
+    receiver: str
+    carries: AddressSet
+    setting: tuple[NativeFile, Link] | None = None
+
+
+def hops_of(brokers: Brokers) -> list[Hop]:
+    """Return the hops of all mirrors and queue policies. Call this before the cluster links are added."""
+    hops = [
+        Hop("mirror", *brokers.ends(native, link), carries, (native, link))
+        for native, server in brokers
+        for link, carries in server.mirrors
+    ]
+    if policies := [(native, one) for native, server in brokers for one in server.queue_policies]:
+        names = QueueNames(brokers)
+        for native, one in policies:
+            kind: _Kind = "chained queue" if one.chains else "queue"
+            hops.append(Hop(kind, *brokers.ends(native, one.link), names.moved_by(native, one), (native, one.link)))
+    return hops
+
+
+def link_hops(brokers: Brokers, hops: Sequence[Hop], carried: Carried) -> None:
+    """Add a link for each path. `carried` holds what the cluster links carry, and is updated."""
+    leaving: dict[str, list[Hop]] = defaultdict(list)
+    for hop in (*hops, *(Hop("cluster", *ends, carries) for ends, carries in carried.items())):
+        leaving[hop.sender].append(hop)
+    groups = _groups(brokers, hops, carried)
+    for start in leaving:
+        for number, (first, last, carries) in enumerate(_paths(start, leaving), 1):
+            taken = carried.get((start, last.receiver), NOTHING)
+            if carries - taken:
+                carried[start, last.receiver] = taken | carries
+                _add(brokers, first, last, carries - taken, number)
+    for native, _ in brokers:
+        for link in native.links:
+            if link.counter == BY_CLUSTER and native.id in groups:
+                link.connection, link.global_connection = groups[native.id], True
+
+
+def _paths(start: str, leaving: Mapping[str, Sequence[Hop]]) -> Iterator[tuple[Hop, Hop, AddressSet]]:
+    """Yield the first and last hop of each path that carries new addresses, shortest first."""
+    seen: dict[tuple[str, _Kind], AddressSet] = {}
+    waiting = deque((hop, hop, hop.carries) for hop in leaving[start])
+    while waiting:
+        first, last, carries = waiting.popleft()
+        known = seen.get((last.receiver, last.kind), NOTHING)
+        if last.receiver != start and carries - known:
+            seen[last.receiver, last.kind] = known | carries
+            yield first, last, carries
+            following = (hop for hop in leaving.get(last.receiver, ()) if hop.kind in _NEXT[last.kind])
+            waiting.extend((first, hop, carries & hop.carries) for hop in following)
+
+
+def _add(brokers: Brokers, first: Hop, last: Hop, carries: AddressSet, number: int) -> None:
+    """Add the link for a path. Only the setting that names an external broker has its address."""
+    sender, receiver = first.sender, last.receiver
+    setting = last.setting if sender in brokers.files else first.setting
+    if setting is None or brokers.files.keys().isdisjoint((sender, receiver)):
+        return
+    native, written = setting
+    link = replace(written, counter=BY_CLUSTER)
+    if first is not last:
+        link.id = f"{link.id} path {number} from {brokers.name(sender)}"
+        near, far = (sender, receiver) if link.outward else (receiver, sender)
+        link.near = near, ""
+        if far != brokers.remote(native, written):
+            link.other, link.others, link.addresses = (far, ""), [], []
+    native.links.append(carries.restrict(link, link.at))
+
+
+def _groups(brokers: Brokers, hops: Sequence[Hop], carried: Carried) -> dict[str, str]:
+    """Name the split-horizon group of each broker that a mirror or queue policy connects, also through a cluster."""
+    neighbours: dict[str, list[str]] = defaultdict(list)
+    for one, other in (*((hop.sender, hop.receiver) for hop in hops), *carried):
+        neighbours[one].append(other)
+        neighbours[other].append(one)
+    groups: dict[str, str] = {}
+    for hop in hops:
+        name = f"{'mirrors' if hop.kind == 'mirror' else 'queue federation'} of {brokers.name(hop.sender)}"
+        waiting = [hop.sender]
+        while waiting:
+            if (end := waiting.pop()) not in groups:
+                groups[end] = name
+                waiting += neighbours[end]
+    return groups

@@ -1,0 +1,41 @@
+"""Parses the URIs of Artemis connectors, acceptors and broker connections."""
+
+from __future__ import annotations
+
+import re
+from typing import Final
+
+from momlint.products.addresses import read_address
+from momlint.products.form import Address, Token
+from momlint.products.placeholders import unknown_names
+from momlint.products.xml_syntax import Element
+
+#: URI schemes that do not name a host.
+_NO_HOST: Final = ("vm:", "invm:", "udp:", "jgroups:")
+
+
+def parameters(element: Element) -> dict[str, Token]:
+    """Return the ``param`` children of a connector or acceptor, which old files and broker properties have."""
+    pairs = (one.attributes for one in element.all("param"))
+    return {one["key"].text: one["value"] for one in pairs if {"key", "value"} <= one.keys()}
+
+
+def transport_uri(element: Element) -> Token:
+    """Return the URI of a connector or acceptor, with its ``host`` and ``port`` parameters applied."""
+    given = parameters(element)
+    host, port = given.get("host"), given.get("port")
+    changed = host or port
+    if changed is None:
+        return element.text or Token("vm://0", element.at)
+    base = next(iter(parse_uri(element.text) if element.text else ()), read_address("localhost", element.at))
+    return Token(f"{host.text if host else base.host}:{port.text if port else base.port or 61616}", changed.at)
+
+
+def parse_uri(uri: Token) -> list[Address]:
+    """Return the addresses in a URI such as ``tcp://a:1?x=y#b:2,c:3`` or ``(tcp://a:1,tcp://b:2)``, in order."""
+    first, _, others = uri.text.strip().partition("#")
+    first = first[1:].rpartition(")")[0] if first.startswith("(") else first.partition("?")[0]
+    # A password in the query may contain `#` or a comma, so a further address needs a scheme, port or placeholder.
+    head, *rest = [*first.split(","), *others.split(",")]
+    parts = [head, *(one for one in rest if re.search(r"://|:\d", one) or unknown_names(one))]
+    return [read_address(part, uri.at) for part in parts if not part.strip().startswith(_NO_HOST)]

@@ -1,0 +1,93 @@
+"""Finds the brokers that hear each other on a UDP or JGroups discovery group.
+
+Most brokers use the default multicast address, and a file does not say which network its broker is on. Brokers are
+therefore taken to share a network if one project starts them, or if their files are each other's nearest neighbours.
+"""
+
+from __future__ import annotations
+
+import os
+import re
+from collections import Counter, defaultdict
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass, field
+from pathlib import PurePath
+
+from momlint.products.form import Address, At, NativeFile
+from momlint.products.labels import VARIANT_WORDS
+
+
+@dataclass(slots=True)
+class Member:
+    """How a broker takes part in discovery. A product's `NativeFile.server` extends this class."""
+
+    #: The groups that the broker announces itself on and listens to.
+    broadcasts: set[str] = field(default_factory=set)
+    discovers: set[str] = field(default_factory=set)
+    #: The known hosts and ports that the broker gives to its peers.
+    advertised: set[tuple[str, int | None]] = field(default_factory=set)
+    #: The location of the setting that makes the broker a backup.
+    backup: At | None = None
+
+
+def _member(native: NativeFile) -> Member:
+    return native.server if isinstance(native.server, Member) else Member()
+
+
+def segments(natives: Sequence[NativeFile]) -> Iterator[list[NativeFile]]:
+    """Yield the sets of standalone brokers that use one discovery group on one network."""
+    active = Counter(folder for one in natives if _member(one).backup is None for folder in _folders(one))
+    backups = {folder for one in natives if _member(one).backup is not None for folder in _folders(one)}
+    users: dict[tuple[str, str], list[NativeFile]] = defaultdict(list)
+    for native in natives:
+        for group in sorted(_member(native).broadcasts | _member(native).discovers):
+            for folder in _folders(native):
+                if active[folder] > 1 or folder in backups:
+                    users[group, folder].append(native)
+                if active[folder] > 1 or os.path.basename(folder).lower() in VARIANT_WORDS:
+                    break
+    for members in users.values():
+        # Brokers that announce the same address are copies or alternatives.
+        advertised = [one for native in members for one in _member(native).advertised]
+        if len(members) > 1 and len(advertised) == len(set(advertised)):
+            yield members
+
+
+def _folders(native: NativeFile) -> list[str]:
+    return [str(one) for one in PurePath(os.path.abspath(native.file)).parents]
+
+
+class Discovery:
+    """Resolves the discovery groups of one deployment."""
+
+    def __init__(self, files: Sequence[NativeFile]) -> None:
+        self._files = files
+        self._near: dict[str, set[str]] = defaultdict(set)
+        for members in segments([one for one in files if not _project(one)]):
+            for native in members:
+                self._near[native.id].update(one.id for one in members)
+
+    def announcers(self, native: NativeFile, group: Address) -> list[NativeFile]:
+        """Return the other brokers that `native` hears, with backups last. Report those that it may also hear."""
+        every = [one for one in self._files if one is not native and group.host in _member(one).broadcasts]
+        if own := _namespaces(native):
+            every = [one for one in every if own.issuperset(_namespaces(one))]
+        project = _project(native)
+        near = [one for one in every if (_project(one) == project if project else one.id in self._near[native.id])]
+        if near and len(near) < len(every):
+            native.incomplete(
+                group.at,
+                "brokers in another folder or project use this discovery group; momlint assumes separate networks",
+                "give each cluster its own group, or list the brokers statically",
+            )
+        return sorted(near or every, key=lambda one: _member(one).backup is not None)
+
+
+def _namespaces(native: NativeFile) -> set[str]:
+    """Return the Kubernetes namespaces in a broker's own addresses. Discovery there uses a Service of one namespace."""
+    return {name for host, _ in _member(native).advertised for name in re.findall(r"\.([^.]+)\.svc\b", host)}
+
+
+def _project(native: NativeFile) -> str:
+    """Return the packaging file that starts a broker, or an empty string."""
+    return native.id.rpartition("#")[0]

@@ -1,0 +1,211 @@
+"""Finds the configuration of a container whose broker is one executable: an MQTT broker or nats-server.
+
+A flag or a fixed path selects the file, so the command line is read word by word.
+"""
+
+from __future__ import annotations
+
+import posixpath
+import re
+from collections.abc import Iterator, Sequence
+from typing import Final, NamedTuple
+
+from momlint.products.commands import commands_of, is_harmless, program_of
+from momlint.products.context import Container, Context
+from momlint.products.form import TOP, At, NativeFile
+from momlint.products.placeholders import PLACEHOLDER, unknown_names
+from momlint.products.product import Product
+from momlint.products.settings import open_config, report_unread
+from momlint.source.files import File
+from momlint.source.origin import Sourced
+
+_TOOL_IMAGE: Final = re.compile(
+    r"(?:^|[-_])(?:box|cli|clients?|exporter|reloader|surveyor|bench|dashboard|ui|webui|operator|tools?|top|sub|pub)\b"
+)
+#: Images that run something else, even if they hold a copy of a broker's configuration.
+_OTHER_IMAGE: Final = re.compile(
+    r"mosquitto|vernemq|emqx|nanomq|nats|rabbitmq|activemq|artemis|kafka|python|node|golang|rust|ruby|php|jdk|jre|"
+    r"temurin|maven|gradle|sdk|aspnet|nginx|busybox|telegraf|home-?assistant|prometheus|grafana|redis|postgres"
+)
+_VARIANTS: Final = "broker|server|bridge|leaf|cluster|ha|go-auth|auth|tls|ssl|docker|alpine|mqtt"
+_TOOL: Final = re.compile(r"mosquitto_\w+|nats|nsc|nanomq_cli|emqx_ctl|vmq-\w+")
+_STARTER: Final = re.compile(r"\.(?:sh|py)$|entrypoint|^(?:start|run|init|supervisord|dockerize)\b|\$")
+
+
+class Program(NamedTuple):
+    """How a product is started.
+
+    `names` are its executables. `stock` matches the images whose built-in configuration has no links. `paths` are the
+    files that those images load. `flags` select another file. `needs_flag` says that the executable itself loads no
+    file by default. With one of `tool_arguments`, the executable does not start a broker.
+    """
+
+    product: Product
+    names: tuple[str, ...]
+    stock: str
+    paths: tuple[str, ...]
+    flags: tuple[str, ...] = ()
+    needs_flag: bool = False
+    tool_arguments: tuple[str, ...] = ()
+
+
+class Startup(NamedTuple):
+    """A broker that is ready to be read. `at` locates it.
+
+    `has_config` says that the first text of `native` is its configuration. `built_in` says that it runs a stock image's
+    own file. `uncertain` says that its configuration is unread, or is changed when the container starts.
+    """
+
+    native: NativeFile
+    has_config: bool
+    at: At = TOP
+    arguments: Sequence[Sourced] = ()
+    built_in: bool = False
+    uncertain: bool = False
+
+
+def start(program: Program, container: Container, context: Context) -> Startup | None:
+    """Open the configuration that a container loads. Return None if the container does not run `program`."""
+    image = container.image_name
+    repository = re.sub(r"^[^/]*[.:][^/]*/", "", container.repository)  # Drop the registry host.
+    stock = re.search(rf"(?:^|/)(?:{program.stock})$", repository) is not None
+    named = stock or (
+        image == program.product.kind or image in program.names or _is_variant(image, program.product.kind)
+    )
+    commands = commands_of(container)
+    runs = [one for one in commands if program_of(one) in program.names]
+    own = next((one for one in reversed(runs) if not _is_tool(program, one)), None)
+    arguments = None if own is None else own[1:]
+    if own is None:
+        if commands and commands[-1][0].value.startswith("-"):
+            own = arguments = commands[-1]
+        elif runs or (commands and not _may_start_broker(program, commands)):
+            return None
+        if _TOOL_IMAGE.search(image) or _is_tool(program, own or ()) or (not named and _OTHER_IMAGE.search(image)):
+            return None
+    selected = next((value for flag, value in reversed(list(options(arguments or ()))) if flag in program.flags), None)
+    loads_default = selected is None and not (program.needs_flag and arguments is not None and (stock or runs))
+    paths = [selected.value] if selected else list(program.paths) if loads_default else []
+    if selected is None:
+        paths = [path for path in paths if path in container.paths]
+    changes = [at for path, at in container.edited.items() if path in paths or path.endswith(program.product.suffixes)]
+    changes += [one[0] for one in commands if one is not own and one not in runs and not is_harmless(program_of(one))]
+
+    file, error = _read(context, paths[0]) if paths else (None, None)
+    provided = [] if file else list(_configs(program.product, container, context))
+    if len(provided) == 1 and (changes or (loads_default and not stock)):
+        file = provided[0]
+    if not named and not runs and (file is None or not _configures(program.product, file.name, file.data)):
+        return None
+
+    if file is None:
+        native = NativeFile(program.product.kind, [(container.service.file, container.service.text)], id=context.id)
+        has_config, at = False, native.at(container.service)
+    else:
+        (native, has_config), at = open_config(program.product.kind, file, context), TOP
+    reported = len(native.problems)
+    wanted = [posixpath.join("/", path) for path in paths] or (list(program.paths) if loads_default else [])
+    built_in = file is None and stock and any(path in program.paths for path in wanted)
+    if changes:
+        message = "the container's start command may change the broker's configuration"
+        native.incomplete(native.at(changes[0]), message, "mount the finished file and start the broker directly")
+    elif file is None and not report_opaque(native, container, wanted):
+        if error is not None and not (built_in and isinstance(error, FileNotFoundError)):
+            report_unread(native, native.at(selected or container.service), paths[0], error)
+        elif provided:
+            message = f"the container has `{posixpath.basename(provided[0].name)}`, but its command does not load it"
+            help_ = f"pass it with `-{program.flags[0]}`" if program.needs_flag else f"mount it at `{program.paths[0]}`"
+            native.incomplete(at, message, help_)
+        elif loads_default and not stock:
+            message = "the broker's configuration is inside a custom image"
+            native.incomplete(at, message, f"mount the file at `{program.paths[0]}`")
+    _report_unknown_arguments(native, arguments or ())
+    uncertain = len(native.problems) > reported
+    native.ports_known = not uncertain
+    return Startup(native, has_config, at, arguments or (), built_in and not uncertain, uncertain)
+
+
+def options(arguments: Sequence[Sourced]) -> Iterator[tuple[str, Sourced]]:
+    """Yield each flag without its dashes, and its value. The value is empty if another flag follows."""
+    for index, word in enumerate(arguments):
+        if word.value.startswith("-"):
+            flag, equals, value = word.value.lstrip("-").partition("=")
+            following = arguments[index + 1] if index + 1 < len(arguments) else None
+            if equals or following is None or re.match(r"-\D", following.value):
+                yield flag, word._replace(value=value)
+            else:
+                yield flag, following
+
+
+def report_opaque(native: NativeFile, container: Container, paths: Sequence[str]) -> bool:
+    """Report a mount with unknown content that holds one of `paths`. Return whether there is one."""
+    for mount in container.opaque:
+        if any(f"{path}/".startswith(mount.value.rstrip("/") + "/") for path in paths):
+            message = f"the configuration is on the mount `{mount.value}`, whose content is not in the repository"
+            native.incomplete(native.at(mount), message, "mount the configuration from the repository")
+            return True
+    return False
+
+
+def report_environment(native: NativeFile, container: Container, pattern: str) -> None:
+    """Report the non-empty environment variables whose names match `pattern` as unread routing settings."""
+    for name, value in container.environment.items():
+        if value.value and re.match(pattern, name, re.IGNORECASE) and not re.search("PASSWORD|USERNAME", name):
+            message = f"the environment variable `{name}` can affect routing and is not read"
+            native.incomplete(native.at(value), message, "move the setting to the configuration file")
+
+
+def _report_unknown_arguments(native: NativeFile, arguments: Sequence[Sourced]) -> None:
+    """Report placeholders that are not the value of a flag, because they may hold more flags."""
+    before = ""
+    for word in arguments:
+        is_value = re.fullmatch(r"--?(?!(?:js|jetstream|[DVvd]+)$)\w+", before)
+        if not is_value and PLACEHOLDER.match(word.value):
+            native.is_unknown(word.value, native.at(word), "command line")
+        before = word.value
+
+
+def _is_variant(image: str, kind: str) -> bool:
+    """Return whether an image name is a build of the broker, such as ``edge-mosquitto``."""
+    return re.search(rf"(?:^|[-_]){kind}(?:[-_](?:{_VARIANTS}))?$", image) is not None
+
+
+def _is_tool(program: Program, command: Sequence[Sourced]) -> bool:
+    return any(word.value.partition("=")[0] in program.tool_arguments for word in command)
+
+
+def _may_start_broker(program: Program, commands: list[list[Sourced]]) -> bool:
+    """Return whether the last command is an unknown script, supervisor or wrapper."""
+    last = commands[-1]
+    if _TOOL.fullmatch(program_of(last)) or is_harmless(program_of(last)):
+        return False
+    if program_of(last) in ("sh", "bash", "ash") and last[1:]:
+        return True
+    return any(_STARTER.search(posixpath.basename(word.value)) for word in last[:2]) or any(
+        re.search(rf"(?:^|/)(?:{'|'.join(program.names)}) -", " ".join(word.value for word in last[index : index + 2]))
+        for index in range(len(last))
+    )
+
+
+def _read(context: Context, path: str) -> tuple[File | None, OSError | ValueError | None]:
+    if unknown_names(path):
+        return None, ValueError(path)
+    try:
+        return context.files.read("", path), None
+    except (OSError, ValueError) as error:
+        return None, error
+
+
+def _configs(product: Product, container: Container, context: Context) -> Iterator[File]:
+    """Yield the product's configuration files and templates that the repository puts in the container."""
+    for path in container.paths:
+        name = re.sub(r"\.(?:template|tmpl|tpl|j2|in)$", "", path)
+        if name.endswith(product.suffixes) and not (product.kind == "emqx" and re.search(r"\.hocon$|/plugins/", name)):
+            file, _ = _read(context, path)
+            if file is not None and _configures(product, name, file.data):
+                yield file
+
+
+def _configures(product: Product, name: str, data: bytes) -> bool:
+    is_other_format = name.endswith((".json5", ".yaml", ".yml", ".toml", ".ini", ".hcl"))
+    return posixpath.basename(name) in product.names or (not is_other_format and product.detect(data))

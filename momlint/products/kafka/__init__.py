@@ -1,0 +1,42 @@
+"""Describes Kafka MirrorMaker 2 for the product registry."""
+
+from momlint.products.product import Family, Product, has, has_line
+
+
+def is_connector(data: bytes) -> bool:
+    """Return whether a JSON or properties file configures a ``MirrorSourceConnector``."""
+    if b"MirrorSource" not in data:
+        return False
+    name = rb"(?:[\w.]*\.)?MirrorSource(?:Connector)?\b"
+    if data.lstrip().startswith((b"{", b"[")):
+        is_packaging = has(data, rb'"(?:apiVersion|Resources|resource|openapi|swagger|terraform_version)"\s*:')
+        return has(data, rb'"connector\.class"\s*:\s*"' + name) and not is_packaging
+    data = data.replace(b"\r", b"\n")
+    return has_line(data, rb"connector\.class[ \t=:]+" + name) and not has_line(data, rb"[\w.-]+->")
+
+
+def _detect(data: bytes) -> bool:
+    if is_connector(data):
+        return True
+    if b"clusters" not in data and b".bootstrap.servers" not in data:
+        return False
+    data = data.replace(b"\r", b"\n")
+    has_clusters, has_servers = has_line(data, rb"clusters[ \t=:]"), b".bootstrap.servers" in data
+    if has_line(data, rb"[^#!=\n]{1,200}->[^=\n]{1,200}[ \t=:]"):
+        return has_clusters or has_servers
+    return has_clusters and has_servers and has_line(data, rb"enabled[ \t=:]")
+
+
+# Loop prevention depends on the cluster aliases, so `connect` sets it.
+_FAMILY = Family("kafka", "kafka", {}, accepts_mqtt=False, connect=f"{__name__}.clusters:connect")
+MIRRORMAKER = Product(
+    "mm2",
+    "MirrorMaker 2",
+    _FAMILY,
+    ("mm2.properties", "connect-mirror-maker.properties"),
+    (".properties", ".json"),
+    _detect,
+    f"{__name__}.reader:read",
+    f"{__name__}.launch:launch",
+    images=r"(?:apache|bitnami|bitnamilegacy)/kafka",
+)

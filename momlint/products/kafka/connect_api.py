@@ -1,0 +1,107 @@
+"""Collects Kafka Connect connectors from files and from calls to the REST API."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from dataclasses import replace
+from typing import Final, NamedTuple
+
+from momlint.products.context import Request
+from momlint.products.form import NativeFile, Token
+from momlint.products.placeholders import unknown_names
+from momlint.products.properties_syntax import read_properties
+from momlint.source.decoding import Text
+from momlint.source.json_values import parse_json
+from momlint.source.values import Invalid, Scalar, Source, Table, Value, folder_of
+
+_HALTED: Final = ("PAUSED", "STOPPED")
+
+
+class Connector(NamedTuple):
+    """A connector of any class. `name` is empty if only the URL of a request would state it."""
+
+    name: str
+    config: Table
+    running: bool = True
+
+
+def connectors_in(native: NativeFile, file: str, text: Text) -> list[Connector]:
+    """Return the connectors in a JSON or properties file. Report a syntax error in `native`."""
+    source = Source(file, text, folder_of(file))
+    if not text.text.lstrip().startswith(("{", "[")):
+        return list(_search(properties_table(source)))
+    try:
+        return list(_search(parse_json(Scalar(text.text, source, 0, len(text.text), text.text))))
+    except Invalid as error:
+        is_template = unknown_names(text.text) or "{%" in text.text
+        native.problems.append(error.problem if is_template else replace(error.problem, code="MOM101"))
+        return []
+
+
+def properties_table(source: Source) -> Table:
+    """Return the settings of a properties file."""
+
+    def scalar(token: Token) -> Scalar:
+        start, end = (source.text.starts[line - 1] + column - 1 for line, column in token.at.span)
+        return Scalar(token.text, source, start, end, token.text)
+
+    table = Table()
+    for key, value in read_properties(source.text):
+        table.put(scalar(key), scalar(Token(value.text, value.at)))
+    return table
+
+
+def _search(value: Value, parent: Table | None = None) -> Iterator[Connector]:
+    """Yield the connectors in a request body, a list of bodies or the response to ``GET /connectors?expand=info``."""
+    if isinstance(value, list):
+        for item in value:
+            yield from _search(item)
+    elif isinstance(value, Table) and "connector.class" in value:
+        outer = parent or Table()
+        name = _text(outer, "name") or _text(value, "name")
+        yield Connector(name, value, _text(outer, "initial_state").upper() not in _HALTED)
+    elif isinstance(value, Table):
+        for item in value.values():
+            yield from _search(item, value)
+
+
+def _text(table: Table, key: str) -> str:
+    value = table.get(key)
+    return value.value if isinstance(value, Scalar) else ""
+
+
+def apply_requests(native: NativeFile, requests: Sequence[Request]) -> list[Connector]:
+    """Return the connectors that exist after the calls. Report a body that is unknown in `native`."""
+    connectors: dict[str, Connector] = {}
+    for request in requests:
+        body = request.body
+        match request.method, [one.value for one in request.path if one.value]:
+            case ("POST", ["connectors"]) | ("PUT" | "PATCH", ["connectors", _, "config"]) if _is_unknown(body):
+                message = "the configuration of this connector is unknown"
+                native.incomplete(native.at(request.at.sourced()), message, "keep it in a JSON file in the repository")
+            case "POST", ["connectors"]:
+                for one in _search(body):
+                    connectors.setdefault(one.name, one)  # Connect refuses a name that exists.
+            case "PUT", ["connectors", name, "config"]:
+                running = name not in connectors or connectors[name].running
+                connectors.update((name, Connector(name, one.config, running)) for one in _search(body))
+            case "PATCH", ["connectors", name, "config"] if name in connectors and isinstance(body, Table):
+                connectors[name] = connectors[name]._replace(config=merged(connectors[name].config, body))
+            case "PUT", ["connectors", name, "pause" | "stop" | "resume" as action] if name in connectors:
+                connectors[name] = connectors[name]._replace(running=action == "resume")
+            case "DELETE", ["connectors", name]:
+                connectors.pop(name, None)
+    return list(connectors.values())
+
+
+def _is_unknown(body: Value) -> bool:
+    return not isinstance(body, Table) or isinstance(body.get("config"), Scalar)
+
+
+def merged(*configs: Table) -> Table:
+    """Return the settings of several configurations. The last value of a key wins."""
+    result = Table()
+    for config in configs:
+        result.update(config)
+        result.at.update(config.at)
+    return result

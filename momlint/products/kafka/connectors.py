@@ -1,0 +1,157 @@
+"""Turns each ``MirrorSourceConnector`` of Kafka Connect into a link between two clusters."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Sequence
+from typing import Final
+
+from momlint.products.context import Context
+from momlint.products.form import At, Broker, NativeFile, Token
+from momlint.products.kafka.connect_api import Connector
+from momlint.products.kafka.flows import FlowReader, ListValue
+from momlint.products.kafka.hosts import identifiers
+from momlint.products.placeholders import PLACEHOLDER, unknown_names
+from momlint.source.origin import Sourced
+from momlint.source.slicing import Slicer
+from momlint.source.values import Invalid, Scalar, Table
+
+#: The largest number of replication connectors that are read from one file or worker.
+MAX_CONNECTORS: Final = 1_000
+_OVERRIDE: Final = "producer.override.bootstrap.servers"
+#: The settings that name the servers of each end, in order of precedence.
+_SERVERS: Final = {
+    "source": ("source.consumer.bootstrap.servers", "source.cluster.bootstrap.servers", "consumer.bootstrap.servers"),
+    "target": (_OVERRIDE, "target.cluster.bootstrap.servers", "target.admin.bootstrap.servers"),
+}
+
+
+def add_connectors(
+    native: NativeFile, connectors: Sequence[Connector], context: Context, worker: Sourced | None = None
+) -> None:
+    """Add the clusters and links of the replication connectors. `worker` holds the worker's bootstrap servers."""
+    reader = _Reader(native, context, worker)
+    for connector in connectors:
+        try:
+            reader.add(connector)
+        except Invalid as error:
+            native.problems.append(error.problem)
+    for flow in reader.flows:
+        flow.emits = flow.emits or reader.emits
+    native.problems[:] = {(one.file, one.span, one.message): one for one in native.problems}.values()
+
+
+class _Reader(FlowReader):
+    def __init__(self, native: NativeFile, context: Context, worker: Sourced | None) -> None:
+        super().__init__(native, context)
+        self.worker = worker
+        self.configs: dict[str, Table] = {}
+        self.emits: bool | None = None
+
+    def resolve(self, placeholder: str) -> str:
+        # The worker declares the config providers, so any name may be one.
+        if provider := re.match(r"\$\{([a-z][\w-]*):(?![-=])", placeholder):
+            self.providers.add(provider[1])
+        return super().resolve(placeholder)
+
+    def located(self, scalar: Scalar) -> ListValue:
+        """Fill the placeholders of a value and locate its items."""
+        text = PLACEHOLDER.sub(lambda match: self.resolve(match[0]), scalar.value)
+        cut, at = Slicer(scalar).cut, self.native.at(scalar.sourced())
+        parts = [
+            Token(one[0], self.native.at(cut(*one.span()).sourced()) if text == scalar.value else at)
+            for one in re.finditer(r"[^,\s](?:[^,]*[^,\s])?", text)
+        ]
+        return ListValue(text, at, parts)
+
+    def value(self, flow: str, key: str) -> ListValue | None:
+        config = self.configs[flow]
+        scalar = config.scalar(key)
+        if scalar is None and key in ("source.cluster.alias", "target.cluster.alias"):
+            scalar = config.at["connector.class"].with_value(key.partition(".")[0])
+        return None if scalar is None else self.located(scalar)
+
+    def has_own_topics(self, flow: str) -> bool:
+        return "topics" in self.configs[flow]
+
+    def replicates(self, config: Table, class_: ListValue) -> bool:
+        """Return whether a connector is MirrorMaker's. Report others that replicate between clusters."""
+        name = class_.text.strip().rpartition(".")[2].removesuffix("Connector")
+        if name == "MirrorHeartbeat":
+            self.emits = self.emits or config.string("emit.heartbeats.enabled").lower() != "false"
+        has_source = "source.cluster.bootstrap.servers" in config or "src.kafka.bootstrap.servers" in config
+        if has_source and name not in ("MirrorSource", "MirrorCheckpoint", "MirrorHeartbeat"):
+            message = "momlint does not know how this connector class replicates topics"
+            self.native.incomplete(class_.at, message, "declare equivalent `links` in a manifest")
+        return name == "MirrorSource"
+
+    def add(self, connector: Connector) -> None:
+        class_ = connector.config.scalar("connector.class")
+        if class_ is None or not self.replicates(connector.config, self.located(class_)):
+            return
+        if len(self.configs) >= MAX_CONNECTORS:
+            first = next(iter(self.configs.values())).at["connector.class"]
+            raise Invalid(first, f"it has more than {MAX_CONNECTORS:,} replication connectors")
+        name = connector.name or "connector"
+        flow = name if name not in self.configs else f"{name} #{len(self.configs) + 1}"
+        self.configs[flow] = connector.config
+        at = self.native.at(class_.sourced())
+        sources, targets = self.servers(flow, "source", at), self.servers(flow, "target", at)
+        source = self.cluster(flow, "source", sources, targets)
+        target = self.cluster(flow, "target", targets, sources)
+        is_enabled = self.is_true(flow, "enabled") and self.text(flow, "enabled", "") is not None
+        if not connector.running or not is_enabled:
+            return
+        scalars = connector.config.items()
+        self.check_interceptors((key, self.located(one)) for key, one in scalars if isinstance(one, Scalar))
+        self.check_worker(flow, sources, targets, at)
+        protocols = (self.value(flow, f"{end}.cluster.security.protocol") for end in _SERVERS)
+        is_tls = all(one is not None and "SSL" in one.text.upper() for one in protocols)
+        added = self.add_flow(flow, source, target, at, is_tls=is_tls)
+        if added is not None:
+            added.connector = connector.name
+            # A link and its filters must be in one file.
+            added.passes[:] = [one if one.at.text == at.text else one._replace(at=at) for one in added.passes]
+
+    def servers(self, flow: str, end: str, at: At) -> set[str]:
+        """Return the bootstrap servers of the ``source`` or ``target`` cluster."""
+        given = next((one for key in _SERVERS[end] if (one := self.value(flow, key)) and one.parts), None)
+        if given is None and end == "target" and self.worker is not None:
+            given = self.located(Scalar.of(self.worker))
+        if given is None:
+            message = f"the {end} cluster of this connector is unknown"
+            self.native.incomplete(at, message, f"set `{end}.cluster.bootstrap.servers`")
+            return set()
+        return self.hosts(given)
+
+    def cluster(self, flow: str, end: str, servers: set[str], other_end: set[str]) -> str:
+        """Return the key of a connector's cluster, and add the cluster if it is new."""
+        given = self.value(flow, f"{end}.cluster.alias")
+        assert given is not None
+        alias = "" if unknown_names(given.text) else given.text.strip()
+        hosts = identifiers(alias, servers, other_end)
+        known = {one.key: one for one in self.native.brokers}
+        key = alias or end
+        if key in known and known[key].hosts != hosts and known[key].hosts.isdisjoint(hosts):
+            key = f"{key}-{len(known) + 1}"
+        if key in known:
+            known[key].hosts |= hosts
+        else:
+            self.native.brokers.append(Broker(key, given.at, hosts))
+        return key
+
+    def check_worker(self, flow: str, sources: set[str], targets: set[str], at: At) -> None:
+        """Report a connector whose worker belongs to the source cluster. The worker's producer writes the records."""
+        if self.worker is None or _OVERRIDE in self.configs[flow] or unknown_names(self.worker.value):
+            return
+        own = self.hosts(self.located(Scalar.of(self.worker)))
+        has_producer = "CONNECT_PRODUCER_BOOTSTRAP_SERVERS" in self.context.variables
+        if own & sources and targets and own.isdisjoint(targets) and not has_producer:
+            self.native.report(
+                "MOM811",
+                at,
+                "this connector writes to its worker's cluster, which is its source; the target receives no records",
+                f"run it on a worker of the target cluster, or set `{_OVERRIDE}`",
+                label="writes to the source cluster",
+                related=(self.native.related(self.native.at(self.worker), "the worker's cluster"),),
+            )

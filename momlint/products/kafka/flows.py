@@ -1,0 +1,270 @@
+"""Turns the settings of one replication flow into a link. ``mm2.properties`` and Kafka Connect share them.
+
+The default replication policy prefixes a topic with its source's alias, and skips a topic whose name contains the
+target's alias. The identity policy keeps names and has no loop prevention.
+"""
+
+from __future__ import annotations
+
+import re
+from abc import ABC, abstractmethod
+from collections.abc import Iterable, Iterator, Sequence
+from dataclasses import dataclass
+from typing import Final, NamedTuple, Protocol
+
+from momlint.products.addresses import read_address
+from momlint.products.context import Context
+from momlint.products.form import Address, At, Link, NativeFile, Pass, Token
+from momlint.products.java_placeholders import fill
+from momlint.products.kafka.globs import covers, without_covered
+from momlint.products.kafka.hosts import NAMESPACE, canonical
+from momlint.products.kafka.topic_lists import read_topic_list
+from momlint.products.properties_syntax import property_values
+from momlint.products.support import support_of
+from momlint.source.link_traits import TLS
+
+_IDENTITY: Final = ("IdentityReplicationPolicy", "LegacyReplicationPolicy")
+_DEFAULT: Final = "DefaultReplicationPolicy"
+#: A config provider reference: ``${provider:path:key}`` or ``${provider:key}``.
+_PROVIDER: Final = re.compile(r"\$\{([\w-]+):(?:([^{}:]*):)?([^{}:]+)\}")
+_SERVER_PLACEHOLDER: Final = re.compile(r"<|[A-Z][A-Z0-9_]+$")
+DECLARE_LINKS: Final = "to check these flows, declare equivalent `links` in a manifest"
+#: Connect's internal topics before Kafka 4.0, which narrowed the rule to MirrorMaker's own topics.
+_FORMERLY_INTERNAL: Final = ("*-internal", "*.internal")
+#: The default of `topics.exclude`, without the topics that are always internal.
+_EXCLUDED: Final = ("*.replica", "mm2*.internal")
+
+
+class Value(Protocol):
+    """The value of a setting."""
+
+    @property
+    def text(self) -> str:
+        """Return the whole value."""
+
+    @property
+    def at(self) -> At:
+        """Return its location."""
+
+    def items(self) -> Iterator[Token]:
+        """Yield its comma-separated items."""
+
+
+class ListValue(NamedTuple):
+    """A `Value` that is already split into its items."""
+
+    text: str
+    at: At
+    parts: Sequence[Token] = ()
+
+    def items(self) -> Iterator[Token]:
+        """Yield the items."""
+        return iter(self.parts)
+
+
+@dataclass(slots=True)
+class Flow:
+    """An enabled flow, before loop prevention is added.
+
+    `target` is the target's alias. `add` is the topic prefix. `separator` is None if the flow keeps topic names.
+    `heartbeats` holds the prefix and separator of heartbeat topics, if they bypass the topic list.
+    `emits` says whether heartbeats are published, and is None if that is unknown.
+    `connector` is the name of a Kafka Connect connector, or None for a flow in ``mm2.properties``. For a MirrorMaker 1
+    flow (`is_legacy`), it identifies the consumer group, and is None if that is unknown.
+    """
+
+    link: Link
+    target: str
+    add: str
+    separator: str | None
+    passes: list[Pass]
+    overrides_alias: bool
+    heartbeats: tuple[str, str] | None
+    emits: bool | None = None
+    connector: str | None = None
+    is_legacy: bool = False
+
+
+class FlowReader(ABC):
+    """Adds flows to `native`. A subclass looks up their settings."""
+
+    def __init__(self, native: NativeFile, context: Context) -> None:
+        self.native = native
+        self.context = context
+        self.providers = {"env", "file"}
+        self.flows: list[Flow] = native.server if isinstance(native.server, list) else []
+        native.server = self.flows
+
+    @abstractmethod
+    def value(self, flow: str, key: str) -> Value | None:
+        """Return the value of a flow's setting."""
+
+    @abstractmethod
+    def has_own_topics(self, flow: str) -> bool:
+        """Return whether no other flow shares this flow's `topics` setting."""
+
+    def hosts(self, servers: Value) -> set[str]:
+        """Return the known bootstrap servers in a list, as ``host:port``."""
+        namespace = self.context.variables.get(NAMESPACE, "")
+        addresses = (read_address(text.strip("\"'"), at) for text, at in servers.items())
+        known = (one.text for one in addresses if self.is_server(one))
+        return {canonical(one.lower().rpartition("://")[2], namespace) for one in known}
+
+    def is_server(self, address: Address) -> bool:
+        """Return whether a bootstrap server is known. Report one that a variable, build step or user must fill in."""
+        if self.native.is_unknown(address.text, address.at, "bootstrap server"):
+            return False
+        if is_placeholder := _SERVER_PLACEHOLDER.match(address.text) is not None:
+            self.native.incomplete(address.at, "this bootstrap server is a placeholder", "replace it with `host:port`")
+        return not is_placeholder
+
+    def resolve(self, placeholder: str) -> str:
+        """Return the value of a placeholder or config provider reference. An unknown one stays a placeholder."""
+        reference = _PROVIDER.fullmatch(placeholder)
+        if reference is None or reference[1] not in self.providers:
+            return fill(placeholder, self.context.variables)
+        _, path, key = reference.groups()
+        try:
+            values = property_values(self.context.files.read(self.native.file, path)) if path else {}
+        except (OSError, ValueError):
+            values = {}  # The placeholder is reported where routing depends on it.
+        return self.context.variables.get(key, values.get(key, "${" + key + "}"))
+
+    def is_unknown(self, value: Value | Token | None, what: str) -> bool:
+        """Report MOM816 and return True if a value contains a placeholder."""
+        return value is not None and self.native.is_unknown(value.text, value.at, what)
+
+    def is_true(self, flow: str, key: str) -> bool:
+        """Return the value of a boolean setting that defaults to true."""
+        value = self.value(flow, key)
+        return value is None or value.text.strip().lower() != "false"
+
+    def add_flow(self, flow: str, source: str, target: str, place: At, *, is_tls: bool) -> Flow | None:
+        """Add the link between two clusters, unless it carries nothing or its topic names are unknown."""
+        source_alias = self.text(flow, "source.cluster.alias", source)
+        target_alias = self.text(flow, "target.cluster.alias", target)
+        renaming = None if source_alias is None else self.renaming(flow, source_alias)
+        if source_alias is None or renaming is None or target_alias is None:
+            return None
+        add, separator = renaming
+        passes = self.filters(flow, add, place)
+        if all(one.denied for one in passes):
+            return None
+        link = Link(flow, source, True, place, passes, other=(self.native.id, target))
+        if is_tls:
+            link.guarantees = frozenset({TLS})
+        offsets = self.value(flow, "sync.group.offsets.enabled")
+        if offsets is not None and offsets.text.strip().lower() != "false":
+            link.unmodelled = "also synchronises consumer group offsets"
+        self.native.links.append(link)
+        # The identity policy also renames heartbeat topics.
+        mark = self.separator(flow)
+        has_heartbeats = source_alias and mark and self.is_true(flow, "heartbeats.replication.enabled")
+        heartbeats = (source_alias + mark, mark) if has_heartbeats else None
+        overrides_alias = (source_alias, target_alias) != (source, target)
+        self.flows.append(Flow(link, target_alias, add, separator, passes, overrides_alias, heartbeats))
+        return self.flows[-1]
+
+    def text(self, flow: str, key: str, default: str) -> str | None:
+        """Return a flow's setting without surrounding spaces, or None if it is unknown."""
+        value = self.value(flow, key)
+        if self.is_unknown(value, f"`{key}` setting"):
+            return None
+        return default if value is None else value.text.strip()
+
+    def renaming(self, flow: str, alias: str) -> tuple[str, str | None] | None:
+        """Return a flow's topic prefix and separator. Report MOM816 and return None if they are unknown."""
+        transforms = self.value(flow, "transforms")
+        if transforms is not None and transforms.text.strip():
+            message = "transforms can rename or drop records, so flows that use them are not checked"
+            self.native.incomplete(transforms.at, message, DECLARE_LINKS)
+            return None
+        policy = self.value(flow, "replication.policy.class")
+        if self.is_unknown(policy, "replication policy"):
+            return None
+        name = "" if policy is None else policy.text.strip().rpartition(".")[2]
+        if name in _IDENTITY:
+            return "", None
+        if policy is not None and name not in ("", _DEFAULT):
+            message = f"momlint does not know how `{name[:80]}` names topics, so its flows are not checked"
+            self.native.incomplete(policy.at, message, DECLARE_LINKS)
+            return None
+        given = self.value(flow, "replication.policy.separator")
+        if self.is_unknown(given, "separator"):
+            return None
+        if given is not None and not given.text and alias:
+            message = "momlint does not check flows that add an alias without a separator"
+            self.native.incomplete(given.at, message, DECLARE_LINKS)
+            return None
+        separator = "." if given is None else given.text
+        return alias + separator, separator or None
+
+    def separator(self, flow: str) -> str:
+        """Return the separator of a flow's replication policy."""
+        given = self.value(flow, "replication.policy.separator")
+        return "." if given is None else given.text
+
+    def check_interceptors(self, settings: Iterable[tuple[str, Value]]) -> None:
+        """Report client interceptors, except those that only monitor."""
+        for key, value in settings:
+            if key.endswith("interceptor.classes") and any("Monitoring" not in one.text for one in value.items()):
+                support_of("mm2").check(self.native, "flow", key[key.rindex("interceptor") :], value.at)
+
+    def internal_topics(self, flow: str) -> tuple[str, ...]:
+        """Return the topics that a flow never replicates."""
+        if not self.context.version.at_least(4):
+            return "__*", ".*", *_FORMERLY_INTERNAL
+        mark = (
+            self.separator(flow) if self.is_true(flow, "replication.policy.internal.topic.separator.enabled") else "."
+        )
+        return "__*", ".*", f"mm2*{mark}internal", f"*{mark}checkpoints{mark}internal"
+
+    def exclusions(self, flow: str) -> Value | None:
+        """Return a flow's exclude list. Without a stated version, `topics.blacklist` indicates an older Kafka."""
+        former, version = self.value(flow, "topics.blacklist"), self.context.version
+        if former is not None and version.numbers and version.at_least(4):
+            self.report_unused(former.at, "Kafka 4.0 removed `topics.blacklist`", "rename it to `topics.exclude`")
+            former = None
+        return self.value(flow, "topics.exclude") or former
+
+    def report_unused(self, at: At, reason: str, help_: str) -> None:
+        """Report a setting that has no effect in this Kafka version."""
+        assumed = self.context.version.assumed("Kafka", support_of("mm2").current)
+        self.native.report("MOM805", at, f"{reason}; {assumed}", help_, label="never used")
+
+    def filters(self, flow: str, add: str, place: At) -> list[Pass]:
+        """Return a flow's filters, with the exclusions first."""
+        internal = self.internal_topics(flow)
+        passes = [Pass(one, "", "", place, denied=True) for one in internal]
+        custom = self.value(flow, "topic.filter.class")
+        if custom is not None and not custom.text.strip().endswith(".DefaultTopicFilter"):
+            message = "momlint does not know which topics this filter class replicates"
+            self.native.incomplete(custom.at, message, DECLARE_LINKS, is_filter=True)
+            return [*passes, Pass("*", "", add, place)] if self.context.widen else []
+        denied, included = [Token(one, place) for one in _EXCLUDED if one not in internal], [Token("*", place)]
+        guessed: list[Token] = []
+        possible: list[Token] = []
+        if (excluded := self.exclusions(flow)) is not None:
+            denied, guessed = read_topic_list(self.native, excluded.items(), "topics.exclude")
+        if (topics := self.value(flow, "topics")) is not None:
+            included, possible = read_topic_list(self.native, topics.items(), "topics")
+        for one in [*included] if _FORMERLY_INTERNAL[0] in internal else ():
+            if any(covers(glob, one.text) for glob in _FORMERLY_INTERNAL):
+                included.remove(one)
+                reason = f"MirrorMaker does not replicate `{one.text}`, because it counts as an internal topic"
+                self.report_unused(one.at, reason, "rename the topic, or upgrade to Kafka 4.0")
+        if self.context.widen:
+            included += possible
+        else:
+            denied += guessed
+            included = [one for one in included if not any(covers(glob, one[0]) for glob, _ in guessed)]
+        passes += [Pass(one, "", "", at, denied=True) for one, at in _distinct(denied)]
+        # `fix` must not edit a global list for one flow, so such filters are located at the flow.
+        is_own = self.has_own_topics(flow)
+        return passes + [Pass(one, "", add, at if is_own else place) for one, at in _distinct(included)]
+
+
+def _distinct(globs: Sequence[tuple[str, At]]) -> list[tuple[str, At]]:
+    """Return the first occurrence of each glob that no other glob covers."""
+    first = dict(reversed(globs))
+    return [(name, first[name]) for name in without_covered(name for name, _ in globs)]

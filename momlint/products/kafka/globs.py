@@ -1,0 +1,79 @@
+"""Converts Java regular expressions to globs, where ``*`` matches any text and ``?`` matches one character."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterable
+from itertools import product
+from math import prod
+
+from momlint.base.regex import expression_in
+from momlint.base.regex.syntax import ANY, END, Choice, Letters, Node, Repeat
+
+#: The largest number of globs for one expression, and for one character class.
+_MAX_GLOBS, _MAX_LETTERS = 64, 62
+
+
+def globs_of(expression: Choice) -> list[str] | None:
+    """Return globs that match the same names as a parsed expression, or None if that needs an automaton."""
+    found = _globs(Choice(tuple(one[:-1] if one[-1:] == (END,) else one for one in expression.options)))
+    return found and without_covered(found)
+
+
+def _globs(node: Node) -> list[str] | None:
+    match node:
+        case Letters() if node == ANY:
+            return ["?"]
+        case Letters(letters) if len(letters) <= _MAX_LETTERS and set(letters).isdisjoint("*?/"):
+            return [*letters]
+        case Repeat(inner, 0 | 1 as least, None) if inner == ANY:
+            return ["?" * least + "*"]
+        case Repeat(inner, 0, 1):
+            return _globs(Choice(((), (inner,))))
+        case Choice(options):
+            found: list[str] = []
+            for option in options:
+                parts = [one for one in map(_globs, option) if one]
+                if len(parts) < len(option) or len(found) + prod(map(len, parts)) > _MAX_GLOBS:
+                    return None
+                found += map("".join, product(*parts))
+            return found
+    return None
+
+
+def enclosing_glob(expression: str) -> str:
+    """Return a glob that matches every name that the expression can match: its literal prefix, then ``*``."""
+    prefix = re.match(r"\^?((?:(?:[\w-]|\\[.-])(?![*?{\\])|[\w-](?=\\[.dw-]))*)", expression)
+    return "*" if prefix is None or "|" in expression else prefix[1].replace("\\", "") + "*"
+
+
+def without_covered(several: Iterable[str]) -> list[str]:
+    """Return the globs that no other glob covers, in order."""
+    kept = list(dict.fromkeys(several))
+    return [one for one in kept if not any(other != one and covers(other, one) for other in kept)]
+
+
+def covers(wide: str, narrow: str) -> bool:
+    """Return whether `wide` matches every name that `narrow` matches. The test may miss unusual cases."""
+    if expression_in(wide) or expression_in(narrow):
+        return wide in ("*", narrow)
+    reached = {0}
+    for sign in narrow:
+        after: set[int] = set()
+        for place in _closed(wide, reached):
+            if place == len(wide):
+                continue
+            if wide[place] == "*":
+                after.add(place)
+            elif sign != "*" and wide[place] in ("?", sign):
+                after.add(place + 1)
+        reached = after
+    return len(wide) in _closed(wide, reached)
+
+
+def _closed(wide: str, places: set[int]) -> set[int]:
+    found = set(places)
+    for place in range(len(wide)):
+        if place in found and wide[place] == "*":
+            found.add(place + 1)
+    return found

@@ -1,0 +1,71 @@
+"""Finds the configuration of a MirrorMaker or Kafka Connect container. A plain Kafka broker is not read."""
+
+from __future__ import annotations
+
+import re
+from typing import Final
+
+from momlint.products.context import Container, Context
+from momlint.products.form import NativeFile
+from momlint.products.kafka import MIRRORMAKER, is_connector, legacy
+from momlint.products.kafka.connect_api import apply_requests
+from momlint.products.kafka.connectors import add_connectors
+from momlint.products.kafka.reader import read
+from momlint.products.script_launch import ScriptLaunch, Signature
+
+_PROGRAM: Final = r"(?:\bconnect-mirror-maker(?:\.sh)?|\bconnect\.mirror\.MirrorMaker)(?![\w.])"
+_WORKER: Final = r"\bconnect-(?:distributed|standalone)\b"
+_WORKER_SERVERS: Final = ("CONNECT_BOOTSTRAP_SERVERS", "KAFKA_CONNECT_BOOTSTRAP_SERVERS")
+_SIGNATURE: Final = Signature(
+    image=r"mirror-?maker|(?:^|-)mm2(?:$|-)",
+    server=f"{_PROGRAM}|{legacy.PROGRAM}",
+    client=r"\bkafka-(?:server-start|topics|console)",
+    config=r"(?:mm2|connect-mirror-maker)\.properties",
+    folder=r"/(?:etc|opt)/(?:mm2|mirror-?maker2?)",
+)
+
+
+def launch(container: Container, context: Context) -> NativeFile | None:
+    """Read the flows that a container runs, or return None if it does not run MirrorMaker."""
+    startup = ScriptLaunch(MIRRORMAKER, _SIGNATURE, container, context)
+    if startup.search(legacy.PROGRAM) or startup.variable(f"{legacy.STRIMZI}include"):
+        if other := startup.search(_PROGRAM):
+            startup.gap(other, "momlint does not read MirrorMaker 2 in a container that also runs MirrorMaker 1")
+        return legacy.read_legacy(startup)
+    if not startup.search(_SIGNATURE.server):
+        if container.requests or (container.product and not startup.standard_paths()):
+            return _worker(startup)
+        # The connector files of a worker are read as standalone files.
+        if startup.search(_WORKER) or startup.variable(*_WORKER_SERVERS) or not startup.runs_product():
+            return None
+        if not startup.standard_paths() and any(is_connector(file.data) for file in startup.candidates()):
+            return None
+    named = startup.search(_PROGRAM + r"""["']?\s+(?:-daemon\s+)?["']?([^\s"';&|-][^\s"';&|]*)""")
+    starts = {match[0]: one for one in startup.commands if (match := re.search(f"{_PROGRAM}.+", one.value))}
+    for other in [*starts.values()][1:]:
+        startup.gap(other, "momlint reads only the first MirrorMaker 2 process of a container", "run one in each")
+    file = startup.config(named, startup.standard_paths())
+    if file is None:
+        if named is None:
+            startup.gap(container.service, "the properties file of this MirrorMaker is not in the repository")
+        return startup.finish(startup.stock(), has_config=False)
+    native = read(file, startup.context)
+    targets = startup.search(r"--clusters[ =]([^\n;&|]+)")
+    if targets is not None and not native.is_unknown(targets.value, native.at(targets), "`--clusters` option"):
+        # The process runs only the flows into these clusters.
+        aliases = [word.strip("\"'") for word in targets.value.split()]
+        native.links[:] = [link for link in native.links if link.other is not None and link.other[1] in aliases]
+    return startup.finish(native, has_config=True)
+
+
+def _worker(startup: ScriptLaunch) -> NativeFile | None:
+    """Read the connectors that API calls create. Return None if the calls replicate nothing."""
+    native = startup.stock()
+    native.shares_brokers = True
+    stock = native.brokers.pop()
+    connectors = apply_requests(native, startup.container.requests)
+    add_connectors(native, connectors, startup.context, startup.variable(*_WORKER_SERVERS, "BOOTSTRAP_SERVERS"))
+    if startup.container.requests and not native.brokers and not native.problems:
+        return None
+    native.brokers = native.brokers or [stock]
+    return native

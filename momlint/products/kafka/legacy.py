@@ -1,0 +1,154 @@
+"""Reads MirrorMaker 1: a consumer and a producer that copy topics under the same names, without loop prevention."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Mapping, Sequence
+from typing import Final
+
+from momlint.products.commands import commands_of
+from momlint.products.form import At, Broker, NativeFile, Token
+from momlint.products.kafka.connect_api import properties_table
+from momlint.products.kafka.flows import DECLARE_LINKS, FlowReader, ListValue
+from momlint.products.placeholders import PLACEHOLDER, unknown_names
+from momlint.products.script_launch import ScriptLaunch
+from momlint.products.text import read_text
+from momlint.source.origin import Sourced
+from momlint.source.values import Source, folder_of, walk
+
+PROGRAM: Final = r"\bkafka-mirror-maker(?:\.sh)?(?=\s)|\bkafka\.tools\.MirrorMaker\b"
+#: Starts the variables that hold the fields of a Strimzi resource.
+STRIMZI: Final = "STRIMZI_MIRROR_MAKER_"
+_COMMAND: Final = re.compile(r"(?:\S*/)?kafka-mirror-maker(?:\.sh)?|kafka\.tools\.MirrorMaker")
+_WRAPPER: Final = re.compile(r"(?:\S*/)?(?:java|kafka-run-class(?:\.sh)?|\S*entrypoint(?:\.sh)?)")
+_SERVERS: Final = "bootstrap.servers"
+_INTERNAL: Final = ("__consumer_offsets", "__transaction_state")
+
+Settings = Mapping[str, Sourced]
+
+
+def _commands(startup: ScriptLaunch) -> list[Sequence[Sourced]]:
+    """Return the MirrorMaker 1 commands of a container, each starting at the program or Java class."""
+    return [
+        words[index:]
+        for words in commands_of(startup.container)
+        for index, word in enumerate(words)
+        if _COMMAND.fullmatch(word.value) and (index == 0 or _WRAPPER.fullmatch(words[0].value))
+    ]
+
+
+def read_legacy(startup: ScriptLaunch) -> NativeFile:
+    """Read the MirrorMaker 1 processes of a container or Strimzi resource."""
+    native = startup.stock()
+    native.shares_brokers = True
+    stock, reader = native.brokers.pop(), _Reader(native, startup)
+    if topics := startup.variable(f"{STRIMZI}include"):
+        reader.add(_section(startup, "consumer"), _section(startup, "producer"), topics)
+    elif commands := _commands(startup):
+        for command in commands:
+            reader.add_command(command)
+    else:
+        native.incomplete(stock.at, "the options of this MirrorMaker 1 process are unknown", DECLARE_LINKS)
+    native.brokers = native.brokers or [stock]
+    return startup.finish(native, has_config=True)
+
+
+def _section(startup: ScriptLaunch, client: str) -> Settings:
+    prefix, environment = f"{STRIMZI}{client}.", startup.container.environment
+    return {key.removeprefix(prefix): one for key, one in environment.items() if key.startswith(prefix)}
+
+
+def _options(words: Sequence[Sourced]) -> tuple[dict[str, list[Sourced]], list[Sourced]]:
+    """Return the values of each option, and the other arguments."""
+    options: dict[str, list[Sourced]] = {}
+    others: list[Sourced] = []
+    values = others
+    for word in words:
+        if match := re.fullmatch(r"(?s)--?([a-z][\w.]*)(?:=(.*))?", word.value):
+            values = others if match[1] == "new.consumer" else options.setdefault(match[1], [])
+            if match[2] is None:
+                continue
+        values.append(word._replace(value=match[2]) if match else word)
+        values = others
+    return options, others
+
+
+class _Reader(FlowReader):
+    def __init__(self, native: NativeFile, startup: ScriptLaunch) -> None:
+        super().__init__(native, startup.context)
+        self.startup = startup
+        self.topics: dict[str, ListValue] = {}
+
+    def value(self, flow: str, key: str) -> ListValue | None:
+        topics = self.topics[flow]
+        return {"topics": topics, "topics.exclude": ListValue("", topics.at)}.get(key)
+
+    def has_own_topics(self, flow: str) -> bool:
+        return flow in self.topics
+
+    def renaming(self, flow: str, alias: str) -> tuple[str, None]:
+        return "", None
+
+    def internal_topics(self, flow: str) -> tuple[str, ...]:
+        return _INTERNAL
+
+    def add_command(self, command: Sequence[Sourced]) -> None:
+        """Add the flow of one command line, or report why it is unknown."""
+        at, (options, others) = self.native.at(command[0]), _options(command[1:])
+        if any(self.native.is_unknown(one.value, self.native.at(one), "MirrorMaker option") for one in others):
+            return
+        topics = options.get("include") or options.get("whitelist", [])
+        required = [options.get("consumer.config", []), options.get("producer.config", []), topics]
+        if not options:
+            message = "MirrorMaker 1 needs `--consumer.config` and `--producer.config`; it does not start"
+            help_ = "add these options and `--include`; to run an `mm2.properties` file, use `connect-mirror-maker`"
+            self.native.report("MOM813", at, message, help_)
+        elif "message.handler" in options:
+            message = "a message handler can rename or drop records, so this flow is not checked"
+            self.native.incomplete(at, message, DECLARE_LINKS)
+        elif any(len(values) != 1 for values in required):
+            message = "momlint needs one `--consumer.config`, one `--producer.config` and `--include` or `--whitelist`"
+            self.native.incomplete(at, message, DECLARE_LINKS)
+        else:
+            consumer, producer = (self.settings(values[0]) for values in required[:2])
+            if consumer is not None and producer is not None:
+                self.add(consumer, producer, topics[0])
+
+    def settings(self, path: Sourced) -> Settings | None:
+        """Return a client's properties, or None if the repository does not provide the file."""
+        file = self.startup.config(path)
+        if file is None:
+            return None
+        source = Source(file.name, read_text(file.data, file.name, latin1=True)[0], folder_of(file.name))
+        return {keys[0]: one.sourced() for keys, one in walk(properties_table(source))}
+
+    def listed(self, setting: Sourced) -> ListValue:
+        text, at = PLACEHOLDER.sub(lambda match: self.resolve(match[0]), setting.value), self.native.at(setting)
+        return ListValue(text, at, [Token(one.strip(), at) for one in text.split(",") if one.strip()])
+
+    def add(self, consumer: Settings, producer: Settings, topics: Sourced) -> None:
+        """Add the flow from the consumer's cluster to the producer's."""
+        flow, at = f"mirror {len(self.topics) + 1}", self.native.at(topics)
+        self.topics[flow] = self.listed(topics._replace(value=topics.value.replace(" ", "").strip().strip("\"'")))
+        source, target = self.cluster(consumer, "source", at), self.cluster(producer, "target", at)
+        clients = consumer, producer
+        self.check_interceptors((key, self.listed(one)) for client in clients for key, one in client.items())
+        is_tls = all("security.protocol" in one and "SSL" in one["security.protocol"].value.upper() for one in clients)
+        if added := self.add_flow(flow, source, target, at, is_tls=is_tls):
+            # The members of a consumer group share the work, and each group sends its own copy.
+            group = self.listed(consumer["group.id"]).text.strip() if "group.id" in consumer else ""
+            added.connector = f"group {group}" if group and not unknown_names(group) else None
+            added.heartbeats, added.is_legacy = None, True
+
+    def cluster(self, client: Settings, end: str, at: At) -> str:
+        """Return the key of a client's cluster, and add the cluster if it is new. A server gives it its name."""
+        servers = self.listed(client[_SERVERS]) if _SERVERS in client else ListValue("", at)
+        if not servers.parts:
+            self.native.incomplete(at, f"the {end} cluster of this MirrorMaker is unknown", f"set `{_SERVERS}`")
+        hosts = self.hosts(servers)
+        key = min(hosts, default="") or f"{end}-{len(self.topics)}"
+        if known := next((one for one in self.native.brokers if one.key == key), None):
+            known.hosts |= hosts
+        else:
+            self.native.brokers.append(Broker(key, servers.at, hosts))
+        return key

@@ -1,0 +1,214 @@
+"""Reads MirrorMaker 2's ``mm2.properties``: the Kafka clusters and the enabled flows between them."""
+
+from __future__ import annotations
+
+import re
+from dataclasses import replace
+from itertools import permutations
+from typing import Final
+
+from momlint.findings import Severity
+from momlint.products.context import Context
+from momlint.products.form import TOP, At, Broker, NativeFile, Token
+from momlint.products.java_placeholders import fill
+from momlint.products.kafka import is_connector
+from momlint.products.kafka.connect_api import connectors_in
+from momlint.products.kafka.connectors import add_connectors
+from momlint.products.kafka.flows import FlowReader
+from momlint.products.placeholders import PLACEHOLDER, unknown_names
+from momlint.products.properties_syntax import Setting, Value, read_properties
+from momlint.products.support import support_of
+from momlint.products.template_masking import RENDER, mask_template
+from momlint.products.text import read_text
+from momlint.source.decoding import Text
+from momlint.source.files import File
+
+_FLOW: Final = re.compile(r"(.+?)->(.+)\.([^.]+(?:\.[^>]*)?)")
+#: Flow settings that have an effect even if the flow is disabled.
+_HEARTBEAT_KEY: Final = re.compile(r"\.(?:emit\.)?heartbeats\.")
+#: The largest numbers of misspelt settings to report, and of clusters that a global `enabled` joins.
+_MAX_NOTES, _MAX_CLUSTERS = 20, 50
+#: The settings that affect routing.
+_ROUTING_KEYS: Final = (
+    "clusters",
+    "topics",
+    "topics.exclude",
+    "topics.blacklist",
+    "replication.policy.class",
+    "replication.policy.separator",
+    "topic.filter.class",
+    "enabled",
+)
+
+
+def read(file: File, context: Context) -> NativeFile:
+    """Read an ``mm2.properties`` or a connector file. Bad content becomes a problem, never an exception."""
+    text, problems, is_text = read_text(file.data, file.name, latin1=True)
+    native = NativeFile("mm2", [(file.name, text)], problems=problems, id=context.id, shares_brokers=True)
+    if is_text and is_connector(text.text.encode("utf-8", "replace")):
+        add_connectors(native, connectors_in(native, file.name, text), context)
+    elif is_text:
+        _Reader(native, context).run()
+    if not native.brokers:
+        native.brokers.append(Broker("", TOP))
+    return native
+
+
+class _Reader(FlowReader):
+    def __init__(self, native: NativeFile, context: Context) -> None:
+        super().__init__(native, context)
+        # If the file is partial, a template may add settings, so a missing one is not an error.
+        source, self.partial = mask_template(native, 0)
+        written = list(read_properties(Text(source)))
+        self.providers.update(
+            one.text for key, value in written if key.text == "config.providers" for one in value.items()
+        )
+        self.settings: dict[str, Setting] = {}
+        for key, value in written:
+            name = fill(key.text, context.variables)
+            if PLACEHOLDER.fullmatch(key.text):
+                self.partial = True
+                native.incomplete(key.at, "a template generates the settings on this line", RENDER)
+            # The last value of a key wins.
+            self.settings[name] = Setting(Token(name, key.at), value.substitute(PLACEHOLDER, self.resolve))
+
+    def run(self) -> None:
+        clusters: dict[str, Token] = {}
+        declared = self.settings.get("clusters")
+        for token in declared.value.items() if declared is not None else ():
+            if self.is_unknown(token, "cluster alias"):
+                self.partial = True
+            else:
+                clusters.setdefault(token.text, token)
+        for key, setting in self.settings.items():
+            if key.endswith((*_ROUTING_KEYS, "bootstrap.servers")) and not self.partial:
+                self.partial = self.is_unknown(setting.key, "setting name")
+        is_client = "bootstrap.servers" in self.settings and not any("->" in key for key in self.settings)
+        if declared is None and is_client:
+            message = "this file configures a Kafka client or a Connect worker, so its flows are defined elsewhere"
+            self.native.incomplete(TOP, message, "check the connectors, then exclude this file")
+        elif not clusters and not self.partial:
+            at = declared.key.at if declared is not None else TOP
+            self.native.report(
+                "MOM813",
+                at,
+                "this file names no clusters; MirrorMaker does not start",
+                "add `clusters = A, B` and the servers of each: `A.bootstrap.servers = a.example:9092`",
+            )
+        for name, token in clusters.items():
+            self.cluster(name, token)
+        flows: dict[tuple[str, str], At] = {}
+        for key, setting in self.settings.items():
+            found = _FLOW.fullmatch(key)
+            if found is not None and not unknown_names(key) and not _HEARTBEAT_KEY.search(key):
+                flow = self.flow_of(found[1], key.partition("->")[2], clusters)
+                flows.setdefault(flow, setting.key.at)
+        if "enabled" in self.settings:
+            at = self.settings["enabled"].key.at
+            if len(clusters) > _MAX_CLUSTERS:
+                message = f"momlint applies a global `enabled` to only the first {_MAX_CLUSTERS} clusters"
+                self.native.incomplete(at, message, "enable each flow separately")
+            for source, target in permutations(list(clusters)[:_MAX_CLUSTERS], 2):
+                flows.setdefault((source, target), at)
+        for (source, target), at in flows.items():
+            self.flow(source, target, at, clusters)
+        self.report_misspellings(clusters)
+        self.check_interceptors((key, one.value) for key, one in self.settings.items())
+        # A global setting is read once for each flow.
+        for problems in (self.native.problems, self.native.unknown_filters):
+            problems[:] = {(one.span, one.message): one for one in problems}.values()
+
+    def flow_of(self, source: str, rest: str, clusters: dict[str, Token]) -> tuple[str, str]:
+        """Return the source and target aliases of a flow setting. An alias may contain dots."""
+        known = [name for name in clusters if rest.startswith(f"{name}.")]
+        return source, max(known, key=len) if known else rest.partition(".")[0]
+
+    def cluster(self, name: str, token: Token) -> None:
+        broker = Broker(name, token.at)
+        servers = self.settings.get(f"{name}.bootstrap.servers") or self.settings.get("bootstrap.servers")
+        if servers is not None:
+            broker.hosts = self.hosts(servers.value)
+        elif not self.partial:
+            self.native.report(
+                "MOM813",
+                token.at,
+                f"the cluster `{name}` has no `bootstrap.servers`; MirrorMaker does not start",
+                f"add `{name}.bootstrap.servers = host:9092`",
+                label="no bootstrap.servers",
+            )
+        self.native.brokers.append(broker)
+
+    def value(self, flow: str, key: str) -> Value | None:
+        """Return a flow's own value for a setting, else the global value."""
+        setting = self.settings.get(f"{flow}.{key}") or self.settings.get(key)
+        return None if setting is None else setting.value
+
+    def is_enabled(self, source: str, target: str, at: At, clusters: dict[str, Token]) -> bool:
+        """Return whether a flow certainly runs. Report settings for a flow that cannot run."""
+        flow = f"{source}->{target}"
+        missing = next((name for name in (source, target) if name not in clusters), None)
+        enabled = self.value(flow, "enabled")
+        if missing is None and enabled is not None:
+            if source == target or self.is_unknown(enabled, "`enabled` setting"):
+                return False
+            # Without its own `enabled`, a flow gets a worker only if it emits heartbeats.
+            has_worker = f"{flow}.enabled" in self.settings or self.is_true(flow, "emit.heartbeats.enabled")
+            return has_worker and enabled.text.strip().lower() == "true"
+        if self.partial:
+            return False
+        if missing is not None:
+            self.native.report(
+                "MOM808",
+                at,
+                f"`{missing}` is not listed in `clusters`; nothing is replicated from `{source}` to `{target}`",
+                f"correct the alias, or add `{missing}` to `clusters`",
+                label="unknown cluster",
+                about={"broker": missing},
+            )
+        else:
+            message = f"`{flow}` is not enabled, so this setting has no effect"
+            help_ = f"add `{flow}.enabled = true`, or remove the setting"
+            self.native.report("MOM805", at, message, help_, label="never used")
+        return False
+
+    def flow(self, source: str, target: str, at: At, clusters: dict[str, Token]) -> None:
+        """Add the link for a flow if it is enabled and momlint can tell how it names topics."""
+        flow = f"{source}->{target}"
+        if not self.is_enabled(source, target, at, clusters):
+            return
+        enabled = self.settings.get(f"{flow}.enabled")
+        place = enabled.key.at.to(enabled.value.at) if enabled is not None else at
+        shared = self.settings.get("security.protocol")
+        protocols = [self.settings.get(f"{alias}.security.protocol", shared) for alias in (source, target)]
+        is_tls = all(one is not None and "SSL" in one.value.text.upper() for one in protocols)
+        if (added := self.add_flow(flow, source, target, place, is_tls=is_tls)) is not None:
+            added.emits = any(self.is_true(one, "emit.heartbeats.enabled") for one in (flow, f"{target}->{source}"))
+
+    def has_own_topics(self, flow: str) -> bool:
+        return f"{flow}.topics" in self.settings
+
+    def report_misspellings(self, clusters: dict[str, Token]) -> None:
+        """Report keys that resemble a routing setting. Kafka has hundreds of other settings, which are ignored."""
+        from difflib import get_close_matches
+
+        reported = 0
+        for key, setting in list(self.settings.items())[:2000]:
+            _, arrow, rest = key.partition("->")
+            name = rest[len(self.flow_of("", rest, clusters)[1]) + 1 :] if arrow else key
+            if len(name) > 40 or support_of("mm2").find("flow", name):
+                continue
+            near = get_close_matches(name, _ROUTING_KEYS if arrow else _ROUTING_KEYS[:-1], 1, 0.85)
+            if near and reported < _MAX_NOTES:
+                reported += 1
+                self.report_misspelling(setting.key, near[0])
+
+    def report_misspelling(self, key: Token, meant: str) -> None:
+        """Report an unknown key. A quoted key is no setting in any version, so it leaves nothing unchecked."""
+        if key.text.strip("\"'") == meant:
+            message = f"MirrorMaker ignores `{key.text}`, because quotes are part of a property's name"
+            help_ = "remove the line, or remove its quotes and check the file again"
+            self.native.report("MOM805", key.at, message, help_, label="never used")
+            self.native.problems[-1] = replace(self.native.problems[-1], severity=Severity.NOTE)
+        else:
+            message = f"unknown property `{key.text[:80]}`; did you mean `{meant}`?"
+            self.native.report("MOM814", key.at, message, "check the spelling; momlint ignores this setting")

@@ -1,0 +1,47 @@
+"""Reads MirrorMaker's comma-separated lists of Java regular expressions as topic filters."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Sequence
+
+from momlint.base.regex.automata import automaton_of
+from momlint.base.regex.syntax import Malformed, Unsupported, parse
+from momlint.products.form import NativeFile, Token
+from momlint.products.kafka.globs import enclosing_glob, globs_of
+
+_HELP = {
+    "nothing to repeat": "write `.*` to match any text",
+    "invalid repetition": "write the counts as alternatives, such as `a{1}|a{2}`, because a comma separates list items",
+}
+
+
+def read_topic_list(native: NativeFile, items: Iterable[Token], key: str) -> tuple[list[Token], list[Token]]:
+    """Return the exact filters of a list, and filters that enclose its unknown expressions."""
+    exact: list[Token] = []
+    enclosing: list[Token] = []
+    for text, at in _expressions([*items]):
+        if native.is_unknown(text.replace("(?<", ""), at, f"`{key}` setting", is_filter=True):
+            enclosing.append(Token("*", at))
+            continue
+        try:
+            filters = globs_of(parse(text))
+            if filters is None:
+                automaton_of(text)
+            exact += [Token(one, at) for one in filters or [f"/{text}/"]]
+        except Malformed as error:
+            message = f"`{text[:80]}` is not a valid Java regular expression; the flow does not start"
+            native.report("MOM813", at, message, _HELP.get(str(error), "correct the expression"), label=str(error))
+        except Unsupported as error:
+            message = f"momlint does not support the regular expression `{text[:80]}` in `{key}`"
+            help_ = f"{error}; use character classes, repetition, alternatives, groups and lookahead"
+            native.incomplete(at, message, help_, is_filter=True)
+            enclosing.append(Token(enclosing_glob(text), at))
+    return exact, enclosing
+
+
+def _expressions(items: Sequence[Token]) -> Sequence[Token]:
+    """Return independent expressions. MirrorMaker joins the items with ``|``, so a group or flag can span several."""
+    for number, (text, at) in enumerate(items[:-1]):
+        if "(?i)" in text or any(text.count(opening) > text.count(closing) for opening, closing in ("()", "[]", "{}")):
+            return [*items[:number], Token("|".join(one.text for one in items[number:]), at.to(items[-1].at))]
+    return items

@@ -1,0 +1,102 @@
+"""Describes Mosquitto, VerneMQ, NanoMQ, EMQX and RSMB for the product registry."""
+
+from momlint.products.product import Family, Product, has, has_line
+
+#: A listener of the MQTT-SN broker RSMB, whose other settings resemble Mosquitto's.
+RSMB_LISTENER = r"listener[ \t]+[0-9]+[ \t]+(?:INADDR_ANY|[^\s#]+[ \t]+mqtts)\b"
+#: A template expression that may comment out its line.
+_SWITCH = rb"(?:\{\{[^{}\n]{1,200}\}\} ?)?"
+_FLAT_BRIDGE = rb"bridge\.mqtt\.[^.\s=]+\."
+_HOCON = (
+    rb"(?:discovery_strategy|dashboard|node\.(?:cookie|name)|listeners?\.[a-z]+[. {]|rule_engine\b|"
+    rb"(?:bridges|connectors|actions|sources)(?:\.|[ \t:=]*\{\s*)mqtt|(?:bridges|connectors|node)[ \t:=]*\{)"
+)
+
+
+def _is_rsmb(data: bytes) -> bool:
+    return (b"INADDR_ANY" in data or b"mqtts" in data) and has_line(data, RSMB_LISTENER.encode())
+
+
+def _is_mosquitto(data: bytes) -> bool:
+    has_connection = has_line(data, _SWITCH + rb"connection[ \t]+[^\s=:]")
+    return (has_connection and has_line(data, _SWITCH + rb"address(?:es)?[ \t]+[^\s=]")) or has_line(
+        data,
+        rb"(?:listener[ \t]+[0-9]+[ \t\r]*(?:$|[\w.:/*-]+[ \t\r]*$)|allow_anonymous[ \t]+(?:true|false)|"
+        rb"per_listener_settings[ \t]+(?:true|false)|persistence_location[ \t]+/|include_dir[ \t]+[^\s=:'\"])",
+    )
+
+
+def _is_vernemq(data: bytes) -> bool:
+    return has_line(
+        data, rb"(?:vmq_bridge\.|plugins\.vmq_|listener\.vmq\.|metadata_plugin[ \t]*=|allow_anonymous *= *o(?:n|ff)\b)"
+    )
+
+
+def _is_nanomq(data: bytes) -> bool:
+    if has_line(data, _FLAT_BRIDGE + rb"(?:start_type|forward_mountpoint|proto_ver[ \t]*=[ \t]*mqttv)"):
+        return False  # Only EMQX 4 has these settings.
+    return has_line(data, _FLAT_BRIDGE + rb"(?:bridge_mode[ \t]*=|address[ \t]*=.*mqtt-tcp)") or (
+        has_line(data, _HOCON) and has(data, rb"mqtt-(?:tcp|quic)://|^[ \t]*forwards[ \t]*[=:]")
+    )
+
+
+def _is_emqx(data: bytes) -> bool:
+    return has_line(data, _FLAT_BRIDGE + rb"address[ \t]*=") or (
+        has_line(data, _HOCON)
+        and has(
+            data,
+            rb"\b(?:in|e)gress\b|node\.cookie|rule_engine|discovery_strategy|emqx|"
+            rb"(?:connectors|bridges|actions)[\s.:={]+mqtt",
+        )
+    )
+
+
+_FAMILY = Family("mqtt", "mqtt", {"split_horizon": "connection"}, connect=f"{__name__}.listeners:connect")
+_SUFFIXES = (".conf", ".config")
+MOSQUITTO = Product(
+    "mosquitto",
+    "Mosquitto",
+    _FAMILY,
+    ("mosquitto.conf",),
+    _SUFFIXES,
+    _is_mosquitto,
+    f"{__name__}.mosquitto:read",
+    f"{__name__}.mosquitto:launch",
+    images="eclipse-mosquitto",
+)
+RSMB = Product("rsmb", "RSMB", _FAMILY, (), _SUFFIXES, _is_rsmb, f"{__name__}.rsmb:read")
+VERNEMQ = Product(
+    "vernemq",
+    "VerneMQ",
+    _FAMILY,
+    ("vernemq.conf",),
+    _SUFFIXES,
+    _is_vernemq,
+    f"{__name__}.vernemq:read",
+    f"{__name__}.vernemq:launch",
+    images="vernemq/vernemq|erlio/docker-vernemq",
+)
+NANOMQ = Product(
+    "nanomq",
+    "NanoMQ",
+    _FAMILY,
+    ("nanomq.conf",),
+    _SUFFIXES,
+    _is_nanomq,
+    f"{__name__}.emqx:read_nanomq",
+    f"{__name__}.emqx:launch_nanomq",
+    images="(?:emqx|nanomq)/nanomq",
+    comments=("#", "//"),
+)
+EMQX = Product(
+    "emqx",
+    "EMQX",
+    _FAMILY,
+    ("emqx.conf",),
+    (*_SUFFIXES, ".hocon"),
+    _is_emqx,
+    f"{__name__}.emqx:read",
+    f"{__name__}.emqx:launch",
+    images="^emqx|library/emqx|emqx/emqx(?:-enterprise|-ee)?",
+    comments=("#", "//"),
+)

@@ -1,0 +1,106 @@
+"""Reads a Mosquitto ``acl_file``, and restricts the filters of a bridge that connects to the broker."""
+
+from __future__ import annotations
+
+import re
+from typing import Final, NamedTuple
+
+from momlint.products.form import Link, Pass
+from momlint.products.mqtt.filters import covers, intersection, is_filter, narrowed, overlap, published
+from momlint.products.placeholders import unknown_names
+
+#: The largest number of filters that one link may have after an ACL is applied.
+MAX_FILTERS: Final = 500
+_LINE: Final = re.compile(r"\s*(user|topic|pattern)\s+(?:(read|write|readwrite|deny)\s+)?(\S.*)")
+
+
+class Rule(NamedTuple):
+    """An ACL line. `user` is empty for anonymous clients, and None for a ``pattern``, which applies to everyone."""
+
+    user: str | None
+    access: str
+    filter: str
+
+
+def read_acl(data: bytes) -> list[Rule] | None:
+    """Return the rules of an ACL file, or None if it has a placeholder or an unknown line."""
+    rules, user = [], ""
+    for line in data.decode("utf-8", "replace").splitlines():
+        if not line.strip() or line.lstrip().startswith("#"):
+            continue
+        match = _LINE.match(line.rstrip())
+        if match is None or unknown_names(line) or (match[1] != "user" and not is_filter(match[3])):
+            return None
+        if match[1] == "user":
+            user = match[3]
+        else:
+            rules.append(Rule(user if match[1] == "topic" else None, match[2] or "readwrite", match[3]))
+    return rules
+
+
+def permissions(
+    rules: list[Rule], user: str, client: str | None, access: str, *, widen: bool
+) -> list[tuple[str, bool]]:
+    """Return the filters that allow or deny a client to "read" or "write". The first match applies.
+
+    Mosquitto tries the user's lines before the patterns, and in each group the denials first. If the client id is
+    unknown, the result allows as much as possible with `widen`, and otherwise as little as possible.
+    """
+    found = []
+    own = (rule for rule in rules if rule.user in (None, user) and (access in rule.access or rule.access == "deny"))
+    for rule in sorted(own, key=lambda rule: (rule.user is None, rule.access != "deny")):
+        filter_, allowed = rule.filter, rule.access != "deny"
+        if rule.user is None:
+            if ("%u" in filter_ and not user) or re.search("[+#]", user + (client or "")):
+                continue
+            if "%c" in filter_ and client is None:
+                if allowed != widen:
+                    continue
+                filter_ = filter_[: filter_.rfind("/", 0, filter_.index("%c")) + 1] + "#"
+            filter_ = re.sub("%[cu]", lambda match: user if match[0] == "%u" else client or "", filter_)
+        found.append((filter_, allowed))
+    return found
+
+
+def restrict(link: Link, rules: list[tuple[str, bool]]) -> list[Pass] | None:
+    """Return the filters of a link under the remote broker's `permissions`, or None if they cannot be expressed."""
+    if link.outward and not all(is_filter(published(one)) for one in link.passes):
+        return None
+    parts = [part for one in link.passes for part in _parts(one, rules, outward=link.outward)]
+    if parts == link.passes:
+        return parts
+    if len(parts) > MAX_FILTERS:
+        return None
+    reached: list[Pass] = []
+    for part in parts:
+        if not any(covers(one.filter, part.filter) for one in reached):
+            reached.append(part)
+    return [
+        part
+        for index, part in enumerate(reached)
+        if not part.denied or any(not one.denied and overlap(one.filter, part.filter) for one in reached[index + 1 :])
+    ]
+
+
+def _parts(one: Pass, rules: list[tuple[str, bool]], *, outward: bool) -> list[Pass]:
+    """Split a filter into allowed and denied parts."""
+    remote, prefix = (published(one), one.add) if outward else (one.filter, "")
+    parts: list[tuple[str, bool]] = []
+    for filter_, allowed in [*rules, (remote, False)]:
+        common = intersection(remote, filter_)
+        if common is not None and common.startswith(prefix) and (common != prefix or common == remote):
+            parts.append(((one.strip if outward else "") + common.removeprefix(prefix), allowed))
+        if common == remote:
+            break
+    if outward and one.strip[:-1] and one.filter == one.strip + "#":
+        # `old/#` also matches `old`, which keeps its name behind the new prefix.
+        bare = one.strip[:-1]
+        if (allowed := _allows(rules, one.add + bare)) != _allows(parts, bare):
+            parts.insert(0, (bare, allowed))
+    if all(allowed for _, allowed in parts):
+        return [one]
+    return [narrowed(one, part) if allowed else Pass(part, "", "", one.at, denied=True) for part, allowed in parts]
+
+
+def _allows(rules: list[tuple[str, bool]], topic: str) -> bool:
+    return next((allowed for filter_, allowed in rules if covers(filter_, topic)), False)

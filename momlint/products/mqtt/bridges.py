@@ -1,0 +1,217 @@
+"""Converts Mosquitto and VerneMQ bridges, which have the same topic lines, to links."""
+
+from __future__ import annotations
+
+import re
+from dataclasses import dataclass, field, replace
+from itertools import combinations, product
+from typing import Final
+
+from momlint.products.form import Address, At, Client, Link, NativeFile, Pass, Token
+from momlint.products.mqtt.filters import is_filter, overlap
+from momlint.products.mqtt.guarantees import SWITCHES, bridge_guarantees, settings_digest
+from momlint.products.mqtt.samples import record_topic, with_samples
+from momlint.products.placeholders import unknown_names
+from momlint.products.settings import widest_filter
+from momlint.products.template_filling import has_block
+
+#: For each direction of a topic line: whether it sends, and whether it receives.
+DIRECTIONS: Final = {"out": (True, False), "in": (False, True), "both": (True, True)}
+FILTER_HELP: Final = "`+` must be a whole level, and `#` must be the whole last level"
+
+#: The maximum number of filter pairs of one bridge that are tested for overlap.
+_MAX_PAIRS: Final = 5_000
+_SHARED: Final = re.compile(r"\$share/([^/+#]+)/(?=.)")
+
+
+@dataclass(slots=True)
+class Topic:
+    """A topic line of a bridge."""
+
+    pattern: str
+    outward: bool
+    inward: bool
+    local_prefix: str
+    remote_prefix: str
+    at: At
+    qos: str = ""
+
+
+@dataclass(slots=True)
+class Connection:
+    """A bridge. `client_id` is None if the broker generates it.
+
+    `guarded` says that the bridge prevents echoes. `remote_echoes` says that the remote broker still sends the bridge's
+    own messages back, and `local_echoes` that the local broker does.
+    `faulty` says that one of its lines is invalid or unread.
+    """
+
+    name: str
+    at: At
+    addresses: list[Address] = field(default_factory=list)
+    topics: list[Topic] = field(default_factory=list)
+    client_id: Token | None = None
+    remote_echoes: bool = False
+    local_echoes: bool = False
+    faulty: bool = False
+    guarded: bool = True
+    #: The keys and values of the bridge's settings, and the location of the last one.
+    settings: list[tuple[str, str]] = field(default_factory=list)
+    end: At | None = None
+    #: Whether the bridge uses TLS without a setting that says so.
+    tls: bool = False
+
+
+def add_connection(native: NativeFile, one: Connection, *, widen: bool) -> None:
+    """Add the links of a bridge, at most one in each direction. See `Context.widen`.
+
+    A message that matches several topic lines crosses once, and the first line with a prefix renames it. The lines with
+    prefixes therefore come first.
+    """
+    known = [found for topic in one.topics if (found := _evaluated(native, one, topic, widen=widen))]
+    usable = [_unshared(native, topic) for topic in known if not _is_wrong(native, topic)]
+    if not one.addresses:
+        return
+    for outward in (True, False):
+        lines = [topic for topic in usable if (topic.outward if outward else topic.inward)]
+        lines = [topic for topic in lines if _renames(topic)] + [topic for topic in lines if not _renames(topic)]
+        if not lines:
+            continue
+        first = min(lines, key=lambda topic: (topic.at.text, topic.at.line))
+        native.links.append(
+            Link(
+                f"{one.name}.{'out' if outward else 'in'}",
+                "",
+                outward,
+                first.at,
+                [_pass(topic, outward=outward) for topic in lines],
+                list(one.addresses),
+                connection=one.name if one.guarded else f"{one.name} {'out' if outward else 'in'}",
+                echoes=one.remote_echoes if outward else one.local_echoes,
+                guarantees=bridge_guarantees(dict(one.settings), tls=one.tls),
+                qos={topic.at: int(topic.qos) for topic in lines if topic.qos in ("1", "2")},
+                extent=one.at.to(one.end or one.at),
+                unmodelled=_unmodelled(one, lines, outward=outward),
+                settings=settings_digest(one.settings) if native.kind == "mosquitto" else "",
+            )
+        )
+    if one.faulty or one.addresses[0].unknown or unknown_names(one.client_id.text if one.client_id else one.name):
+        return  # A client id clash would not be certain.
+    if one.client_id is not None:
+        native.clients.append(Client(one.client_id.text, True, one.addresses[0], one.client_id.at))
+    else:
+        native.clients.append(Client(one.name, False, one.addresses[0], one.at))
+
+
+def _unmodelled(one: Connection, lines: list[Topic], *, outward: bool) -> str:
+    """Return why the traffic or the guarantees of a bridge are uncertain, or an empty string."""
+    if one.faulty:
+        return "has settings that momlint could not evaluate"
+    if names := [name for key, value in one.settings if key in SWITCHES for name in unknown_names(value)]:
+        return f"depends on the placeholder `{names[0]}`"
+    levels: dict[str, list[str]] = {}
+    for topic in lines:
+        levels.setdefault(topic.qos or "0", []).append(_pass(topic, outward=outward).filter)
+    pairs = (pair for first, second in combinations(levels.values(), 2) for pair in product(first, second))
+    if any(number >= _MAX_PAIRS or overlap(*pair) for number, pair in enumerate(pairs)):
+        return "has filters with different QoS levels that may overlap"
+    return ""
+
+
+def has_unknown_options(native: NativeFile, words: list[str], at: At) -> bool:
+    """Report a topic line whose direction or number of words is unknown. A lone placeholder may hold the whole line."""
+    options = words if len(words) == 1 and not words[0].endswith(("#", "+")) else words[1:2]
+    return native.is_unknown(" ".join([*options, *filter(has_block, words[3:5])]), at, "topic line")
+
+
+def _evaluated(native: NativeFile, one: Connection, topic: Topic, *, widen: bool) -> Topic | None:
+    """Return a topic line without placeholders, or None if the line passes nothing."""
+    prefixes = topic.local_prefix, topic.remote_prefix
+    if native.is_unknown(" ".join(prefixes), topic.at, "topic line"):
+        return _sampled(native, topic)
+    if not unknown_names(topic.pattern):
+        return topic
+    # A widened line with a prefix would take messages from the other lines, and could hide their loops.
+    rivals = (other for other in one.topics if (other.outward and topic.outward) or (other.inward and topic.inward))
+    shadows = _renames(topic) and any((other.local_prefix, other.remote_prefix) != prefixes for other in rivals)
+    pattern = widest_filter(topic.pattern, "/", "#")
+    covered = not shadows and all(is_filter(prefix + pattern) for prefix in prefixes)
+    native.is_unknown(topic.pattern, topic.at, "topic filter", is_filter=covered)
+    return replace(topic, pattern=pattern) if widen and covered else _sampled(native, topic)
+
+
+def _sampled(native: NativeFile, topic: Topic) -> Topic | None:
+    """Return a topic line with samples for its placeholders, or None if that line is invalid."""
+    prefixes, before_level = (topic.local_prefix, topic.remote_prefix), topic.pattern[:1] not in ("", "/")
+    pattern = with_samples(native, topic.pattern, topic.at)
+    local, remote = (with_samples(native, one, topic.at, before_level=before_level) for one in prefixes)
+    if has_block(topic.pattern) or any("+" in one or not is_filter(one + pattern) for one in (local, remote)):
+        return None
+    record_topic(native, topic.at, topic.pattern, prefixes)
+    return replace(topic, pattern=pattern, local_prefix=local, remote_prefix=remote)
+
+
+def _unshared(native: NativeFile, topic: Topic) -> Topic:
+    """Remove the ``$share/group/`` prefix from a topic line, as Mosquitto 2.0.11 does."""
+    found = _SHARED.match(topic.pattern)
+    if found is None or _renames(topic):
+        return topic
+    report_shared(native, topic.at, found[1])
+    return replace(topic, pattern=topic.pattern[found.end() :])
+
+
+def report_shared(native: NativeFile, at: At, group: str) -> None:
+    """Report a shared subscription, whose other members are known only at run time."""
+    native.incomplete(
+        at,
+        f"one member of the shared subscription `{group}` gets each message; momlint assumes that it is this bridge",
+        "use an ordinary subscription if the group has no other member",
+        is_filter=True,
+    )
+
+
+def _renames(topic: Topic) -> bool:
+    return bool(topic.local_prefix or topic.remote_prefix)
+
+
+def _pass(topic: Topic, *, outward: bool) -> Pass:
+    near, far = topic.local_prefix, topic.remote_prefix
+    if not outward:
+        near, far = far, near
+    return Pass(near + topic.pattern, near, far, topic.at)
+
+
+def _is_wrong(native: NativeFile, topic: Topic) -> bool:
+    """Report an invalid pattern or prefix, and return whether there is one."""
+    for prefix, words in ((topic.local_prefix, "local"), (topic.remote_prefix, "remote")):
+        if "+" in prefix or "#" in prefix:
+            native.report(
+                "MOM813",
+                topic.at,
+                f"the {words} prefix `{prefix}` has a wildcard; the broker refuses this file",
+                "remove `+` and `#` from the prefix",
+                label="invalid prefix",
+            )
+            return True
+    for prefix, words in ((topic.local_prefix, "local"), (topic.remote_prefix, "remote")):
+        joined = prefix + topic.pattern
+        if is_filter(joined):
+            continue
+        if is_filter(topic.pattern) or not topic.pattern:
+            native.report(
+                "MOM813",
+                topic.at,
+                f"the {words} prefix and the pattern form the invalid filter `{joined}`; the broker refuses this file",
+                f"end the prefix with a slash: `{prefix}/`",
+                label=f"`{joined}`",
+            )
+        else:
+            native.report(
+                "MOM813",
+                topic.at,
+                f"`{topic.pattern}` is not a valid topic filter",
+                FILTER_HELP,
+                label="invalid filter",
+            )
+        return True
+    return False

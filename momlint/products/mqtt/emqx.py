@@ -1,0 +1,162 @@
+"""Reads an EMQX or NanoMQ broker: its configuration layers and its listeners."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Sequence
+from typing import Final
+
+from momlint.products.addresses import ANY_HOST, read_address, read_port
+from momlint.products.config_tree import Map, Scalar
+from momlint.products.context import Container, Context
+from momlint.products.executable_launch import Program, Startup, options, report_environment, start
+from momlint.products.form import Broker, NativeFile
+from momlint.products.mqtt import EMQX, NANOMQ
+from momlint.products.mqtt.emqx_bridges import read_bridges
+from momlint.products.mqtt.emqx_environment import SUPPORTED, add_environment
+from momlint.products.mqtt.emqx_settings import read_settings
+from momlint.products.mqtt.hocon_syntax import is_flat, read_hocon
+from momlint.products.mqtt.hocon_values import entry_at, is_set, last_entries, text_of
+from momlint.products.mqtt.server import Access, server_of
+from momlint.products.placeholders import unknown_names
+from momlint.products.settings import NOT_MODELLED, add_text, open_config, report_unread
+from momlint.products.support import support_of
+from momlint.source.files import File
+
+_EMQX: Final = Program(
+    EMQX,
+    ("emqx",),
+    "^emqx|library/emqx|emqx/emqx(?:-enterprise|-ee|-edge)?",
+    ("/opt/emqx/etc/emqx.conf", "/etc/emqx/emqx.conf"),
+    tool_arguments=("ctl", "ping", "eval", "check_config"),
+)
+_NANOMQ: Final = Program(
+    NANOMQ,
+    ("nanomq",),
+    "(?:emqx|nanomq)/nanomq",
+    ("/etc/nanomq.conf", "/etc/nanomq/nanomq.conf"),
+    ("conf", "old_conf"),
+    tool_arguments=("pub", "sub", "conn", "bench"),
+)
+#: The other files that EMQX loads, relative to ``emqx.conf``. Later files win, and ``emqx.conf`` wins over all.
+_LAYERS: Final = ("base.hocon", "../data/configs/cluster.hocon", "plugins/emqx_bridge_mqtt.conf")
+_DEFAULT_PORTS: Final = {"tcp": 1883, "ssl": 8883, "ws": 8083, "wss": 8084}
+_EMQX_ROUTING: Final = (
+    r"EMQX_(?:(?:BRIDGES?|CONNECTORS|ACTIONS|SOURCES)(?:__MQTT|$)|RULE_ENGINE|(?:MODULE__)?REWRITE|.*MOUNTPOINT|"
+    r"CLUSTER__(?:LINKS|STATIC|ETCD|MCAST))"
+)
+
+
+def read(file: File, context: Context) -> NativeFile:
+    """Read an EMQX configuration. For ``emqx.conf`` or ``base.hocon``, also read the other layers next to it."""
+    layers = {"emqx.conf": _LAYERS, _LAYERS[0]: _LAYERS[1:]}.get(file.name.rpartition("/")[2], ())
+    return _read(Startup(*open_config("emqx", file, context)), context, file.name, layers)
+
+
+def read_nanomq(file: File, context: Context) -> NativeFile:
+    """Read a NanoMQ configuration."""
+    return _read(Startup(*open_config("nanomq", file, context)), context)
+
+
+def launch(container: Container, context: Context) -> NativeFile | None:
+    """Read the EMQX broker that a container runs, if it runs one."""
+    startup = start(_EMQX, container, context)
+    if startup is None:
+        return None
+    layers = [path for layer in _LAYERS for path in container.paths if path.endswith("/" + layer.removeprefix("../"))]
+    native = _read(startup, context, "", layers, add_environment(startup.native, container.environment))
+    report_environment(native, container, f"(?!{SUPPORTED}){_EMQX_ROUTING}")
+    if container.is_replicated:
+        # Every node runs each bridge. An id with a zero may come from the name of the first pod.
+        shared = [one for one in native.clients if "0" not in one.name]
+        native.clients += [one._replace(advice="add `${node}` to the `clientid` of the replicas") for one in shared]
+    for name, value in container.environment.items():
+        if name.startswith("EMQX_LISTENER"):
+            native.ports_known = False
+        elif name == "EMQX_CLUSTER__DNS__NAME" and ".svc" not in value.value:
+            # The replicas behind a Kubernetes Service count as one broker. Other names may join different brokers.
+            report_environment(native, container, name)
+        elif name.endswith("__IGNORE_LOOP_DELIVER"):
+            server_of(native).echoes = {"true": False, "false": True}.get(value.value)
+        elif re.match("EMQX_(?:AUTHORIZATION__(?:SOURCES|NO_MATCH)|ACL_(?:FILE|NOMATCH))", name):
+            if value.value not in ("allow", "[]"):
+                server_of(native).access[None] = Access(native.at(value))
+            server_of(native).stock_acl &= "MATCH" in name
+    return native
+
+
+def launch_nanomq(container: Container, context: Context) -> NativeFile | None:
+    """Read the NanoMQ broker that a container runs, if it runs one."""
+    path = container.environment.get("NANOMQ_CONF_PATH")
+    provided = path is not None and path.value in container.paths
+    startup = start(_NANOMQ._replace(paths=(path.value,)) if path and provided else _NANOMQ, container, context)
+    if startup is None:
+        return None
+    flags = dict(options(startup.arguments))
+    if "bridge" in flags:
+        at = startup.native.at(flags["bridge"])
+        startup.native.incomplete(at, "the file of `--bridge` is not read", "move the bridges to `nanomq.conf`")
+    native = _read(startup, context)
+    report_environment(native, container, "NANOMQ_BRIDGE" if provided else "NANOMQ_(?:BRIDGE|CONF_PATH)")
+    if not startup.has_config or "url" in flags or any(re.match("NANOMQ_.*URL", one) for one in container.environment):
+        native.ports_known = False
+    return native
+
+
+def _read(
+    startup: Startup, context: Context, parent: str = "", layers: Sequence[str] = (), environment: int | None = None
+) -> NativeFile:
+    native = startup.native
+    native.brokers.append(Broker("", startup.at))
+    numbers = []
+    for path in layers:
+        try:
+            number = add_text(native, context.files.read(parent, path))
+        except FileNotFoundError:
+            continue  # Every layer is optional.
+        except (OSError, ValueError) as error:
+            if not path.startswith(".."):  # The data folder may be outside the checked folder.
+                report_unread(native, startup.at, path, error)
+            continue
+        numbers += [] if number is None else [number]
+    if startup.has_config:
+        numbers.insert(0 if native.file.endswith(_LAYERS[0]) else len(numbers), 0)
+    numbers += [] if environment is None else [environment]
+    flat = any(is_flat(native.texts[number][1].text) for number in numbers)
+    root = read_hocon(native, context, numbers)
+    root.partial |= startup.uncertain
+    _read_listeners(native, root, flat=flat)
+    read_settings(native, root, context, flat=flat)
+    read_bridges(native, root, context, flat=flat)
+    return native
+
+
+def _read_listeners(native: NativeFile, root: Map, *, flat: bool) -> None:
+    broker = native.brokers[0]
+    node = text_of(entry_at(root, "node", "name"))
+    if node is not None and "@" in node.text and not unknown_names(node.text):
+        broker.hosts.add(node.text.rpartition("@")[2].lower())
+    waiting = [entry for entry in root.entries if entry.key.lower() in ("listeners", "listener", "zone", "url")]
+    while waiting:
+        entry = waiting.pop()
+        key, value = entry.key.lower(), entry.value
+        if isinstance(value, Map):
+            waiting += value.entries if flat else last_entries(value)
+        elif (setting := support_of("emqx").find("listener", key)) and setting.effect and is_set(entry):
+            native.incomplete(entry.at, f"a listener's `{key}` is not modelled", NOT_MODELLED)
+        elif isinstance(value, Scalar) and key in ("bind", "url", "external", "internal", "default"):
+            address = read_address(f":{value.text}" if read_port(value.text) else value.text, value.at)
+            if address.port is None:
+                native.ports_known = False
+            else:
+                broker.ports.add(address.port)
+            if address.host not in ANY_HOST and not address.unknown:
+                broker.hosts.add(address.host)
+    if flat:
+        native.ports_known = False  # Listeners have arbitrary names and may be in other files.
+    elif native.kind == "emqx":
+        for protocol, port in _DEFAULT_PORTS.items():
+            if entry_at(root, "listeners", protocol, "default", "bind") is None:
+                broker.ports.add(port)
+    if not broker.ports:
+        broker.ports.add(1883)

@@ -1,0 +1,240 @@
+"""Converts the MQTT bridges, connectors and rules of EMQX and NanoMQ to links.
+
+Bridges to other systems, such as databases, are not links.
+"""
+
+from __future__ import annotations
+
+from momlint.products.addresses import is_loopback
+from momlint.products.config_tree import Entry, Map, Value
+from momlint.products.context import Context
+from momlint.products.form import Address, At, Client, Link, NativeFile, Pass
+from momlint.products.mqtt.bridge_flag import record_flag
+from momlint.products.mqtt.emqx_echoes import Session, prevent_echoes
+from momlint.products.mqtt.emqx_guarantees import set_guarantees
+from momlint.products.mqtt.emqx_rules import RuleReader, selected_topics
+from momlint.products.mqtt.hocon_values import entry_at, is_off, is_set, last_entries, map_of, text_of, value_of
+from momlint.products.mqtt.server import server_of
+from momlint.products.placeholders import unknown_names
+from momlint.products.settings import (
+    MAX_UNKNOWN,
+    peer_address,
+    refuse,
+    report_unknown_setting,
+)
+from momlint.products.support import support_of
+
+
+def read_bridges(native: NativeFile, root: Map, context: Context, *, flat: bool) -> None:
+    """Add the links that a parsed configuration declares. `flat` says that it has the older format."""
+    _Reader(native, root, context, flat=flat).run()
+
+
+class _Reader(RuleReader):
+    def __init__(self, native: NativeFile, root: Map, context: Context, *, flat: bool) -> None:
+        super().__init__(native, root, context)
+        self.flat = flat
+        self.unknown: set[str] = set()
+        self.sessions: dict[str, Session] = {}
+
+    def run(self) -> None:
+        for section in ("bridges", "bridge"):
+            bridges = self.block(self.root, section, "mqtt")
+            if bridges and self.native.kind == "nanomq" and text_of(bridges.get("address")):
+                self.bridge("mqtt", bridges.entries[0], bridges)  # Early releases have one bridge without a name.
+                continue
+            for entry in last_entries(bridges):
+                is_cache = self.native.kind == "nanomq" and entry.key == "cache"
+                if not is_cache and (block := self.as_map(entry)) is not None:
+                    self.bridge(entry.key, entry, block)
+        for section in ("actions", "sources"):
+            for entry in last_entries(self.block(self.root, section, "mqtt")):
+                if (block := self.as_map(entry)) is not None and self.check_options(block):
+                    self.channel(section, entry, block)
+        repub = self.block(map_of(self.root.get("rules")), "repub")
+        for number, rule in enumerate(self.entries_of(entry_at(repub, "rules")), 1):
+            self.repub(f"repub.{number}", rule)
+        self.check_rules()
+        prevent_echoes(self.native, self.sessions, self.direct, widen=self.context.widen)
+        for connector, channels in self.sessions.values():
+            links, one_client = [link for link, _ in channels], value_of(connector.get("pool_size")) == "1"
+            record_flag(self.native, connector, links, self.context.version, one_client=one_client)
+
+    def check_options(self, block: Map) -> bool:
+        """Report a bridge's unknown and unmodelled options. Return whether it starts with the broker."""
+        support = support_of(self.native.kind)
+        for one in block.entries:
+            if (
+                not support.find("bridge", one.key.lower())
+                and one.key not in self.unknown
+                and len(self.unknown) < MAX_UNKNOWN
+            ):
+                self.unknown.add(one.key)
+                report_unknown_setting(self.native, one.key_at, one.key, " of a bridge")
+        # In EMQX, `bridge_mode` is only a protocol flag.
+        if not self.is_enabled(block, "bridge_mode" if self.flat and self.native.kind == "nanomq" else "enable"):
+            return False
+        start = text_of(block.get("start_type"))
+        if start is not None and start.text == "manual":
+            self.skip(start.at, "this bridge is started at run time and is not checked", "set `start_type = auto`")
+            return False
+        for one in last_entries(block):
+            if one.key == "hybrid_servers" and is_off(block.get("hybrid_bridging")):
+                continue
+            setting = support.find("bridge", one.key.lower())
+            if setting and setting.status == "not_modelled" and is_set(one):
+                self.skip(one.key_at, f"`{one.key}` can affect routing and is not modelled")
+        return True
+
+    def bridge(self, name: str, entry: Entry, block: Map) -> None:
+        if not self.check_options(block):
+            return
+        connector = block.get("connector")
+        if (called := text_of(connector)) is not None:
+            connector = entry_at(self.root, "connectors", "mqtt", called.text.lower().removeprefix("mqtt:"))
+        inner = map_of(connector) or block
+        address = self.address(name, inner, entry.key_at)
+        if address is None:
+            return
+        version = text_of(inner.get("proto_ver", "mqtt_version", "proto_version") or block.get("proto_ver"))
+        guarded = False
+        if self.native.kind == "nanomq" and version is not None:
+            unknown = self.native.is_unknown(version.text, version.at, "protocol version", is_filter=True)
+            guarded = not self.context.widen if unknown else version.text.lower() in ("5", "mqttv5", "v5")
+        outward: list[Pass] = []
+        inward: list[Pass] = []
+        for value in self.entries_of(block.get("forwards")):
+            mount = text_of(block.get("forward_mountpoint", "mountpoint"))
+            outward += self.topic_entry(value, "local_topic", "remote_topic", mount)
+        for value in self.entries_of(block.get("subscription")):
+            guarded &= not (isinstance(value, Map) and is_off(value.get("nolocal")))
+            inward += self.topic_entry(value, "remote_topic", "local_topic", text_of(block.get("receive_mountpoint")))
+        for side, passes, source, target in (
+            ("egress", outward, "local", "remote"),
+            ("ingress", inward, "remote", "local"),
+        ):
+            part = self.block(block, side)
+            if part is not None and not part.partial:
+                near, far = self.block(part, source), self.block(part, target)
+                if side == "egress" or entry_at(far, "topic"):  # Otherwise only rules receive the messages.
+                    passes.extend(self.mapped(entry_at(near, "topic"), entry_at(far, "topic")))
+            direction = text_of(block.get("direction"))
+            if direction is not None and side == "egress":
+                self.native.is_unknown(direction.text, direction.at, "bridge direction")
+            if direction is not None and direction.text.lower() == side:
+                passes.extend(self.mapped(block.get(f"{source}_topic"), block.get(f"{target}_topic")))
+        # EMQX rules can also send messages to a bridge, and republish the messages that it receives.
+        egress, ingress = map_of(block.get("egress")), map_of(block.get("ingress"))
+        if self.native.kind == "emqx" and not self.flat:
+            outward += self.from_rules(name, entry_at(egress, "remote", "topic") if egress is not None else None)
+            if ingress is not None:
+                inward += self.republished(name, entry_at(ingress, "remote", "topic"))
+        first = len(self.native.links)
+        self.link(name, address, outward, inward, entry.key_at, guarded=guarded, blocks=(block, inner))
+        if not guarded:
+            one_client = self.flat or self.native.kind == "nanomq"
+            record_flag(self.native, inner, self.native.links[first:], self.context.version, one_client=one_client)
+        user = text_of(inner.get("username"))
+        if user is not None and not unknown_names(user.text):
+            server_of(self.native).users.update(dict.fromkeys((name, f"{name} out", f"{name} in"), user.text))
+        client = text_of(block.get("clientid"))
+        # EMQX 5 adds a suffix to the id. An EMQX 4 bridge connects only if it starts automatically.
+        uses_id = self.native.kind == "nanomq" or (self.flat and value_of(block.get("start_type")) == "auto")
+        if client and uses_id and not address.unknown and not unknown_names(client.text):
+            help_ = "give each bridge a unique `clientid`"
+            self.native.clients.append(Client(client.text, True, address, client.at, advice=help_))
+
+    def link(
+        self,
+        name: str,
+        address: Address,
+        outward: list[Pass],
+        inward: list[Pass],
+        at: At,
+        *,
+        guarded: bool,
+        blocks: tuple[Map, Map],
+    ) -> None:
+        for way, passes in (("out", outward), ("in", inward)):
+            if not passes:
+                continue
+            first = min((one.at for one in passes), key=lambda place: (place.text, place.line), default=at)
+            self.native.links.append(
+                Link(
+                    f"{name}.{way}",
+                    "",
+                    way == "out",
+                    first,
+                    passes,
+                    [address],
+                    connection=name if guarded else f"{name} {way}",
+                    # No Local binds only the remote broker. NanoMQ matches `forwards` against received messages too.
+                    echoes=guarded and way == "in",
+                    extent=at,
+                )
+            )
+            set_guarantees(self.native.links[-1], self.native.kind, blocks)
+
+    def address(self, name: str, block: Map, at: At) -> Address | None:
+        server = text_of(block.get("server", "address"))
+        if server is None or not server.text:
+            if not self.root.partial and not block.partial:
+                refuse(self.native, at, f"the bridge `{name[:80]}` has no server", 'add `server = "host:1883"`')
+            return None
+        address = peer_address(self.native, server.text, server.at, "bridge address", self.context.variables)
+        if "," in address.text and not address.unknown:
+            self.skip(server.at, "only the first server of this bridge is checked")
+            address = peer_address(self.native, address.text.partition(",")[0], server.at, "bridge address", {})
+        if not address.host:
+            refuse(self.native, server.at, f"`{address.text[:80]}` names no host", 'write `server = "host:1883"`')
+            return None
+        return address if address.port is not None else address._replace(port=1883)
+
+    def connector(self, entry: Entry, block: Map) -> Entry | None:
+        """Return the connector of an action or source, and report it if it is missing."""
+        connectors, called = self.block(self.root, "connectors", "mqtt"), text_of(block.get("connector"))
+        if called is not None and self.native.is_unknown(called.text, called.at, "connector name"):
+            return None
+        found = connectors.get(called.text.lower()) if connectors and called else None
+        parents = self.root, map_of(self.root.get("connectors")), connectors
+        if found is None and not any(one.partial for one in parents if one):
+            missing, at = called or (entry.key, entry.key_at)
+            message = f"there is no connector `{missing[:80]}` under `connectors.mqtt`; nothing passes here"
+            help_ = "correct the name, or declare the connector"
+            self.native.report("MOM808", at, message, help_, label="unknown connector", about={"broker": missing})
+        return found
+
+    def channel(self, section: str, entry: Entry, block: Map) -> None:
+        """Read an action or a source."""
+        found = self.connector(entry, block)
+        connector = self.as_map(found)
+        if found is None or connector is None or not self.check_options(connector):
+            return
+        address = self.address(found.key, connector, found.key_at)
+        if address is None:
+            return
+        topic = entry_at(self.block(block, "parameters"), "topic")
+        outward = list(self.from_rules(entry.key, topic)) if section == "actions" else []
+        inward = list(self.republished(entry.key, topic)) if section == "sources" else []
+        if section == "actions":
+            outward += self.mapped(block.get("local_topic"), topic)
+        elif (local := entry_at(block, "parameters", "local", "topic")) is not None:
+            inward += (one._replace(at=local.at) for one in self.mapped(topic, local))
+        if outward or inward:
+            name = f"{section}.{entry.key}"
+            self.link(name, address, outward, inward, entry.key_at, guarded=False, blocks=(block, connector))
+            self.sessions.setdefault(found.key, Session(connector, [])).channels.append((self.native.links[-1], block))
+
+    def repub(self, name: str, rule: Value) -> None:
+        """Read a NanoMQ rule that publishes to a broker."""
+        block = rule if isinstance(rule, Map) else Map(rule.at)
+        sql, target = text_of(block.get("sql")), text_of(block.get("topic"))
+        if sql is None or target is None or not selected_topics(sql):
+            self.skip(rule.at, "the topics of this rule cannot be derived from its SQL")
+        elif self.is_enabled(block) and (address := self.address(name, block, rule.at)):
+            if is_loopback(address.host) and address.port in self.native.brokers[0].ports:
+                self.skip(sql.at, "a rule that republishes local messages is not modelled")
+                return
+            self.check_condition(sql)
+            passes = [one for topic in selected_topics(sql) for one in self.renamed(topic, target.text, sql.at, "")]
+            self.link(name, address, passes, [], rule.at, guarded=False, blocks=(block, block))

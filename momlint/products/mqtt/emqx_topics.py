@@ -1,0 +1,181 @@
+"""Reads the blocks, filters and topic templates that the bridges and rules of EMQX and NanoMQ share."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator
+from typing import Final
+
+from momlint.products.config_tree import Entry, Items, Map, Scalar, Value
+from momlint.products.context import Context
+from momlint.products.form import At, NativeFile, Pass, Token
+from momlint.products.mqtt.bridges import FILTER_HELP, report_shared
+from momlint.products.mqtt.filters import is_filter
+from momlint.products.mqtt.hocon_values import is_off, last_entries, map_of, text_of
+from momlint.products.mqtt.samples import record_topic, with_samples
+from momlint.products.placeholders import unknown_names
+from momlint.products.settings import (
+    NOT_MODELLED,
+    refuse,
+    widest_filter,
+)
+from momlint.products.template_filling import has_block
+
+_SHARED: Final = re.compile(r"\$(?:share/([^/]+)|queue)/")
+#: EMQX fills these from each message. An upper-case name is a placeholder that a start script fills.
+_MESSAGE_FIELD: Final = re.compile(r"\$\{(?![A-Z][A-Z0-9_]*\})")
+_TOPIC: Final = "${topic}"
+
+
+class TopicReader:
+    """Reads topic settings, and reports each one that it cannot evaluate once."""
+
+    def __init__(self, native: NativeFile, root: Map, context: Context) -> None:
+        self.native = native
+        self.root = root
+        self.context = context
+        self.reported: set[tuple[At, str]] = set()
+
+    def as_map(self, entry: Entry | None) -> Map | None:
+        """Return an entry's map. Report any other value, such as a substitution."""
+        if entry is not None and not isinstance(entry.value, Map):
+            self.skip(
+                entry.key_at, f"`{entry.key[:80]}` is not read, because it is not a map", "write the map in place"
+            )
+        return map_of(entry)
+
+    def block(self, block: Map | None, *path: str) -> Map | None:
+        """Return the map at a path."""
+        for key in path:
+            block = self.as_map(block.get(key)) if block else None
+        return block
+
+    def is_enabled(self, block: Map, key: str = "enable") -> bool:
+        """Return whether a block is certainly enabled. An unread part of it could disable it."""
+        value = text_of(block.get(key))
+        if value is not None and self.native.is_unknown(value.text, value.at, f"`{key}` setting", is_filter=True):
+            return self.context.widen and not block.partial
+        return not block.partial and not is_off(block.get(key))
+
+    def skip(self, at: At, message: str, help_: str = NOT_MODELLED) -> None:
+        """Report an unchecked setting once."""
+        if (at, message) not in self.reported:
+            self.reported.add((at, message))
+            self.native.incomplete(at, message, help_)
+
+    def entries_of(self, entry: Entry | None) -> Iterator[Value]:
+        """Yield the items of a list, of a map with numbered keys, or of a comma-separated string."""
+        if entry is None:
+            return
+        if isinstance(entry.value, Items):
+            yield from entry.value.values
+        elif isinstance(entry.value, Map):
+            if entry.value.get("topic", "remote_topic", "local_topic") is not None:
+                yield entry.value
+                return
+            for one in last_entries(entry.value):
+                if one.key.isdigit():
+                    yield one.value
+                else:
+                    self.skip(one.key_at, f"the entry `{one.key[:80]}` is not read", "write the topics as a list")
+        elif unknown_names(entry.value.text):
+            self.native.is_unknown(entry.value.text, entry.value.at, "topic list")
+        else:
+            value = entry.value
+            column = value.at.column
+            for part in value.text.split(","):
+                bare = part.strip()
+                start = column + len(part) - len(part.lstrip())
+                column += len(part) + 1
+                if bare:
+                    place = value.at
+                    if len(value.text) == place.end_column - place.column and place.line == place.end_line:
+                        place = At(place.line, start, place.line, start + len(bare), place.text)
+                    yield Scalar(bare, value.quoted, place, value.variable)
+
+    def topic_entry(self, value: Value, source: str, target: str, mount: Token | None) -> Iterator[Pass]:
+        """Read an item of `forwards` or `subscription`: a filter, or a map with a local and a remote topic."""
+        prefix = "" if mount is None else mount.text
+        if (
+            isinstance(value, Scalar)
+            and not value.quoted
+            and self.native.is_unknown(value.text, value.at, "topic list")
+        ):
+            return
+        if isinstance(value, Scalar):
+            yield from self.passing(value.text, value.at, "", prefix)
+            return
+        if not isinstance(value, Map) or value.partial:
+            self.skip(value.at, "this topic entry is not read", "write a filter, or a map with `topic`")
+            return
+        given = text_of(value.get(source)) or text_of(value.get("topic")) or text_of(value.get(target))
+        if given is None:
+            refuse(self.native, value.at, "this entry names no topic", 'write `topic = "a/#"`')
+            return
+        other = text_of(value.get(target))
+        before, suffix = text_of(value.get("prefix")), text_of(value.get("suffix"))
+        if suffix is not None and suffix.text:
+            self.skip(suffix.at, "topic suffixes are not modelled, so this entry is not checked")
+            return
+        prefix += "" if before is None else before.text
+        renamed = "" if other is None or other.text == given.text else other.text
+        if self.native.kind == "nanomq" and (strip := _dropped_levels(given.text, renamed)):
+            yield from self.passing(f"{strip}+/#" if renamed == "#" else given.text, value.at, strip, prefix)
+            if renamed == "#" and prefix and (parent := strip[:-1]):  # Only the prefix remains of the parent topic.
+                yield from self.passing(parent, value.at, parent, prefix)
+        else:
+            yield from self.renamed(given, renamed, value.at, prefix)
+
+    def mapped(self, source: Entry | None, target: Entry | None) -> Iterator[Pass]:
+        """Read a source filter and the template for the topic at the other end."""
+        given, template = text_of(source), text_of(target)
+        if given is None or not given.text:
+            return
+        yield from self.renamed(given, "" if template is None else template.text, given.at, "")
+
+    def renamed(self, given: Token, template: str, at: At, prefix: str) -> Iterator[Pass]:
+        """Yield a filter whose topics are renamed by a template, and then get a prefix."""
+        head, found, tail = template.partition(_TOPIC)
+        if not template or (found and not tail and not _MESSAGE_FIELD.search(head)):
+            yield from self.passing(given.text, at, "", prefix + head)
+        elif unknown_names(given.text):
+            self.native.is_unknown(given.text, at, "topic filter")
+        elif not _MESSAGE_FIELD.search(template) and "+" not in given.text and "#" not in given.text:
+            yield from self.passing(given.text, at, given.text, prefix + template)
+        else:
+            self.skip(at, f"the topic template `{template[:80]}` is not modelled, so this direction is not checked")
+
+    def passing(self, written: str, at: At, strip: str, add: str) -> Iterator[Pass]:
+        """Yield a filter if it is known and valid."""
+        topic = written
+        if shared := _SHARED.match(written):
+            topic = written[shared.end() :]
+            report_shared(self.native, at, shared[1] or "$queue")
+        is_unknown = self.native.is_unknown
+        if is_unknown(add, at, "topic prefix") or is_unknown(topic, at, "topic filter", is_filter=not add):
+            if add or not self.context.widen:
+                yield from self.sampled(topic, at, strip, add)
+                return
+            topic = widest_filter(topic, "/", "#")
+        if not is_filter(topic):
+            refuse(self.native, at, f"`{written[:80]}` is not a valid topic filter", FILTER_HELP)
+            return
+        if topic == add and strip == topic:
+            strip = add = ""
+        yield Pass(topic, strip, add, at)
+
+    def sampled(self, topic: str, at: At, strip: str, add: str) -> Iterator[Pass]:
+        """Yield a filter with samples for its placeholders, if that filter is valid."""
+        filter_ = with_samples(self.native, topic, at)
+        if is_filter(filter_) and not has_block(topic + add):
+            record_topic(self.native, at, topic, [""])
+            before_level = not strip and not topic.startswith("/")
+            yield Pass(filter_, strip, with_samples(self.native, add, at, before_level=before_level), at)
+
+
+def _dropped_levels(source: str, target: str) -> str:
+    """Return the literal prefix that NanoMQ removes if a wildcard target is the end of the source filter."""
+    if not re.search("[+#]", target) or unknown_names(source) or _SHARED.match(source):
+        return ""
+    head, found, tail = source.partition(target)
+    return head if found and not tail and head.endswith("/") and "+" not in head else ""

@@ -1,0 +1,66 @@
+"""Validates and compares MQTT topic filters."""
+
+from __future__ import annotations
+
+from momlint.products.form import Pass
+
+
+def is_filter(text: str) -> bool:
+    """Return whether `text` is a valid topic filter (MQTT 3.1.1, section 4.7)."""
+    if not text or len(text.encode("utf-8", "surrogatepass")) > 65535 or "\0" in text:
+        return False
+    levels = text.split("/")
+    last = len(levels) - 1
+    return all(
+        level == "+" or (level == "#" and place == last) or ("+" not in level and "#" not in level)
+        for place, level in enumerate(levels)
+    )
+
+
+def covers(wide: str, narrow: str) -> bool:
+    """Return whether `wide` matches every topic that `narrow` matches."""
+    left, right = wide.split("/"), narrow.split("/")
+    if narrow.startswith("$") and left[0] in ("+", "#"):
+        return False
+    for index, level in enumerate(left):
+        if level == "#":
+            return True
+        if index >= len(right) or right[index] == "#" or level not in ("+", right[index]):
+            return False
+    return len(left) == len(right)
+
+
+def overlap(one: str, other: str) -> bool:
+    """Return whether some topic matches both filters."""
+    if one.startswith("$") != other.startswith("$"):
+        return False
+    short, long = sorted((one.split("/"), other.split("/")), key=len)
+    for pair in zip(short, long, strict=False):
+        if "#" in pair:
+            return True
+        if pair[0] != pair[1] and "+" not in pair:
+            return False
+    return long[len(short) :] in ([], ["#"])
+
+
+def intersection(one: str, other: str) -> str | None:
+    """Return the filter for the topics that match both filters, or None if there are none."""
+    if not overlap(one, other):
+        return None
+    left, right = one.split("/"), other.split("/")
+    levels: list[str] = []
+    for index, (first, second) in enumerate(zip(left, right, strict=False)):
+        if "#" in (first, second):
+            return "/".join(levels + (right if first == "#" else left)[index:])
+        levels.append(second if first == "+" else first)
+    return "/".join(levels) or None
+
+
+def published(one: Pass) -> str:
+    """Return the filter for the topics that arrive at the other end."""
+    return one.add + one.filter.removeprefix(one.strip)
+
+
+def narrowed(one: Pass, filter_: str) -> Pass:
+    """Return an entry that renames like `one`, for a part of its topics."""
+    return one._replace(filter=filter_, strip=one.strip if filter_.startswith(one.strip) else "")

@@ -1,0 +1,304 @@
+"""Parses the HOCON of EMQX and NanoMQ, and the flat ``key = value`` format of their older versions.
+
+Keys are dotted paths. Maps with the same key are merged; for other values, the last one wins. ``#`` and ``//`` start
+comments. An unquoted ``${NAME}`` refers to another setting, or else to a variable.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Mapping, Sequence
+from typing import Final
+
+from momlint.products.config_tree import HARMLESS, MAX_DEPTH, BadSyntax, Entry, Items, Map, Parser, Scalar, Value
+from momlint.products.context import Context
+from momlint.products.form import TOP, At, NativeFile
+from momlint.products.placeholders import expand
+from momlint.products.template_filling import MAX_GROWTH, Rendered, has_hidden, report_gap, reveal
+
+_BLANK: Final = re.compile(r"(?:[\s,\ufeff]|#[^\n]*|//[^\n]*)+")
+_SPACE: Final = re.compile(r"(?:\s|#[^\n]*|//[^\n]*)+")
+_PART: Final = re.compile(r'"((?:[^"\\\n]|\\.)*)"|((?:\$\{[^}\n]*\}|[^\s.=:{}\[\],#"+])+)')
+_SEPARATOR: Final = re.compile(r"[ \t]*(\+=|[:=])?")
+_TRIPLE: Final = re.compile(r'"""(.*?)"""(?!")', re.DOTALL)
+_QUOTED: Final = re.compile(r'"((?:[^"\\\n]|\\.)*)"')
+_VARIABLE: Final = re.compile(r"\$\{\??([^}\n]*)\}")
+_BARE: Final = re.compile(r'(?:(?![ \t]*(?:[\r\n,}\]#]|$)|[ \t]+//|"|\$\{).)+', re.MULTILINE)
+_INCLUDE: Final = re.compile(
+    r"include[ \t]+(?:required\(\s*)?(?:(file|url|classpath)\(\s*)?\"([^\"\n]*)\"(?:\s*\)){0,2}"
+)
+_ESCAPE: Final = re.compile(r"\\(?:u([0-9A-Fa-f]{4})|(.))", re.DOTALL)
+_ESCAPES: Final = {"t": "\t", "n": "\n", "r": "\r", "b": "\b", "f": "\f"}
+_SETTING: Final = re.compile(r"^[ \t]*([^\s=#][^\s=]*)[ \t]*(=?)[ \t]*([^\r\n]*)", re.MULTILINE)
+_FLAT: Final = re.compile(
+    r"^bridge\.mqtt\.address[ \t]*=|"
+    r"^[ \t]*(?:bridge\.mqtt\.[^.\s=]+\.(?:address|bridge_mode)|listener\.tcp\.\w+|zone\.external\.\w+)[ \t]*=",
+    re.MULTILINE,
+)
+#: The largest number of parts in a key.
+_LONGEST_PATH: Final = 40
+
+
+def is_flat(text: str) -> bool:
+    """Return whether a configuration has the flat format."""
+    return _FLAT.search(text) is not None
+
+
+def read_hocon(native: NativeFile, context: Context | None, layers: Sequence[int] = (0,)) -> Map:
+    """Parse and merge a broker's HOCON files. Later files override earlier ones."""
+    root = Map(TOP)
+    # ``${topic}`` is filled by the broker for each message.
+    variables = {name: value for name, value in context.variables.items() if name != "topic"} if context else {}
+    for number in layers:
+        if is_flat(native.texts[number][1].text):
+            _read_flat(native, number, variables, root)
+        else:
+            _Parser(native, number, context).parse(root)
+    try:
+        _Substitutions(root, variables).resolve(root, 0)
+    except BadSyntax as error:
+        native.report("MOM101", error.at, error.why, "use fewer nested substitutions")
+    return root
+
+
+def _read_flat(native: NativeFile, number: int, variables: Mapping[str, str], root: Map) -> None:
+    rendered = Rendered(native, number, variables, HARMLESS.match)
+    for found in _SETTING.finditer(rendered.source):
+        written = re.sub(r"(?<=[^\s,])[ \t]+#.*", "", found[3]).rstrip()
+        key_at = rendered.place(*found.span(1))
+        if has_hidden(found[1]):
+            root.partial, native.ports_known = True, False
+            report_gap(native, reveal(found[1]), key_at)
+        elif found[2]:
+            value = Scalar(reveal(written), False, rendered.place(found.start(3), found.start(3) + len(written)))
+            _insert(root, found[1].split(".")[:_LONGEST_PATH], key_at, value, extend=False)
+        elif found[1] == "include":
+            native.ports_known = False
+            native.incomplete(key_at, "includes in the flat format are not read", "move the settings to this file")
+
+
+def _insert(into: Map, path: list[str], at: At, value: Value, *, extend: bool) -> None:
+    """Store a value at `path`, merging maps. With `extend`, append it to the list there."""
+    for part in path[:-1]:
+        held = into.get(part.lower())
+        if held is None or not isinstance(held.value, Map):
+            held = Entry(part, at, Map(value.at))
+            into.entries.append(held)
+        assert isinstance(held.value, Map)
+        into = held.value
+    held = into.get(path[-1].lower())
+    if held is not None and isinstance(held.value, Map) and isinstance(value, Map):
+        held.value.entries += value.entries
+    elif extend and held is not None and isinstance(held.value, Items):
+        held.value.values.append(value)
+    else:
+        into.entries.append(Entry(path[-1], at, Items(value.at, [value]) if extend else value))
+
+
+class _Substitutions:
+    """Resolves ``${NAME}``. A name without a value stays as written."""
+
+    def __init__(self, root: Map, variables: Mapping[str, str]) -> None:
+        self.root = root
+        self.variables = variables
+        self.size = 0
+
+    def resolve(self, value: Value, depth: int) -> None:
+        if depth > MAX_DEPTH:
+            return
+        if isinstance(value, Map):
+            for entry in value.entries:
+                self.resolve(entry.value, depth + 1)
+        elif isinstance(value, Items):
+            for one in value.values:
+                self.resolve(one, depth + 1)
+        else:
+            value.text = _VARIABLE.sub(lambda found: self.replacement(found, value), value.text)
+            value.variable = value.variable and _VARIABLE.search(value.text) is not None
+
+    def replacement(self, found: re.Match[str], value: Scalar) -> str:
+        name = found[1].strip()
+        text = _scalar_at(self.root, name) if value.variable else None
+        if text is None:
+            text = self.variables.get(name, expand(found[0], self.variables))
+        self.size += len(text)
+        if self.size > MAX_GROWTH:
+            raise BadSyntax(f"substitutions expand to more than {MAX_GROWTH:,} characters", value.at)
+        return text
+
+
+def _scalar_at(root: Map, path: str) -> str | None:
+    here: Value = root
+    for part in path.split("."):
+        found = here.get(part.lower()) if isinstance(here, Map) else None
+        if found is None:
+            return None
+        here = found.value
+    return here.text if isinstance(here, Scalar) and not here.variable else None
+
+
+class _Parser(Parser):
+    title = "HOCON"
+    own_variables = "braced"
+
+    def document(self, into: Map) -> None:
+        self.skip(_BLANK)
+        if self.peek() != "{":
+            self.fields(into, "")
+            return
+        self.at += 1
+        self.fields(into, "}")
+        self.at += 1
+        self.skip(_BLANK)
+        if self.peek():
+            raise BadSyntax("unexpected text after the last brace", self.here())
+
+    def fields(self, into: Map, closer: str) -> None:
+        start = max(self.at - 1, 0)
+        while True:
+            self.skip(_BLANK)
+            if self.at >= len(self.source):
+                if closer:
+                    raise BadSyntax("unclosed brace", self.place(start, start + 1))
+                return
+            if self.peek() == "}":
+                if not closer:
+                    raise BadSyntax("unmatched closing brace", self.here())
+                return
+            include = _INCLUDE.match(self.source, self.at)
+            if include:
+                self.at = include.end()
+                self.include_statement(into, include)
+            else:
+                self.field(into)
+
+    def field(self, into: Map) -> None:
+        start = self.at
+        path: list[str] = []
+        while True:
+            found = _PART.match(self.source, self.at)
+            if found is None or len(path) >= _LONGEST_PATH:
+                raise BadSyntax("a key is missing here", self.here())
+            path.append(expand(_unescaped(found[1]) if found[1] is not None else found[2], self.variables))
+            self.at = found.end()
+            if self.peek() != ".":
+                break
+            self.at += 1
+        key_at = self.place(start, self.at)
+        separator = _SEPARATOR.match(self.source, self.at)
+        sign = separator[1] if separator else None
+        self.at = separator.end() if separator else self.at
+        key = ".".join(path)
+        if has_hidden(key) or "${" in key:
+            self.gap(into, key, key_at)
+            if sign is None and self.peek() != "{":
+                return
+            into = Map(key_at)  # The value is parsed and discarded.
+        if sign is None and self.peek() != "{":
+            raise BadSyntax(f"`{path[-1][:80]}` has no value", key_at)
+        self.skip(_SPACE)
+        # Insert a map before parsing it, so that its first entries survive a syntax error.
+        if self.peek() == "{":
+            whole = Map(self.here())
+            _insert(into, path, key_at, whole, extend=sign == "+=")
+            held = self.held(into, path) if sign != "+=" else whole
+            self.map(held)
+            whole.at = held.at
+            while self.concatenated(held):
+                self.map(held)
+            return
+        value = self.value()
+        _insert(into, path, key_at, value, extend=sign == "+=")
+
+    def held(self, into: Map, path: list[str]) -> Map:
+        """Return the map at `path`."""
+        for part in path:
+            found = into.get(part.lower())
+            assert found is not None
+            assert isinstance(found.value, Map)
+            into = found.value
+        return into
+
+    def concatenated(self, into: Map) -> bool:
+        """Move to another map on the same line, and return whether there is one."""
+        found = re.compile(r"[ \t]*(?:\$\{[^}\n]*\}[ \t]*)?(?=\{)").match(self.source, self.at)
+        if found is None:
+            return False
+        if found[0].strip():
+            self.gap(into, found[0], self.place(*found.span()))
+        self.at = found.end()
+        return True
+
+    def map(self, into: Map) -> None:
+        self.nest()
+        start = self.at
+        self.at += 1
+        self.fields(into, "}")
+        self.at += 1
+        self.depth -= 1
+        into.at = self.place(start, self.at)
+
+    def value(self) -> Value:
+        if self.peek() == "{":
+            found = Map(self.here())
+            self.map(found)
+            return found
+        if self.peek() == "[":
+            return self.items()
+        return self.scalar()
+
+    def items(self) -> Items:
+        self.nest()
+        start = self.at
+        self.at += 1
+        found = Items(self.here())
+        while True:
+            self.skip(_BLANK)
+            if self.at >= len(self.source):
+                raise BadSyntax("unclosed bracket", self.place(start, start + 1))
+            if self.peek() == "]":
+                break
+            found.values.append(self.value())
+        self.at += 1
+        self.depth -= 1
+        found.at = self.place(start, self.at)
+        return found
+
+    def scalar(self) -> Scalar:
+        start = self.at
+        text, quoted, variable = "", False, False
+        while True:
+            triple = _TRIPLE.match(self.source, self.at)
+            plain = None if triple else _QUOTED.match(self.source, self.at)
+            name = _VARIABLE.match(self.source, self.at)
+            found = triple or plain or name or _BARE.match(self.source, self.at)
+            if found is None:
+                break
+            if triple or plain:
+                text += triple[1] if triple else _unescaped(found[1])
+                quoted = True
+            else:
+                text += found[0]
+                variable = variable or name is not None
+            self.at = found.end()
+        if self.at == start:
+            raise BadSyntax("a value is missing here, or a quote is not closed", self.here())
+        end = start + len(self.source[start : self.at].rstrip())
+        return Scalar(reveal(text if quoted else text.strip()), quoted, self.place(start, end), variable)
+
+    def include_statement(self, into: Map, found: re.Match[str]) -> None:
+        at = self.place(*found.span(2))
+        if found[1] in ("url", "classpath"):
+            into.partial, self.native.ports_known = True, False
+            self.native.incomplete(at, f"`{reveal(found[2])[:80]}` is not read", "include a file from the repository")
+        else:
+            self.include(into, found[2], at)
+
+    def report_cycle(self, path: str, at: At) -> None:
+        self.native.report("MOM813", at, f"`{path[:80]}` includes itself", "remove this include")
+
+
+def _unescaped(text: str) -> str:
+    if "\\" not in text:
+        return text
+    return _ESCAPE.sub(lambda found: chr(int(found[1], 16)) if found[1] else _ESCAPES.get(found[2], found[2]), text)

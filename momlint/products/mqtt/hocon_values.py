@@ -1,0 +1,63 @@
+"""Looks up values in a parsed EMQX or NanoMQ configuration."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from momlint.products.config_tree import Entry, Items, Map, Scalar, Value
+from momlint.products.form import Token
+
+
+def entry_at(block: Map | None, *path: str) -> Entry | None:
+    """Return the entry at a path of lower-case keys."""
+    found = None
+    here: Value | None = block
+    for part in path:
+        found = here.get(part) if isinstance(here, Map) else None
+        here = None if found is None else found.value
+    return found
+
+
+def map_of(entry: Entry | None) -> Map | None:
+    """Return an entry's value if it is a map."""
+    return entry.value if entry is not None and isinstance(entry.value, Map) else None
+
+
+def last_entries(block: Map | None) -> Iterator[Entry]:
+    """Yield the last entry for each key of a map."""
+    if block is not None:
+        yield from {entry.key: entry for entry in block.entries}.values()
+
+
+def text_of(entry: Entry | None) -> Token | None:
+    """Return an entry's value if it is a scalar."""
+    if entry is None or not isinstance(entry.value, Scalar):
+        return None
+    return Token(entry.value.text, entry.value.at)
+
+
+def is_off(entry: Entry | None) -> bool:
+    """Return whether an entry is present and false."""
+    text = text_of(entry)
+    return text is not None and text.text.lower() in ("false", "off", "no")
+
+
+def value_of(entry: Entry | None) -> str:
+    """Return the text of a scalar entry, or an empty string."""
+    text = text_of(entry)
+    return "" if text is None else text.text
+
+
+def is_set(entry: Entry) -> bool:
+    """Return whether an entry has a value that is neither empty nor turned off."""
+    waiting = [entry]
+    while waiting:
+        one = waiting.pop()
+        if isinstance(one.value, Map):
+            waiting += () if is_off(one.value.get("enable")) else last_entries(one.value)
+        elif isinstance(one.value, Items):
+            if any(not (isinstance(item, Map) and is_off(item.get("enable"))) for item in one.value.values):
+                return True
+        elif one.value.text and not is_off(one):
+            return True
+    return False

@@ -1,0 +1,342 @@
+"""Reads the files and bridges of a Mosquitto configuration."""
+
+from __future__ import annotations
+
+import re
+from typing import Final
+
+from momlint.products.context import Container, Context
+from momlint.products.executable_launch import Program, Startup, options, start
+from momlint.products.form import Address, At, Broker, NativeFile, Token
+from momlint.products.mqtt import MOSQUITTO
+from momlint.products.mqtt.bridges import Connection, add_connection
+from momlint.products.mqtt.mosquitto_examples import report_examples
+from momlint.products.mqtt.mosquitto_listeners import Listeners
+from momlint.products.mqtt.mosquitto_refusals import Refusals
+from momlint.products.mqtt.mosquitto_syntax import Line, is_bridge_setting, is_known, lines_of, section_of
+from momlint.products.mqtt.mosquitto_topics import read_topic
+from momlint.products.mqtt.mosquitto_values import CHOICES, SINCE_2_1, Refusal
+from momlint.products.mqtt.server import server_of
+from momlint.products.placeholders import unknown_names
+from momlint.products.settings import (
+    add_text,
+    open_config,
+    peer_address,
+    report_unread,
+)
+from momlint.products.support import support_of
+from momlint.products.template_filling import report_gap
+from momlint.products.versions import parse_version
+from momlint.source.files import File
+
+_PROGRAM: Final = Program(
+    MOSQUITTO,
+    ("mosquitto",),
+    "eclipse-mosquitto",
+    ("/mosquitto/config/mosquitto.conf", "/etc/mosquitto/mosquitto.conf", "/mosquitto-no-auth.conf"),
+    ("c", "config-file"),
+    needs_flag=True,
+    tool_arguments=("-h", "--help", "--test-config"),
+)
+_LATEST: Final = re.compile(r"mosquitto(?::(?:latest|alpine))?$")
+
+
+def read(file: File, context: Context) -> NativeFile:
+    """Read a ``mosquitto.conf`` and the files in its ``include_dir`` folders."""
+    reader = _Reader(Startup(*open_config("mosquitto", file, context)), context)
+    native = reader.run()
+    if context.siblings or (not reader.listeners.declared and not file.name.endswith("mosquitto.conf")):
+        native.ports_known = False  # A main file that is not in the repository may include this one.
+    return native
+
+
+def launch(container: Container, context: Context) -> NativeFile | None:
+    """Read the Mosquitto broker that a container runs, if it runs one."""
+    startup = start(_PROGRAM, container, context)
+    if startup is None:
+        return None
+    if not context.version.numbers and container.image_name == _PROGRAM.stock and _LATEST.search(container.image):
+        context = context._replace(version=parse_version(support_of("mosquitto").current, "the image tag"))
+    native = _Reader(startup, context).run()
+    if container.is_scripted:
+        server_of(native).admissions.clear()
+        server_of(native).handshakes.clear()
+    return native
+
+
+class _Reader:
+    def __init__(self, startup: Startup, context: Context) -> None:
+        self.startup = startup
+        self.context = context
+        self.native = startup.native
+        self.server = server_of(self.native)
+        self.broker = Broker("", startup.at)
+        self.connections: list[Connection] = []
+        #: The bridge settings by connection name and key.
+        self.options: dict[tuple[str, str], Token] = {}
+        self.by_name: dict[str, Connection] = {}
+        self.current: Connection | None = None
+        self.listeners = Listeners(self.native, context)
+        self.refusals = Refusals(startup, context)
+        #: Whether the next lines may belong to a connection that a template starts.
+        self.after_gap = False
+
+    def run(self) -> NativeFile:
+        self.native.brokers.append(self.broker)
+        if self.startup.has_config:
+            self.read(0)
+        self.read_fragments([self.context.files.read(self.native.file, name) for name in self.context.siblings])
+        for flag, value in options(self.startup.arguments):
+            if flag in ("p", "port"):
+                self.listeners.listen(value.value)
+        self.check_local_ids()
+        for one in self.connections:
+            self.current = one
+            self.finish(one)
+        self.listeners.finish()
+        if self.startup.has_config and not self.refusals.templates:
+            self.listeners.record_admissions()
+        self.refusals.finish()
+        return self.native
+
+    def read(self, number: int) -> None:
+        if re.search(r"\{%|\{\{|<%|%\{", self.native.texts[number][1].text):
+            self.refusals.templates.add(number)
+        for line in lines_of(self.native, number, self.context.variables):
+            refusals = self.refusals.check(line)
+            if not line.key:
+                continue
+            for refusal in refusals:
+                self.report(refusal)
+            if line.gap:
+                self.gap(line)
+            else:
+                self.setting(line)
+            if self.current is not None and (is_bridge_setting(line.key) or not is_known(line.key)):
+                self.current.settings.append((line.key, line.value))
+                self.current.end = line.at
+
+    def gap(self, line: Line) -> None:
+        """Handle template text that may expand to any number of settings."""
+        report_gap(self.native, line.key, line.at)
+        self.native.ports_known = False
+        self.after_gap = True
+        if self.current is not None:
+            self.current.faulty = True
+            if "try_private" in line.gap or "bridge_protocol_version" in line.gap:
+                self.options[self.current.name, "bridge_protocol_version"] = Token("mqttv50", line.at)
+        if re.search(r"\bconnection[ \t]", line.gap):
+            self.current = None
+        self.listeners.gap(line.gap)
+
+    def setting(self, line: Line) -> None:
+        match line.key:
+            case "connection":
+                self.connection(line)
+            case "address" | "addresses":
+                self.address(line)
+            case "topic":
+                self.topic(line)
+            case "include_dir":
+                self.include(line)
+            case key if section_of(key) == "bridge":
+                self.option(line)
+            case _:
+                self.listeners.read(line)
+
+    # -- bridges -----------------------------------------------------------------------------------------------------
+
+    def connection(self, line: Line) -> None:
+        name = line.value.partition(" #")[0]
+        self.after_gap = False
+        if not name:
+            self.refuse(line.at, "this connection has no name", "write `connection <name>`")
+        elif first := self.by_name.get(_first_word(name)):
+            self.native.report(
+                "MOM813",
+                line.at,
+                f"there are two connections called `{_first_word(name)}`; the broker refuses this file",
+                "give each connection a unique name",
+                label="the same name",
+                related=(self.native.related(first.at, "the first connection"),),
+            )
+            number = 2
+            while f"{name} #{number}" in self.by_name:
+                number += 1
+            name = f"{name} #{number}"
+        self.current = Connection(name or f"line {line.at.line + 1}", line.at)
+        self.current.faulty = self.startup.uncertain
+        self.connections.append(self.current)
+        for key in (self.current.name, _first_word(self.current.name)):
+            self.by_name.setdefault(key, self.current)
+
+    def in_bridge(self, line: Line) -> Connection | None:
+        if self.current is None and not self.after_gap:
+            self.refuse(line.at, f"`{line.key}` comes before any `connection`", "move it below its `connection` line")
+        return self.current
+
+    def address(self, line: Line) -> None:
+        bridge = self.in_bridge(line)
+        if bridge is None:
+            return
+        if bridge.addresses and self.after_gap:
+            self.current = None
+            return
+        if bridge.addresses:
+            self.refuse(
+                line.at, "a second `address` line", "list alternatives on one line: `address host:1883 other:1883`"
+            )
+            return
+        if not line.words:
+            self.refuse(line.at, f"`{line.key}` names no address", "write `address <host>:1883`")
+        for number, word in enumerate(line.words):
+            if word.text.startswith("#") and not word.text.startswith("#{"):
+                break
+            text = re.sub(r"(:[0-9]+)[\"',;/]+$", r"\1", word.text)  # Mosquitto ignores what follows the port.
+            found = peer_address(self.native, text, word.at, "bridge address", self.context.variables)
+            if number and word.text.isascii() and word.text.isdigit():
+                before = bridge.addresses[-1].text if bridge.addresses else "host"
+                self.native.report(
+                    "MOM808",
+                    word.at,
+                    f"`{word.text}` is read as a second host, not as a port",
+                    f"join host and port with a colon: `{before}:{word.text}`",
+                    label="a host, not a port",
+                    about={"broker": word.text},
+                )
+                continue
+            if not found.unknown and _has_bad_port(found):
+                self.refuse(word.at, f"`{found.text}` has no valid port", "use a port from 1 to 65535")
+                continue
+            bridge.addresses.append(found if found.port is not None else found._replace(port=1883))
+
+    def topic(self, line: Line) -> None:
+        bridge = self.in_bridge(line)
+        if bridge is None:
+            return
+        topic = read_topic(self.native, line, self.report)
+        if topic is None:
+            bridge.faulty = True
+        else:
+            bridge.topics.append(topic)
+
+    def option(self, line: Line) -> None:
+        bridge = self.in_bridge(line)
+        if bridge is None or not line.words:
+            return
+        word = line.words[0]
+        choices = CHOICES.get(line.key)
+        if choices and word.text not in choices and not unknown_names(word.text):
+            return  # `Refusals` has reported the value.
+        if line.key in ("remote_clientid", "clientid"):
+            bridge.client_id = Token(line.value, word.at) if unknown_names(line.value) else word
+        else:
+            self.options[bridge.name, line.key.removeprefix("remote_")] = (
+                word if choices else Token(line.value, word.at)
+            )
+
+    def finish(self, one: Connection) -> None:
+        # An invalid or unread line may be the missing one.
+        if not one.addresses and not one.faulty:
+            self.refuse(one.at, f"the connection `{one.name}` has no address", "add `address <host>:1883`")
+        if not one.topics and not one.faulty:
+            self.refuse(one.at, f"the connection `{one.name}` has no topic line", "add `topic <pattern> out`")
+        self.decide_echo(one)
+        user = self.options.get((one.name, "username"))
+        # A template block that holds only credentials is removed, so its user name is unknown.
+        if not one.faulty and not (unknown_names(user.text) if user else one.at.text in self.refusals.templates):
+            self.server.users[one.name] = user.text if user else ""
+        if one.client_id is not None and not unknown_names(one.client_id.text):
+            self.server.client_ids[one.name] = one.client_id.text
+        if not one.faulty and one.at.text not in self.refusals.templates:
+            settings = {key.removeprefix("remote_"): value.partition(" #")[0] for key, value in one.settings}
+            self.server.handshakes.append((one.addresses, settings))
+        add_connection(self.native, one, widen=self.context.widen)
+
+    def decide_echo(self, one: Connection) -> None:
+        """Decide whether the remote broker echoes. MQTT 5 bridges use No Local, whatever ``try_private`` says."""
+        private = self.options.get((one.name, "try_private"), Token("true", one.at))
+        version = self.options.get((one.name, "bridge_protocol_version"), Token("", one.at))
+        if version.text == "mqttv50":
+            if not one.faulty:
+                self.server.mqtt5.add(one.name)
+            return
+        if private.text in ("true", "1"):
+            self.server.private.add(one.name)
+            return
+        unknown = next((word for word in (private, version) if unknown_names(word.text)), None)
+        if unknown is not None:
+            self.native.is_unknown(unknown.text, unknown.at, "bridge's loop prevention", is_filter=True)
+        one.remote_echoes = unknown is None or self.context.widen
+
+    def check_local_ids(self) -> None:
+        seen: dict[str, Connection] = {}
+        for one in self.connections:
+            given = self.options.get((one.name, "local_clientid"))
+            if given is not None:
+                key, at = given.text, given.at
+            elif one.client_id is not None:
+                key, at = f"local.{one.client_id.text}", one.client_id.at
+            else:
+                continue  # The default id contains the connection's name, which is unique.
+            first = seen.setdefault(key, one)
+            if first is not one and not one.faulty and not unknown_names(key):
+                one.faulty = True
+                self.native.report(
+                    "MOM813",
+                    at,
+                    f"two connections have the local client id `{key}`; the broker refuses this file",
+                    "give each connection a unique `remote_clientid` or `local_clientid`",
+                    label="the same client id",
+                    related=(
+                        self.native.related(
+                            first.client_id.at if first.client_id else first.at, "the first connection"
+                        ),
+                    ),
+                )
+
+    # -- the broker --------------------------------------------------------------------------------------------------
+
+    def include(self, line: Line) -> None:
+        if not line.words:
+            return
+        if line.at.text:
+            what = "`include_dir` has no effect in an included file"
+            self.refusals.report(Refusal(line.at, what, "move the line to the main file", SINCE_2_1))
+            return
+        try:
+            files = self.context.files.folder(self.native.file, line.value, ".conf")
+            if not files:
+                report_examples(self.native, line, self.context.files)
+        except (OSError, ValueError) as error:
+            report_unread(self.native, line.at, line.value, error)
+            return
+        self.read_fragments(files)
+
+    def read_fragments(self, files: list[File]) -> None:
+        outer = self.current, self.after_gap, self.listeners.current
+        for file in files:
+            number = add_text(self.native, file)
+            if number is not None:
+                self.current, self.after_gap = None, False  # A connection ends with its file.
+                self.listeners.current = self.listeners.default
+                self.read(number)
+        self.current, self.after_gap, self.listeners.current = outer
+
+    def refuse(self, at: At, what: str, help_: str) -> None:
+        self.report(Refusal(at, what, help_))
+
+    def report(self, refusal: Refusal) -> None:
+        if self.refusals.report(refusal) and self.current is not None:
+            self.current.faulty = True
+
+
+def _first_word(name: str) -> str:
+    """Return the part of a connection's name that Mosquitto reads."""
+    return name if unknown_names(name) else name.partition(" ")[0]
+
+
+def _has_bad_port(found: Address) -> bool:
+    if found.port is not None:
+        return not 0 < found.port <= 65535
+    return found.text.rpartition("]")[2].count(":") == 1

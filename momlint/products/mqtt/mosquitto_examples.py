@@ -1,0 +1,20 @@
+"""Reports an ``include_dir`` that holds only an example of its bridge. The real file often has a password."""
+
+from __future__ import annotations
+
+from momlint.products.form import NativeFile
+from momlint.products.mqtt.mosquitto_syntax import Line
+from momlint.products.product import has_line
+from momlint.source.files import Files
+
+
+def report_examples(native: NativeFile, line: Line, files: Files) -> None:
+    """Report the example bridges in the folder that `line` includes. Raise `OSError` if one cannot be read."""
+    for suffix in (".example", ".sample", ".dist"):
+        for file in files.folder(native.file, line.value, f".conf{suffix}"):
+            if has_line(file.data, rb"connection[ \t]"):
+                name = file.name.rpartition("/")[2]
+                message = f"this folder has only the example bridge `{name}`, which Mosquitto does not load"
+                native.incomplete(
+                    line.at, message, f"if you use the bridge, create `{name.removesuffix(suffix)}` first"
+                )

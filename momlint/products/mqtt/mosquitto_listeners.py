@@ -1,0 +1,149 @@
+"""Reads Mosquitto's listeners and their access control."""
+
+from __future__ import annotations
+
+import re
+from dataclasses import dataclass, field
+from typing import Final
+
+from momlint.products.addresses import ANY_HOST, is_loopback, read_port
+from momlint.products.context import Context
+from momlint.products.form import NativeFile, Token
+from momlint.products.mqtt.acl import Rule, read_acl
+from momlint.products.mqtt.mosquitto_syntax import Line, section_of
+from momlint.products.mqtt.server import Access, Admission, server_of
+from momlint.products.placeholders import unknown_names
+from momlint.products.support import support_of
+
+_PLUGINS: Final = ("plugin", "auth_plugin", "global_plugin", "plugin_load", "plugin_use")
+_PER_LISTENER: Final = ("acl_file", "plugin", "auth_plugin")
+_HARMLESS_PLUGIN: Final = re.compile(r"mosquitto_(?:persist_sqlite|password_file|message_timestamp)\.")
+_ACCESS_PLUGIN: Final = re.compile(r"auth|security|acl|jwt")
+
+
+@dataclass(slots=True)
+class _Listener:
+    port: int | None
+    settings: dict[str, Line] = field(default_factory=dict)
+    host: str = ""
+
+
+class Listeners:
+    """Collects the settings that do not belong to a bridge."""
+
+    def __init__(self, native: NativeFile, context: Context) -> None:
+        self.native = native
+        self.context = context
+        self.server = server_of(native)
+        self.general: dict[str, Line] = {}
+        self.plugins: list[Line] = []
+        self.declared: list[_Listener] = []
+        #: Each file starts with the default listener, which ``port`` configures.
+        self.current = self.default = _Listener(1883)
+        self.has_gap = False
+
+    def gap(self, text: str) -> None:
+        """Handle template text that may expand to any number of settings."""
+        self.has_gap = True
+        if "listener" in text:
+            self.listen("")
+
+    def listen(self, port: str) -> None:
+        """Start a listener."""
+        self.current = _Listener(read_port(port))
+        self.declared.append(self.current)
+
+    def read(self, line: Line) -> None:
+        """Record a setting."""
+        key, section = line.key, section_of(line.key)
+        if section is None or not line.words or (key in _PLUGINS and _HARMLESS_PLUGIN.search(line.value)):
+            return
+        if key == "listener":
+            self.listen(line.words[0].text)
+            self.current.host = line.words[1].text if line.words[1:] else ""
+            self._add_hosts(line.words[1:2])
+        elif key == "port":
+            self.default.port = read_port(line.words[0].text)
+            self.declared.append(self.default)
+        elif key == "bind_address":
+            self.default.host = line.words[0].text
+            self._add_hosts(line.words[:1])
+        elif key in _PLUGINS:
+            self.plugins.append(line)
+        elif (setting := support_of("mosquitto").find(section, key)) and setting.status == "not_modelled":
+            self.server.incoming.append((section, key, line.at))
+        is_own = section == "listener" or (key in _PER_LISTENER and _flag(self.general, "per_listener_settings"))
+        (self.current.settings if is_own else self.general)[key] = line
+
+    def _add_hosts(self, words: list[Token]) -> None:
+        hosts = (
+            word.text.lower() for word in words if not re.search("[/#]", word.text) and not unknown_names(word.text)
+        )
+        self.native.brokers[0].hosts.update(host for host in hosts if host not in ANY_HOST)
+
+    def finish(self) -> None:
+        """Record the listeners, after the bridges have been added."""
+        for listener in self._active():
+            self._add(listener)
+        first, *others = every = [*self.server.access.values()]
+        unknown = Access(next((one.at for one in every if one.at), None))
+        self.server.access[None] = first if all(one == first for one in others) else unknown
+        version = self.context.version
+        self.server.duplicates = _flag(self.general, "allow_duplicate_messages")
+        if self.server.duplicates is None and version.numbers:
+            self.server.duplicates = version.at_least(2, 1)
+        for line in self.plugins if self.native.links else ():
+            # Access control does not apply to the broker's own bridges.
+            if not _ACCESS_PLUGIN.search(line.raw):
+                support_of("mosquitto").check(self.native, "general", line.key, line.at)
+
+    def record_admissions(self) -> None:
+        """Record who may connect. Mosquitto 2 is local only without a listener, and needs a login with one."""
+        is_2 = bool(self.context.version.numbers) and self.context.version.at_least(2)
+        has_listener = not self.general.keys().isdisjoint(("listener", "port", "bind_address"))
+        for listener in self._active():
+            settings = {"allow_anonymous": "false"} if is_2 and has_listener else {}
+            settings |= {key: line.words[0].text for key, line in (self.general | listener.settings).items()}
+            is_local = (is_2 and not has_listener) or (is_loopback(listener.host) and listener.host not in ANY_HOST)
+            if listener.port not in self.server.websockets:
+                self.server.admissions.setdefault(listener.port, []).append(Admission(settings, is_local))
+
+    def _active(self) -> list[_Listener]:
+        uses_default = not self.declared or "bind_address" in self.general
+        return [self.default, *self.declared] if uses_default and self.default not in self.declared else self.declared
+
+    def _add(self, listener: _Listener) -> None:
+        port, settings = listener.port, self.general | listener.settings
+        if port is None:
+            self.native.ports_known = False
+        else:
+            self.native.brokers[0].ports.add(port)
+            if "protocol" in settings and settings["protocol"].words[0].text == "websockets":
+                self.server.websockets.add(port)
+        if mount := settings.get("mount_point"):
+            self.server.mounts[port] = Token(mount.value, mount.at)
+        access = self._access(settings)
+        other = self.server.access.get(port, access)  # Listeners on different interfaces can share a port.
+        self.server.access[port] = access if access == other else Access(access.at or other.at)
+
+    def _access(self, settings: dict[str, Line]) -> Access:
+        plugin = next((settings[key] for key in _PLUGINS if key in settings), None)
+        line = plugin or settings.get("acl_file")
+        at = line.at if line else None
+        by_certificate = _flag(settings, "use_identity_as_username") or _flag(settings, "use_subject_as_username")
+        has_unknown_scope = (scope := settings.get("per_listener_settings")) and unknown_names(scope.value)
+        if plugin or by_certificate or has_unknown_scope or self.has_gap:
+            return Access(at)
+        rules = self._rules(line.value) if line else None
+        return Access(at, rules, bool(_flag(settings, "use_username_as_clientid")))
+
+    def _rules(self, path: str) -> list[Rule] | None:
+        try:
+            return read_acl(self.context.files.read(self.native.file, path).data)
+        except (OSError, ValueError):
+            return None  # `listeners.connect` reports the unknown rules if a bridge connects.
+
+
+def _flag(settings: dict[str, Line], key: str) -> bool | None:
+    """Return None for an absent setting. A placeholder counts as true."""
+    return settings[key].words[0].text not in ("false", "0") if key in settings else None

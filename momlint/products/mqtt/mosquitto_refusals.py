@@ -1,0 +1,196 @@
+"""Reports the settings that stop Mosquitto from starting (MOM813), for the broker's version."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator
+from dataclasses import replace
+from typing import Final
+
+from momlint.findings import Severity
+from momlint.products.addresses import read_port
+from momlint.products.context import Context
+from momlint.products.executable_launch import Startup
+from momlint.products.form import At
+from momlint.products.mqtt.mosquitto_syntax import Line, section_of
+from momlint.products.mqtt.mosquitto_values import RELEASES, SINCE_2_1, Refusal, check_line
+from momlint.products.placeholders import unknown_names
+from momlint.products.settings import MAX_UNKNOWN, refuse, report_unknown_setting
+from momlint.products.support import support_of
+
+_ALIASES: Final = {"clientid": "remote_clientid", "username": "remote_username", "password": "remote_password"}
+#: The settings that may occur only once for a bridge, a listener or the broker.
+_SINGLE: Final = re.compile(
+    r"(?:acl|password|psk|pid|persistence)_file|persistence_location|log_timestamp_format|log_dest file|"
+    r"auto_id_prefix|clientid_prefixes|(?:bridge_)?(?:cafile|capath|certfile|keyfile|ciphers|tls_version|bind_address)|"
+    r"bridge_(?:alpn|identity|psk)|(?:local|remote)_(?:clientid|username|password)|notification_topic|"
+    r"mount_point|crlfile|http_dir|psk_hint|bind_interface"
+)
+_SECURITY: Final = re.compile(
+    r"(?:acl|password|psk)_file|allow_anonymous|allow_zero_length_clientid|auto_id_prefix|(?:auth_)?plugin"
+)
+_REPEATABLE_IN_2_1: Final = re.compile(
+    r"(?:acl|password|psk)_file|(?:ca|cert|crl|key|bridge_key)file|capath|ciphers|clientid_prefixes|mount_point"
+)
+_NEED_LISTENER: Final = ("cafile", "http_dir", "max_topic_alias", "tls_version")
+_CERTIFICATES: Final = ("bridge_cafile", "bridge_capath", "bridge_certfile", "bridge_keyfile")
+
+
+class Refusals:
+    """Checks the lines of a broker's files, in the order in which the broker reads them."""
+
+    def __init__(self, startup: Startup, context: Context) -> None:
+        self.native = startup.native
+        self.uncertain = startup.uncertain
+        self.version = context.version
+        #: Whether the files are fragments without a main file, which may not be used together.
+        self.separate = bool(context.siblings)
+        #: The indices of the texts that contain template tags.
+        self.templates: set[int] = set()
+        self.unknown: dict[str, At] = {}
+        self.layout: list[Line] = []
+        self.known = 0
+        self.per_listener = False
+        #: The current bridge, listener, plugin and security setting, by text index and kind.
+        self.open: dict[tuple[int, str], At] = {}
+        #: The settings of each bridge and listener, and of the broker.
+        self.scopes: dict[object, dict[str, Line]] = {}
+        self.listeners: list[Line] = []
+
+    def check(self, line: Line) -> list[Refusal]:
+        """Return the reasons to refuse a line. `finish` reports unknown settings and indented comments."""
+        section = section_of(line.key)
+        if line.gap:
+            self.templates.add(line.at.text)
+        elif not line.key:
+            self.layout.append(line)
+        elif section is None:
+            # In a mistyped ``key=value``, the value may be a password.
+            self.unknown.setdefault(re.sub(r"([=:\s\"']).*", r"\1", line.key), line.at)
+        else:
+            self.known += 1
+            if line.at.text in self.templates:
+                return [*check_line(line._replace(raw=f"{line.key} {line.value}"))]
+            return [*check_line(line), *self._check_order(line, section), *self._check_repeat(line, section)]
+        return []
+
+    def report(self, refusal: Refusal) -> bool:
+        """Report a refusal if it applies to the broker's version. Return whether it does.
+
+        Without a version, a file that either 2.0 or 2.1 accepts gets only a note.
+        """
+        at, what, help_, releases = refusal
+        stated = RELEASES[self.version.at_least(2) + self.version.at_least(2, 1)]
+        possible = {stated} if self.version.numbers else {"2.0", "2.1"}
+        accepting = possible.difference(releases)
+        if accepting == possible:
+            return False
+        if accepting:
+            assumed = self.version.assumed("Mosquitto", min(accepting))
+            message = f"{what}, and Mosquitto {min(possible - accepting)} refuses this file; {assumed}"
+            self.native.report("MOM813", at, message, help_)
+            self.native.problems[-1] = replace(self.native.problems[-1], severity=Severity.NOTE)
+        elif self.uncertain:
+            self.native.incomplete(at, f"{what}, unless the start command changes it", help_)
+        elif releases == RELEASES:
+            refuse(self.native, at, what, help_)
+        else:
+            assumed = self.version.assumed("Mosquitto", support_of("mosquitto").current)
+            self.native.report("MOM813", at, f"{what}, and the broker refuses this file; {assumed}", help_)
+        return not accepting
+
+    def finish(self) -> None:
+        """Report the refusals that depend on the whole configuration."""
+        for refusal in (*self._check_ports(), *self._check_keys()):
+            self.report(refusal)
+        # A service manager's or proxy's file can also be called ``mosquitto.conf``.
+        names = sum(section_of(key.rstrip("=:")) is not None for key in self.unknown)
+        is_foreign = self.known + names < len(self.unknown) - names
+        for key, at in list(self.unknown.items())[:MAX_UNKNOWN]:
+            is_newer = bool(self.version.numbers) and self.version.numbers >= (2, 2)
+            may_be_new = (
+                not self.version.numbers and re.fullmatch(r"[a-z]+(?:_[a-z0-9]+)+", key) and not _suggestion(key)
+            )
+            if is_foreign or may_be_new or at.text in self.templates or self.uncertain:
+                report_unknown_setting(self.native, at, key, help_=_suggestion(key))
+            elif is_newer or (key.isupper() and not _suggestion(key)):
+                message = f"`{key[:80]}` may be a placeholder or a setting of a newer release"
+                self.native.incomplete(at, message, "check the spelling, or check the rendered file")
+            else:
+                help_ = _suggestion(key) or "correct the name, or remove the line"
+                self.report(Refusal(at, f"Mosquitto has no setting `{key[:80]}`", help_))
+        for line in self.layout[:MAX_UNKNOWN]:
+            if not is_foreign and line.at.text not in self.templates:
+                what = "this comment is indented" if line.raw.strip() else "this blank line contains a tab"
+                self.report(Refusal(line.at, what, "remove the white space at the start of the line"))
+
+    def _check_order(self, line: Line, section: str) -> Iterator[Refusal]:
+        key, at, text = line.key, line.at, line.at.text
+        is_security = _SECURITY.fullmatch(key) is not None
+        if key == "per_listener_settings":
+            self.per_listener = line.value.partition(" ")[0] not in ("false", "0")
+            if self.per_listener and (text, "security") in self.open and not unknown_names(line.value):
+                yield Refusal(at, f"`{key}` comes after a security setting", "move it to the top of the file")
+        elif key.startswith(("plugin_opt_", "auth_opt_")) and (text, "plugin") not in self.open:
+            self.open[text, "plugin"] = at  # One move fixes all the options, so only the first is reported.
+            if self.version.at_least(1, 5):
+                help_ = "move the `plugin` line above it; only releases before 1.5 accept this order"
+                yield Refusal(at, "this option comes before any `plugin` in its file", help_)
+        elif key == "mount_point" or key in _NEED_LISTENER or (is_security and self.per_listener):
+            releases = () if (text, "any listener") in self.open else SINCE_2_1
+            older = RELEASES[:2] if key == "mount_point" and all(one.key == "port" for one in self.listeners) else ()
+            yield Refusal(
+                at, f"`{key}` comes before any `listener`", "move it below its `listener` line", older + releases
+            )
+        if key in ("listener", "port"):
+            self.listeners.append(line)
+        opened = {
+            "bridge": key == "connection",
+            "listener": key == "listener",
+            "any listener": key in ("listener", "port", "bind_address") or section == "listener",
+            "plugin": key.endswith(("plugin", "plugin_load")),
+            "security": is_security,
+        }
+        self.open.update(((text, kind), at) for kind, opens in opened.items() if opens)
+
+    def _check_repeat(self, line: Line, section: str) -> Iterator[Refusal]:
+        key, text = _ALIASES.get(line.key, line.key), line.at.text
+        if key == "log_dest" and line.value.startswith("file "):
+            key = "log_dest file"
+        if self.per_listener and _SECURITY.fullmatch(key):
+            section = "listener"
+        scope = self.scopes.setdefault(self.open.get((text, section), text if self.separate else None), {})
+        first = scope.setdefault(key, line)
+        if first is not line and _SINGLE.fullmatch(key):
+            releases = RELEASES[:2] if _REPEATABLE_IN_2_1.fullmatch(key) else RELEASES
+            yield Refusal(line.at, f"`{key}` is set twice", "remove one of the two lines", releases)
+
+    def _check_ports(self) -> Iterator[Refusal]:
+        bound: dict[object, set[str]] = {}
+        for line in self.listeners:
+            port, host, *_ = *(word.text for word in line.words), "", ""
+            scope = self.scopes.get(line.at if line.key == "listener" else None, {})
+            is_restricted = not scope.keys().isdisjoint(("bind_interface", "socket_domain", "bind_address"))
+            if not read_port(port) or is_restricted or unknown_names(host) or scope.get("port", line) is not line:
+                continue
+            host = "" if host.startswith("#") else host
+            hosts = bound.setdefault((port, line.at.text if self.separate else None), set())
+            if hosts and (not host or not hosts.isdisjoint(("", host))):
+                yield Refusal(line.at, f"two listeners use port {port}", "remove one listener, or change its port")
+            hosts.add(host)
+
+    def _check_keys(self) -> Iterator[Refusal]:
+        for scope in self.scopes.values():
+            lines = [scope[key] for key in ("bridge_psk", "bridge_identity") if key in scope]
+            if lines and not scope.keys().isdisjoint(_CERTIFICATES):
+                yield Refusal(lines[0].at, "this bridge has a pre-shared key and certificates", "use only one of them")
+            elif len(lines) == 1:
+                yield Refusal(lines[0].at, "the pre-shared key is incomplete", "set `bridge_psk` and `bridge_identity`")
+
+
+def _suggestion(key: str) -> str:
+    from difflib import get_close_matches
+
+    names = [name for section in support_of("mosquitto").sections.values() for name in section]
+    near = get_close_matches(key[:80].lower(), names, 1, 0.8)
+    return f"did you mean `{near[0]}`?" if near else ""

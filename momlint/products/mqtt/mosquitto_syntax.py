@@ -1,0 +1,95 @@
+"""Splits a ``mosquitto.conf`` into settings, and looks up their names."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator, Mapping
+from functools import lru_cache
+from typing import Final, NamedTuple
+
+from momlint.products.form import At, NativeFile, Token
+from momlint.products.support import support_of
+from momlint.products.template_filling import Rendered, has_hidden, reveal
+
+_ROUTING: Final = re.compile(
+    r"connection|address(?:es)?|topic|(?:remote_|local_)?clientid|try_private|bridge_protocol_version|listener|port|"
+    r"mount_point|include_dir|acl_file|(?:auth_|global_)?plugin(?:_load)?"
+)
+_WORD: Final = re.compile(r"[^ \t]+")
+_IGNORE_COMMENT: Final = re.compile(r"[ \t]#[ \t#]{0,4}momlint")
+
+
+class Line(NamedTuple):
+    """A setting and its arguments. `gap` is the template text that takes the place of the setting, if there is any.
+
+    `raw` is the line with its white space. `key` is empty for an indented comment and for a blank line with a tab.
+    """
+
+    key: str
+    words: list[Token]
+    at: At
+    gap: str
+    raw: str
+
+    @property
+    def value(self) -> str:
+        """Return all arguments as one string."""
+        return " ".join(word.text for word in self.words)
+
+
+@lru_cache(maxsize=512)
+def section_of(key: str) -> str | None:
+    """Return "general", "listener" or "bridge", or None if no release has the setting."""
+    support = support_of("mosquitto")
+    return next((section for section in support.sections if support.find(section, key)), None)
+
+
+def is_bridge_setting(key: str) -> bool:
+    """Return whether a setting belongs to the preceding ``connection``."""
+    return section_of(key) == "bridge" or key.startswith("bridge_")
+
+
+def is_known(key: str) -> bool:
+    """Return whether `key` is the name of a Mosquitto setting."""
+    return section_of(key) is not None
+
+
+def lines_of(native: NativeFile, number: int, variables: Mapping[str, str]) -> Iterator[Line]:
+    """Yield the settings of one text in order. Tabs also separate words, although Mosquitto refuses them."""
+    rendered = Rendered(native, number, variables, _is_harmless)
+    text = native.texts[number][1]
+    if rendered.source == text.text and "momlint" not in text.text:
+        return _plain_lines(text.lines, number)
+    return _rendered_lines(rendered)
+
+
+def _plain_lines(lines: list[str], number: int) -> Iterator[Line]:
+    """Split a text without placeholders and suppression comments, whose positions need no mapping."""
+    for row, line in enumerate(lines):
+        if line.lstrip()[:1] not in ("", "#"):
+            key, *rest = matches = [*_WORD.finditer(line.rstrip())]
+            words = [Token(word[0], At(row, word.start(), row, word.end(), number)) for word in rest]
+            yield Line(key[0], words, At(row, key.start(), row, matches[-1].end(), number), "", line)
+        elif line.strip(" ") and not line.startswith("#"):
+            yield Line("", [], At(row, 0, row, len(line), number), "", line)
+
+
+def _rendered_lines(rendered: Rendered) -> Iterator[Line]:
+    for line in re.finditer(r"[^\r\n]+", rendered.source):
+        if not line[0].strip() or line[0].lstrip().startswith("#"):
+            if line[0].strip(" ") and not line[0].startswith("#") and not rendered.has_blocks:
+                yield Line("", [], rendered.place(*line.span()), "", line[0])
+            continue
+        comment = _IGNORE_COMMENT.search(line[0])
+        end = line.start() + (comment.start() if comment else len(line[0].rstrip()))
+        matches = list(_WORD.finditer(rendered.source, line.start(), end))
+        words = [Token(reveal(match[0]), rendered.place(*match.span())) for match in matches]
+        gap = rendered.original(*line.span()) if has_hidden(matches[0][0]) else ""
+        yield Line(
+            words[0].text, words[1:], words[0].at.to(words[-1].at), gap, reveal(rendered.source[line.start() : end])
+        )
+
+
+def _is_harmless(line: str) -> bool:
+    key = line.split(maxsplit=1)[0]
+    return is_known(key) and not _ROUTING.fullmatch(key)

@@ -1,0 +1,126 @@
+"""Replaces unknown values in bridge topics with samples such as ``<SITE>``.
+
+A sample is one possible value, and it differs from every other topic level. Equal samples stand for equal values. A
+message path that exists for the samples therefore exists for other values too, except as `mark_uncertain` records.
+`momlint.products.unknown_topics` rules out the paths that other values could add.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator, Sequence
+from itertools import count
+from typing import Final
+
+from momlint.products.form import At, Link, NativeFile, Pass
+from momlint.products.mqtt.server import server_of
+from momlint.products.network import Network
+from momlint.products.placeholders import PLACEHOLDER, unknown_names
+
+SAMPLE: Final = re.compile(r"<[\w-]+>")
+
+
+def with_samples(native: NativeFile, text: str, at: At, *, before_level: bool = False) -> str:
+    """Replace the placeholders in `text`. A sample gets a slash before a wildcard, and at the end if `before_level`."""
+    samples = server_of(native).samples
+
+    def sample(match: re.Match[str]) -> str:
+        rest, name = text[match.end() :], unknown_names(match[0])[0]
+        slash = "/" if rest.startswith(("+", "#")) or (before_level and not rest) else ""
+        key = match[0] + slash if _is_variable(native, match, at) else len(samples)
+        if key not in samples:
+            stem = name.replace(".", "_") if re.fullmatch(r"[\w.-]+", name) else "value"
+            samples[key] = f"<{stem}>" if f"<{stem}>" not in samples.values() else f"<{stem}-{len(samples) + 1}>"
+        return samples[key] + slash
+
+    return PLACEHOLDER.sub(sample, text)
+
+
+def _is_variable(native: NativeFile, match: re.Match[str], at: At) -> bool:
+    """Return whether a placeholder has one value. Interpreters also write ``${x}`` for anything computed from ``x``."""
+    file, text = native.texts[at.text]
+    is_generated = "#" in file and match["braced"]
+    return not is_generated and not match["command"] and match[0] in text.line(at.line)
+
+
+def has_sample(one: Pass) -> bool:
+    """Return whether a filter or its new prefix has an unknown value."""
+    return SAMPLE.search(one.filter + one.add) is not None
+
+
+def may_overlap(one: str, other: str) -> bool:
+    """Return whether a topic may match both filters. A sample may stand for several levels and for wildcards."""
+    short, long = sorted((one.split("/"), other.split("/")), key=len)
+    for pair in zip(short, long, strict=False):
+        if "#" in pair:
+            return True
+        if pair[0] == pair[1]:
+            continue
+        if SAMPLE.search(pair[0] + pair[1]):
+            first, second = (level.partition("<")[0] for level in pair)
+            return "+" in pair or first.startswith(second) or second.startswith(first)
+        if "+" not in pair:
+            return False
+    rest = "/".join(long[len(short) :])
+    return len(short) == len(long) or rest == "#" or SAMPLE.fullmatch(rest) is not None
+
+
+def separate_samples(files: Sequence[NativeFile]) -> None:
+    """Give each broker its own samples, because a variable may have a different value on each."""
+    taken: set[str] = set()
+    numbers = count(2)
+    for native in (one for one in files if one.unknown_topics):
+        names = {}
+        for old in server_of(native).samples.values():
+            names[old] = old
+            while names[old] in taken:
+                names[old] = f"{old[:-1]}-{next(numbers)}>"
+            taken.add(names[old])
+        for link in native.links:
+            link.passes = [_renamed(one, names) for one in link.passes]
+
+
+def _renamed(one: Pass, names: dict[str, str]) -> Pass:
+    filter_, strip, add = (SAMPLE.sub(lambda match: names.get(match[0], match[0]), text) for text in one[:3])
+    return one._replace(filter=filter_, strip=strip, add=add)
+
+
+def mark_uncertain(files: Sequence[NativeFile], network: Network) -> None:
+    """Record the filters that may carry a message for the samples, but not for other values.
+
+    A value with a slash does not match ``+``. A value may also match an earlier filter that denies or renames it.
+    """
+    if not any(native.unknown_topics for native in files):
+        return
+    links = [(native, link) for native in files for link in native.links]
+    is_sensitive = bool(network.mqtt_bridges) or any(
+        any(_shadowed(link)) or any("+" in one.filter for one in link.passes) for _, link in links
+    )
+    for native, link in links:
+        if sampled := [one for one in link.passes if has_sample(one)]:
+            uncertain = {one for one in sampled if is_sensitive or one.at in server_of(native).open_patterns}
+            if uncertain := uncertain.union(_shadowed(link)):
+                network.may_block(link, [one for one in link.passes if one not in uncertain])
+
+
+def _shadowed(link: Link) -> Iterator[Pass]:
+    """Yield the filters that may lose messages to an earlier filter with a different effect."""
+    earlier: dict[tuple[str, str, bool], list[str]] = {}
+    for one in link.passes:
+        effect = one.strip, one.add, one.denied
+        if any(may_overlap(one.filter, other) for key, group in earlier.items() if key != effect for other in group):
+            yield one
+        earlier.setdefault(effect, []).append(one.filter)
+
+
+def record_topic(native: NativeFile, at: At, pattern: str, prefixes: Sequence[str]) -> None:
+    """Record that the last problem is about a topic that is checked with samples. The texts have placeholders."""
+    server = server_of(native)
+    native.unknown_topics.append(native.problems[-1])
+    if unknown_names(pattern):
+        server.unknown_patterns.add(at)
+    if PLACEHOLDER.match(pattern):
+        server.open_patterns.add(at)
+    # A prefix that ends with a value is valid only if the value ends with a slash.
+    ends = (PLACEHOLDER.sub("\0", prefix + pattern) for prefix in prefixes)
+    server.may_be_refused |= any(re.search("\0[+#]", one) for one in ends)

@@ -1,0 +1,84 @@
+"""The settings of an MQTT broker that matter only together with another broker's."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, field
+
+from momlint.products.form import Address, At, NativeFile, Token
+from momlint.products.mqtt.acl import Rule
+
+
+@dataclass(slots=True)
+class Access:
+    """The access control of a listener. `at` locates its setting, and `rules` is None if they are unknown."""
+
+    at: At | None = None
+    rules: list[Rule] | None = None
+    user_is_client_id: bool = False
+
+
+@dataclass(slots=True)
+class Admission:
+    """The settings of a Mosquitto listener that decide who may connect. Each key has the first word of its value."""
+
+    settings: dict[str, str]
+    is_local_only: bool
+
+
+@dataclass(slots=True)
+class BridgeFlag:
+    """A setting that sends the MQTT 3 bridge flag. `is_exact` says that it certainly covers all its `connections`."""
+
+    key: str
+    at: At
+    connections: frozenset[str | None]
+    is_exact: bool
+
+
+@dataclass(slots=True)
+class Server:
+    """How a broker treats the bridges that connect to it, and how its own bridges identify themselves."""
+
+    #: Mosquitto's mount points by listener port. The port is None if it is unknown.
+    mounts: dict[int | None, Token] = field(default_factory=dict)
+    #: The ports of Mosquitto's WebSocket listeners, which a bridge cannot use.
+    websockets: set[int] = field(default_factory=set)
+    #: Mosquitto's listeners by port, and the addresses and settings of its bridges. Templates have neither.
+    admissions: dict[int | None, list[Admission]] = field(default_factory=dict)
+    handshakes: list[tuple[list[Address], dict[str, str]]] = field(default_factory=list)
+    #: The access control by listener port. None stands for any other port.
+    access: dict[int | None, Access] = field(default_factory=dict)
+    #: The section, name and location of each unmodelled setting that affects only incoming bridges.
+    incoming: list[tuple[str, str, At]] = field(default_factory=list)
+    #: Whether the broker sends an MQTT 3 bridge its own messages despite ``try_private``. None means unknown.
+    echoes: bool | None = False
+    #: Whether an MQTT 3 client gets a copy for each matching subscription. None means that the version decides.
+    duplicates: bool | None = False
+    #: Whether the broker uses the ACL file that comes with EMQX.
+    stock_acl: bool = False
+    #: The known remote user names and client ids, by connection. An anonymous bridge has an empty user name.
+    users: dict[str | None, str] = field(default_factory=dict)
+    client_ids: dict[str | None, str] = field(default_factory=dict)
+    #: The bridges that depend on ``try_private`` to prevent echoes, and those that use MQTT 5.
+    private: set[str] = field(default_factory=set)
+    mqtt5: set[str] = field(default_factory=set)
+    #: The EMQX and NanoMQ bridges that ask the remote broker not to echo.
+    flags: list[BridgeFlag] = field(default_factory=list)
+    #: The locations of the EMQX rules whose ``WHERE`` clause is not evaluated, and of the filters that feed them.
+    conditional: set[At] = field(default_factory=set)
+    #: The samples by placeholder, or by number if the placeholder does not identify its value.
+    samples: dict[str | int, str] = field(default_factory=dict)
+    #: The locations of the patterns that have an unknown value, and of those that start with one.
+    unknown_patterns: set[At] = field(default_factory=set)
+    open_patterns: set[At] = field(default_factory=set)
+    #: Whether an ordinary value would make a filter invalid.
+    may_be_refused: bool = False
+    #: Whether a bridge was split into copies in a way that holds only for the samples.
+    has_split_samples: bool = False
+
+
+def server_of(native: NativeFile) -> Server:
+    """Return the `Server` of an MQTT broker, and create it on first use."""
+    if not isinstance(native.server, Server):
+        native.server = Server()
+    return native.server

@@ -1,0 +1,228 @@
+"""Reads the listeners and bridges of VerneMQ, from ``vernemq.conf`` and ``DOCKER_VERNEMQ_*`` variables.
+
+Topic lines are like Mosquitto's, but ``*`` replaces ``#``, which starts a comment, and a prefix consists of whole
+levels. ``try_private`` stops only the remote broker's echo: a bridge forwards the messages that it has received.
+"""
+
+from __future__ import annotations
+
+import re
+from typing import Final
+
+from momlint.products.addresses import ANY_HOST, read_address
+from momlint.products.context import Container, Context
+from momlint.products.executable_launch import Program, Startup, report_opaque, start
+from momlint.products.form import At, Broker, NativeFile, Token
+from momlint.products.mqtt import VERNEMQ
+from momlint.products.mqtt.bridges import DIRECTIONS, Connection, Topic, add_connection, has_unknown_options
+from momlint.products.mqtt.server import Access, server_of
+from momlint.products.placeholders import unknown_names
+from momlint.products.settings import (
+    NOT_MODELLED,
+    add_text,
+    open_config,
+    peer_address,
+    refuse,
+    report_unknown_setting,
+    report_unread,
+)
+from momlint.products.support import support_of
+from momlint.products.template_filling import Rendered, has_hidden, hide, report_gap, reveal
+from momlint.source.files import File
+
+#: The image uses this file unchanged, and then ignores the settings in the environment.
+_LOCAL: Final = "/etc/vernemq/vernemq.conf.local"
+_PROGRAM: Final = Program(
+    VERNEMQ,
+    ("vernemq", "start_vernemq"),
+    "vernemq/vernemq|erlio/docker-vernemq",
+    (_LOCAL, "/vernemq/etc/vernemq.conf.local", "/etc/vernemq/vernemq.conf", "/vernemq/etc/vernemq.conf"),
+    tool_arguments=("ping", "config", "chkconfig"),
+)
+_FOLDERS: Final = ("/etc/vernemq/conf.d", "/vernemq/etc/conf.d")
+_SETTING: Final = re.compile(r"^[ \t]*([^\s=#]+)[ \t]*(=?)[ \t]*([^\r\n]*)", re.MULTILINE)
+_COMMENT: Final = re.compile(r"[ \t]#.*")
+_HARMLESS: Final = re.compile(r"(?!vmq_bridge|listener|plugins\.vmq_bridge)[\w.]+ *=|\S+\.(?:username|password) *=")
+_BRIDGE: Final = re.compile(r"vmq_bridge\.(?:tcp|ssl)\.([^.\s]+)(?:\.(.+))?")
+_LISTENER: Final = re.compile(r"listener\.(?:tcp|ssl|wss?)\.[^.]+")
+#: The values at which an unmodelled setting has no effect.
+_DEFAULTS: Final = {"topic_max_depth": "10", "max_subscriptions_per_client": "0"}
+
+
+def read(file: File, context: Context) -> NativeFile:
+    """Read a ``vernemq.conf`` and the files in ``conf.d`` next to it."""
+    reader = _Reader(Startup(*open_config("vernemq", file, context)), context)
+    if file.name.rpartition("/")[2] == "vernemq.conf":
+        reader.folder(file.name, "conf.d")
+    return reader.finish()
+
+
+def launch(container: Container, context: Context) -> NativeFile | None:
+    """Read the VerneMQ broker that a container runs, if it runs one."""
+    startup = start(_PROGRAM, container, context)
+    if startup is None:
+        return None
+    reader, native = _Reader(startup, context), startup.native
+    uses_environment = not any(path.endswith("/vernemq.conf.local") for path in container.paths)
+    for name, value in container.environment.items():
+        key = name.removeprefix("DOCKER_VERNEMQ_").lower().replace("__", ".")
+        if name.startswith("DOCKER_VERNEMQ_DISCOVERY_") and "KUBERNETES" not in name:
+            native.incomplete(native.at(value), "routing between VerneMQ cluster nodes is not modelled", NOT_MODELLED)
+        elif name.startswith("DOCKER_VERNEMQ_") and uses_environment:
+            reader.settings[key] = native.at(value), Token(value.value, native.at(value))
+    if uses_environment:
+        reader.broker.ports.update((1883, 8080))
+    for folder in _FOLDERS:
+        if any(path.startswith(folder + "/") for path in container.paths):
+            reader.folder("", folder)
+        elif not startup.uncertain:
+            report_opaque(native, container, [folder])
+    return reader.finish()
+
+
+class _Reader:
+    def __init__(self, startup: Startup, context: Context) -> None:
+        self.native = startup.native
+        self.context = context
+        self.broker = Broker("", startup.at)
+        self.native.brokers.append(self.broker)
+        self.connections: dict[str, Connection] = {}
+        #: The location and value of each setting. The last one with a key wins.
+        self.settings: dict[str, tuple[At, Token]] = {}
+        if startup.has_config:
+            self.read(0)
+
+    def read(self, number: int) -> None:
+        rendered = Rendered(self.native, number, self.context.variables, _HARMLESS.match)
+        for found in _SETTING.finditer(rendered.source):
+            written = _COMMENT.sub("", found[3]).rstrip()
+            end = found.start(3) + len(written)
+            at = rendered.place(found.start(1), end)
+            if has_hidden(found[1]):
+                self.native.ports_known = False
+                report_gap(self.native, reveal(found[1]), at)
+            elif found[2]:
+                self.settings[found[1]] = at, Token(reveal(written), rendered.place(found.start(3), end))
+            elif found[1].startswith("vmq_bridge") or (found[1] == "include" and written != "conf.d/*.conf"):
+                self.native.incomplete(at, "this line is not read", "write the settings as `key = value` in this file")
+
+    def folder(self, parent: str, path: str) -> None:
+        try:
+            files = self.context.files.folder(parent, path, ".conf")
+        except FileNotFoundError:
+            return  # The folder is optional.
+        except (OSError, ValueError) as error:
+            report_unread(self.native, self.broker.at, path, error)
+            return
+        for file in files:
+            if (number := add_text(self.native, file)) is not None:
+                self.read(number)
+
+    def finish(self) -> NativeFile:
+        for key, (at, value) in self.settings.items():
+            if key.endswith(".mountpoint") and value.text not in ("", "off"):
+                self.native.incomplete(at, "VerneMQ mountpoints are not modelled", NOT_MODELLED)
+            elif bridge := _BRIDGE.fullmatch(key):
+                self.bridge(bridge[1], bridge[2], at, value)
+                self.connections[bridge[1]].tls |= key.startswith("vmq_bridge.ssl.")
+            elif _LISTENER.fullmatch(key):
+                self.listener(value)
+            elif key == "nodename" and value.text and not unknown_names(value.text):
+                self.broker.hosts.add(value.text.rpartition("@")[2].lower())
+            elif value.text not in ("", "off", _DEFAULTS.get(key)):
+                self.other(key, at)
+        self.check_acl()
+        if "listener.tcp.default" not in self.settings and not self.broker.ports:
+            self.broker.ports.add(1883)
+        at, plugin = self.settings.get("plugins.vmq_bridge", (self.broker.at, Token("on", self.broker.at)))
+        if self.connections and self.native.is_unknown(plugin.text, at, "bridge plugin's state"):
+            return self.native
+        for one in self.connections.values():
+            if not one.addresses:
+                message = f"the address of the bridge `{one.name}` is not in this configuration"
+                self.native.incomplete(one.at, message, f"add `vmq_bridge.tcp.{one.name} = host:1883`")
+            self.identify(one)
+            add_connection(self.native, one, widen=self.context.widen)
+        return self.native
+
+    def identify(self, one: Connection) -> None:
+        """Record a bridge's user name, and whether it sets the bridge flag, which only MQTT 3 has."""
+        settings, server = dict(one.settings), server_of(self.native)
+        if settings.get("try_private") != "off" and settings.get("mqtt_version") != "5":
+            one.guarded = one.local_echoes = True
+            server.private.add(one.name)
+        if (user := settings.get("username")) and not unknown_names(user):
+            server.users.update(dict.fromkeys((one.name, f"{one.name} out", f"{one.name} in"), user))
+
+    def other(self, key: str, at: At) -> None:
+        """Report a setting that is not modelled, or that looks like a misspelt bridge."""
+        support = support_of("vernemq")
+        if support.find("incoming", key) is None:
+            if support.check(self.native, "general", key, at) is None and "bridge" in key:
+                report_unknown_setting(self.native, at, key)
+        elif key.startswith("plugins."):
+            server_of(self.native).access[None] = Access(at)
+        elif key != "vmq_acl.acl_file":
+            server_of(self.native).incoming.append(("incoming", key, at))
+
+    def check_acl(self) -> None:
+        """Record an ACL file, unless it allows everything like the one that comes with VerneMQ."""
+        if "plugins.vmq_acl" in self.settings and self.settings["plugins.vmq_acl"][1].text == "off":
+            return
+        at, path = self.settings.get(
+            "vmq_acl.acl_file", (self.broker.at, Token("/etc/vernemq/vmq.acl", self.broker.at))
+        )
+        try:
+            data = self.context.files.read(self.native.file, path.text).data
+            is_open = re.sub(rb"(?m)^#.*", b"", data).split() == [b"topic", b"#"]
+        except (OSError, ValueError):
+            is_open = path.text.endswith("/vmq.acl")
+        if not is_open:
+            server_of(self.native).access[None] = Access(at)
+
+    def listener(self, value: Token) -> None:
+        address = read_address(value.text, value.at)
+        if address.port is not None:
+            self.broker.ports.add(address.port)
+            if address.host not in ANY_HOST and not address.unknown:
+                self.broker.hosts.add(address.host)
+        elif address.unknown:
+            self.native.ports_known = False
+
+    def bridge(self, name: str, key: str | None, at: At, value: Token) -> None:
+        one = self.connections.setdefault(name, Connection(name, at, guarded=False))
+        one.settings.append((key or "address", value.text))
+        if key is None:
+            address = peer_address(self.native, value.text, value.at, "bridge address", self.context.variables)
+            one.at = at
+            one.addresses = [address if address.port is not None else address._replace(port=1883)]
+        elif key == "client_id":
+            one.client_id = None if value.text == "auto" else value
+        elif re.fullmatch(r"topic\.[0-9]+", key):
+            self.topic(one, at, value)
+        elif support_of("vernemq").find("bridge", key) is None:
+            report_unknown_setting(self.native, at, key, " of a bridge")
+
+    def topic(self, one: Connection, at: At, value: Token) -> None:
+        words = [reveal(word) for word in hide(value.text).split()]
+        if not words:
+            self.refuse(one, at, "this topic line has no pattern", "write `<pattern> out`")
+            return
+        if has_unknown_options(self.native, words, at):
+            return
+        pattern, direction, qos, local, remote = ([*words, "", "", "", "", ""])[:5]
+        if (direction or "out").lower() not in DIRECTIONS:
+            self.refuse(one, at, f"`{direction}` is not a valid direction", "write out, in or both")
+            return
+        if qos not in ("", "0", "1", "2") and not unknown_names(qos):
+            self.refuse(one, at, f"`{qos}` is not a valid QoS level", "write 0, 1 or 2")
+            return
+        pattern, local, remote = ("" if word == '""' else word for word in (pattern, local, remote))
+        local, remote = (word.removesuffix("/") + "/" if word and pattern else word for word in (local, remote))
+        levels = ["#" if level == "*" else level for level in pattern.split("/")]
+        outward, inward = DIRECTIONS[(direction or "out").lower()]
+        one.topics.append(Topic("/".join(levels), outward, inward, local, remote, at, qos))
+
+    def refuse(self, one: Connection, at: At, what: str, help_: str) -> None:
+        one.faulty = True
+        refuse(self.native, at, what, help_)

@@ -1,0 +1,105 @@
+"""Derives broker names from file names."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Container, Mapping, Sequence
+from typing import Final
+
+from momlint.products.form import NativeFile
+from momlint.products.labels import VARIANT_WORDS, reserve
+from momlint.products.registry import PRODUCTS, SUFFIXES, without_template_suffix
+
+#: Parts of a file name that describe the file and not its broker.
+_FILE_WORDS: Final = frozenset(
+    (
+        *PRODUCTS,
+        "nats-server",
+        "qdrouterd",
+        "skrouterd",
+        "definitions",
+        "server",
+        "broker",
+        "bridge",
+        "bridges",
+        "default",
+        "conf",
+        "config",
+        "advanced",
+    )
+)
+_FOLDER_WORDS: Final = frozenset(
+    ("conf.d", "conf", "config", "etc", "qpid-dispatch", "skupper-router", "", ".", "..", *PRODUCTS)
+) - {"mm2", "nanomq"}
+#: Words that many unrelated brokers have in their names.
+COMMON_WORDS: Final = _FILE_WORDS | VARIANT_WORDS | {"mqtt", "amqp", "rabbit", "mq", "amq", "kafka", "iot"}
+#: Folders that lie between a broker's own folder and its configuration.
+_LAYOUT_WORDS: Final = _FOLDER_WORDS | COMMON_WORDS | {"configs", "configuration", "cfg", "files", "templates", "data"}
+
+
+def stem_of(file: str) -> str:
+    """Return the distinctive part of a file's name, or else the nearest distinctive folder name."""
+    *folders, name = file.replace("\\", "/").split("/")
+    name = "emqx" if name == "base.hocon" else _without_suffix(without_template_suffix(name))
+    words = [word for word in name.split(".") if word.lower() not in _FILE_WORDS]
+    if words:
+        return ".".join(words)
+    return next((folder for folder in reversed(folders) if folder.lower() not in _FOLDER_WORDS), name)
+
+
+def host_names_of(file: str) -> frozenset[str]:
+    """Return the host names that a path suggests: ``north/mqtt/mosquitto.conf`` gives ``mqtt`` and ``north``."""
+    file = file.replace("/gnatsd.conf", "/nats.conf")  # `stem_of` keeps this name, because baselines record it.
+    stem, folders = stem_of(file).lower(), file.lower().replace("\\", "/").split("/")[:-1]
+    if stem in _LAYOUT_WORDS and stem in folders:
+        return frozenset({stem, next((one for one in reversed(folders) if one not in _LAYOUT_WORDS), stem)})
+    return frozenset({stem})
+
+
+def split_variant(file: str, addressed: Container[str] = ()) -> tuple[str, str]:
+    """Split ``a/mosquitto.dev.conf`` into ``a/mosquitto.conf`` and ``dev``. Other files have an empty variant.
+
+    An unusual word, such as ``eu``, could also name a broker. It counts as a variant if the host names in `addressed`
+    include the folder's name and not the word.
+    """
+    if (rendered := without_template_suffix(file)) != file:
+        base, variant = split_variant(rendered, addressed)
+        return base, variant or "template"
+    folder, slash, name = file.rpartition("/")
+    stem = _without_suffix(name)
+    for pattern in (r"(?P<rest>.+)[._-](?P<variant>[^._-]+)", r"(?P<variant>[^._-]+)[._-](?P<rest>.+)"):
+        match = re.fullmatch(pattern, stem)
+        if match is None:
+            continue
+        base, word = f"{folder}{slash}{match['rest']}{name[len(stem) :]}", match["variant"].lower()
+        is_addressed = word in addressed or stem.lower() in addressed
+        names_folder = match["rest"] in _FILE_WORDS and stem_of(base).lower() in addressed and not is_addressed
+        is_release_slot = word in ("blue", "green", "canary") and match["rest"] in _FILE_WORDS and not is_addressed
+        if word in VARIANT_WORDS or names_folder or is_release_slot:
+            return base, word
+    product, _, qualifier = stem.lower().partition(".")
+    if product in _FILE_WORDS and qualifier.partition("-")[0] in VARIANT_WORDS and qualifier not in addressed:
+        return f"{folder}{slash}{product}{name[len(stem) :]}", qualifier  # as in mosquitto.prod-eu.conf
+    if stem.lower() in VARIANT_WORDS:
+        return f"{folder}{slash}config{name[len(stem) :]}", stem.lower()
+    return file, ""
+
+
+def unique_names(files: Sequence[NativeFile], preferred: Mapping[str, str]) -> dict[str, str]:
+    """Return a unique name for each broker id. `preferred` has the names from a manifest or a packaging file."""
+    names: dict[str, str] = {}
+    taken: set[str] = set()
+    for native in sorted(files, key=lambda one: one.id not in preferred):
+        name = preferred.get(native.id) or native.called or stem_of(native.file)
+        # The name of an embedded text continues after "#" with a path that the repository does not have.
+        file = native.file.partition("#")[0] if native.id != native.file else native.file
+        folders = [part for part in file.replace("\\", "/").split("/")[:-1] if part not in ("", ".", "..")]
+        while name in taken and folders:
+            name = f"{folders.pop()}/{name}"
+        names[native.id] = reserve(name, taken)
+    return names
+
+
+def _without_suffix(name: str) -> str:
+    stem = name.rpartition(".")[0]
+    return stem if stem and name.lower().endswith((*SUFFIXES, ".yaml", ".cfg", ".hocon")) else name

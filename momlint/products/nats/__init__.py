@@ -1,0 +1,63 @@
+"""Describes nats-server for the product registry."""
+
+from momlint.products.product import Family, Product, has, has_line
+
+_KEY = rb"(?:\{[ \t]*)?[\"']?(?i:%s)[\"']?(?:[ \t]*[:=][ \t]*|[ \t]+|(?=[{\r\n]))"
+#: Lines of nginx, Akka, Logstash, INI and similar files, which share some keys with nats-server.
+_FOREIGN = (
+    rb"(?:(?:akka|pekko|play|input|output|events|server|http)[ \t]*\{|(?:akka|pekko)\.|seed-nodes|discovery_strategy|"
+    rb"(?:location|upstream|proxy_pass)[ \t]+[^\s:={]|server_name[ \t]+[^\s:=][^;\n]*;|\[[\w:. -]+\][ \t\r]*$)"
+)
+
+
+def _detect(data: bytes) -> bool:
+    def has_key(names: bytes, value: bytes = b"") -> bool:
+        return has_line(data, _KEY % names + value)
+
+    if has_key(rb"leafnodes?", rb"\s*\{") or (has_key(rb"routes|remotes|gateways") and has(data, rb"nats[\w-]*://")):
+        return not has_line(data, rb"(?:akka|pekko)\b")
+    if has_key(rb"accounts", rb"\s*\{") and has(data, rb"\b(?:users|exports|imports)[\"' \t:=]*[\[$]"):
+        return True
+    if has_line(data, _FOREIGN):
+        return False
+    if has_key(rb"cluster|leaf|gateway", rb"\s*\{") and not has_line(data, rb"[a-z]+(?:[.-][a-z]+)+[ \t]*="):
+        return has(data, rb"\b(?:listen|routes|remotes|gateways|server_name|jetstream|[4-7][0-9]2[0-9])\b|name[ \t]*:")
+    if has_key(rb"listen|port", rb"[\"']?(?:[\w.]*:)?422[0-9]\b") and has_key(rb"include"):
+        return True
+    if has_key(rb"jetstream|system_account|no_auth_user|resolver_preload"):
+        return True
+    if has_key(rb"operator", rb"\S*(?:eyJ|\.jwt)") or (
+        has_key(rb"listen|port") and has_key(rb"max_payload|write_deadline")
+    ):
+        return True
+    return (
+        has_key(rb"server_name|http_port|monitor_port") or has_key(rb"authorization|accounts|websocket", rb"\{")
+    ) and (
+        has_key(rb"listen|port", rb"[\"']?(?:[\w.:-]{0,80}[0-9][\"']?[ \t\r,]*(?:$|#|//)|[\w.:-]{0,80}[${])")
+        or (has_key(rb"server_name") and has_key(rb"include"))
+    )
+
+
+def may_be_config(name: str, data: bytes) -> bool:
+    """Return whether a file that the user names could configure a server. This is too weak for searching folders."""
+    keys = rb"listen|port|host|https?|debug|log_?file|max_\w+|tls|cluster|gateway|authorization|accounts|mappings"
+    starts = rb"^(?:%s|trace|users)[ \t]*[:={]|^ *include +\S+\.conf[\"']?\s*$" % keys
+    # A file for `include` may define only variables, such as permissions and password hashes.
+    starts += rb"|^[A-Z][A-Z0-9_]*[ \t]*(?::[ \t]*\S|=?[ \t]*[{\[])"
+    is_other = has_line(data, _FOREIGN) or has_line(data, rb"(?:momlint|brokers) *:")
+    return name.endswith(NATS.suffixes) and has(data, starts) and not is_other
+
+
+_FAMILY = Family("nats", "nats", {"split_horizon": "connection"}, connect=f"{__name__}.leaves:connect")
+NATS = Product(
+    "nats",
+    "nats-server",
+    _FAMILY,
+    ("nats-server.conf", "nats.conf"),
+    (".conf", ".config", ".cfg", ".cnf", ".nats", ".inc"),
+    _detect,
+    f"{__name__}.reader:read",
+    f"{__name__}.launching:launch",
+    comments=("#", "//"),
+    images=r"(?:^|library/|docker\.io/|bitnami/|bitnamilegacy/)nats|synadia/nats-server",
+)

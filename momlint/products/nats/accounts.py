@@ -1,0 +1,300 @@
+"""Reads the accounts of a nats-server. Each account becomes a broker, and each import becomes a link.
+
+The system account carries only the servers' own messages, so it is not a broker.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator
+from dataclasses import dataclass, replace
+
+from momlint.products.config_tree import Entry, Map
+from momlint.products.form import At, Broker, Link, NativeFile, Pass, Token
+from momlint.products.nats.mappings import read_mappings
+from momlint.products.nats.permissions import UNKNOWN, read_permissions
+from momlint.products.nats.server import User, allows_leaf, require_jwt, server_of
+from momlint.products.nats.subjects import collide, covers, renaming
+from momlint.products.nats.values import list_of, maps_of, text_of, tokens_of
+from momlint.products.settings import NOT_MODELLED, widest_filter
+
+
+@dataclass(slots=True)
+class _Import:
+    account: str
+    kind: str
+    source: str
+    subject: str
+    to: str
+    at: At
+
+
+class Accounts:
+    """Collects the accounts, users, exports and imports of one server. See `Context.widen`."""
+
+    def __init__(self, native: NativeFile, root: Map, used: set[str], *, widen: bool) -> None:
+        self.native = native
+        self.server = server_of(native)
+        self.widen = widen
+        system = text_of(root.get("system_account", "system"))
+        self.system = {"$SYS", system.text if system else "SYS" if root.partial else "$SYS"}
+        #: The keys that are variables, and the names of all accounts including the system account.
+        self.used = used
+        self.declared: set[str] = set()
+        self.exports: dict[str, list[tuple[str, str, frozenset[str] | None]]] = {}
+        self.imports: list[_Import] = []
+        #: The accounts that exports are limited to.
+        self.importers: list[Token] = []
+        #: The accounts whose exports are not all known.
+        self.open_exports: set[str] = set()
+
+    def read(self, entry: Entry | None) -> None:
+        """Read the ``accounts`` setting, which is a map or a list of names."""
+        for name in tokens_of(entry):
+            self.declared.add(name.text)
+            if self.native.is_unknown(name.text, name.at, "account list"):
+                self.server.open_accounts = True
+            elif name.text not in self.system:
+                self._declare(name.text, name.at)
+        if entry is None or not isinstance(entry.value, Map):
+            return
+        self.server.open_accounts |= entry.value.partial
+        for one in {one.key: one for one in entry.value.entries}.values():
+            self.declared.add(one.key)
+            if self.native.is_unknown(one.key, one.key_at, "account name"):
+                self.server.open_accounts = True
+            elif one.key in self.system:
+                self.read_users(one.value if isinstance(one.value, Map) else Map(one.key_at), one.key)
+            elif one.key not in self.used:
+                self._declare(one.key, one.key_at)
+                if isinstance(one.value, Map):
+                    self._account(one.key, one.value)
+                elif any(self.native.is_unknown(value.text, value.at, "account") for value in tokens_of(one)):
+                    self.open_exports.add(one.key)
+                    self.server.open_users = True
+
+    def assume(self, name: Token) -> None:
+        """Add an account that unread input may declare."""
+        require_jwt(self.server, name.text, self.native, name.at)
+        self._declare(name.text, name.at)
+        self.open_exports.add(name.text)
+
+    def _declare(self, name: str, at: At) -> None:
+        if name not in self.exports:
+            self.exports[name] = []
+            self.server.accounts.append(name)
+            self.native.brokers.append(Broker(name, at))
+
+    def _account(self, name: str, block: Map) -> None:
+        self.read_users(block, name)
+        read_mappings(self.native, block, name)
+        reported = len(self.native.problems)
+        partial = block.partial
+        for value in maps_of(self.native, block.get("exports")):
+            partial |= value.partial
+            for kind in ("stream", "service"):
+                subject = text_of(value.get(kind))
+                if subject is not None:
+                    only = value.get("accounts")
+                    importers = None if only is None else frozenset(one.text for one in tokens_of(only))
+                    self.importers += tokens_of(only)
+                    self.exports[name].append((kind, subject.text, importers))
+                    self.native.is_unknown(
+                        " ".join([subject.text, *sorted(importers or ())]), value.at, "export", is_filter=True
+                    )
+        if partial or len(self.native.problems) > reported:
+            self.open_exports.add(name)
+        for value in maps_of(self.native, block.get("imports")):
+            if not value.partial:
+                self._import(name, value)
+
+    def _import(self, name: str, block: Map) -> None:
+        kind = "stream" if block.get("stream") else "service"
+        origin = next(maps_of(self.native, block.get(kind)), Map(block.at))
+        source, subject = text_of(origin.get("account")), text_of(origin.get("subject"))
+        if source is None or subject is None:
+            help_ = "write `stream` or `service` with an `account` and a `subject`"
+            self.native.incomplete(block.at, "this import is not read", help_)
+            return
+        if source.text in self.system or self.native.is_unknown(source.text, source.at, "account name"):
+            return
+        to, prefix = text_of(block.get("to")), text_of(block.get("prefix"))
+        local = (
+            to.text if to is not None else f"{prefix.text.removesuffix('.')}.{subject.text}" if prefix else subject.text
+        )
+        self.imports.append(_Import(name, kind, source.text, subject.text, local, block.at))
+
+    def read_users(self, block: Map, account: str) -> None:
+        """Record the users of an account or of the ``authorization`` block."""
+        default = block.get("default_permissions", "default_permission", "permissions")
+        self.server.open_users |= block.partial
+        for value in list_of(block.get("users")):
+            user = text_of(value.get("user", "username", "nkey")) if isinstance(value, Map) else None
+            if user is None or not isinstance(value, Map):
+                self.server.open_users = True
+                continue
+            permissions = read_permissions(value.get("permissions", "permission", "authorization") or default)
+            types = tokens_of(value.get("allowed_connection_types", "connection_types", "clients"))
+            self.server.users[user.text] = User(account, UNKNOWN if value.partial else permissions, allows_leaf(types))
+
+    def link_imports(self) -> None:
+        """Add a link for each valid import, and report the others."""
+        usable, widened = [], []
+        for one in self.imports:
+            plain = one.to == one.subject and one.source in self.exports
+            if self.native.is_unknown(f"{one.subject} {one.to}", one.at, "imported subject", is_filter=plain):
+                subject = widest_filter(one.subject, ".", ">")
+                widened += [replace(one, subject=subject, to=subject)] if plain and self.widen else []
+            elif not self._is_exported(one):
+                continue
+            elif one.source != one.account:
+                usable.append(one)
+            elif one.kind == "stream" or not plain:
+                self.native.incomplete(one.at, "an import from the same account is not modelled", NOT_MODELLED)
+        refused = set()
+        for cycle in _cycles(usable, self._may_export):
+            last = max(cycle, key=lambda one: one.at)
+            others = [one for one in cycle if one is not last]
+            refused.add(id(last))
+            self.native.report(
+                "MOM813",
+                last.at,
+                f"importing `{last.subject}` from `{last.source}` closes a cycle of imports; the server does not start",
+                "remove one of the imports, or use `to` or `prefix` to give it a subject that is not exported",
+                label="closes the cycle",
+                related=tuple(
+                    self.native.related(one.at, f"`{one.account}` imports from `{one.source}`") for one in others
+                ),
+            )
+        returning = self._returning(usable)
+        for number, one in enumerate(usable + widened):
+            if id(one) not in refused:
+                self._link(one, number, chains=one.kind == "service" and one not in returning)
+
+    def _returning(self, imports: list[_Import]) -> list[_Import]:
+        """Return the service imports that overlap a stream import from the same account. Such a pair does not loop."""
+        streams: dict[tuple[str, str], list[str]] = {}
+        for one in imports:
+            if one.kind == "stream":
+                streams.setdefault((one.account, one.source), []).append(one.to)
+        found = [
+            one
+            for one in imports
+            if one.kind == "service" and any(collide(one.to, to) for to in streams.get((one.account, one.source), ()))
+        ]
+        importers = {one.account for one in found}
+        for one in found:
+            if not self.server.version.at_least(2, 10, 4):
+                message = f"before 2.10.4, this import returns the imported stream `{one.to}` to `{one.source}`"
+                help_ = "upgrade the server, or use different subjects for the stream and the service"
+                self.native.report("MOM804", one.at, message, help_, label="sends a second copy")
+            if one.source in importers:
+                self.native.incomplete(one.at, "a chain of two-way imports is not modelled", NOT_MODELLED)
+        return found
+
+    def _may_export(self, account: str, subject: str) -> bool:
+        streams = (exported for kind, exported, _ in self.exports[account] if kind == "stream")
+        return account in self.open_exports or any(covers(one, subject) for one in streams)
+
+    def _is_exported(self, one: _Import) -> bool:
+        """Return whether an export covers an import. Report the import if certainly none does."""
+        if one.source not in self.server.accounts:
+            if self.server.open_accounts:
+                require_jwt(self.server, one.source, self.native, one.at)
+                return False
+            self.native.report(
+                "MOM808",
+                one.at,
+                f"there is no account `{one.source}` to import from; the server does not start",
+                "correct the name, or declare the account",
+                label="unknown account",
+                about={"broker": one.source},
+            )
+            return False
+        covering = [
+            importers
+            for kind, subject, importers in self.exports[one.source]
+            if kind == one.kind and covers(subject, one.subject)
+        ]
+        # An empty `accounts` list allows every account.
+        if one.source in self.open_exports or any(not importers or one.account in importers for importers in covering):
+            return True
+        if self.server.operator:
+            message = f"an import of `{one.subject}` in this JWT matches no export, so it delivers nothing"
+            self.native.report("MOM808", one.at, message, "export the subject", about={"broker": one.source})
+            return False
+        if covering:
+            self.native.report(
+                "MOM808",
+                one.at,
+                f"`{one.source}` exports `{one.subject}`, and not to `{one.account}`; the server does not start",
+                f"add `{one.account}` to the `accounts` of that export",
+                label="exported to others",
+                about={"broker": one.source},
+            )
+            return False
+        self.native.report(
+            "MOM808",
+            one.at,
+            f"account `{one.source}` exports no {one.kind} that covers `{one.subject}`; the server does not start",
+            f'export it there: `exports: [{{{one.kind}: "{one.subject}"}}]`',
+            label="not exported",
+            about={"broker": one.source},
+        )
+        return False
+
+    def _link(self, one: _Import, number: int, *, chains: bool) -> None:
+        # Service requests travel from the importer to the exporter.
+        source, target = (one.subject, one.to) if one.kind == "stream" else (one.to, one.subject)
+        rename = renaming(source, target)
+        if rename is None:
+            message = f"the mapping from `{source}` to `{target}` is not modelled, so this import is not checked"
+            self.native.incomplete(one.at, message, NOT_MODELLED)
+            return
+        receiver = one.account if one.kind == "stream" else one.source
+        self.server.imported.append((receiver, rename[1] + source.removeprefix(rename[0])))
+        self.native.links.append(
+            Link(
+                f"{one.account}.import.{number + 1}",
+                one.source if one.kind == "stream" else one.account,
+                True,
+                one.at,
+                [Pass(source, *rename, one.at)],
+                other=(self.native.id, receiver),
+                # An account does not export a stream that it imported (confirmed on 2.9.10).
+                connection=None if chains else "stream imports",
+            )
+        )
+
+
+def _cycles(imports: list[_Import], may_export: Callable[[str, str], bool]) -> Iterator[list[_Import]]:
+    """Yield the import cycles that the server detects, at most one for each account."""
+    reported: set[str] = set()
+    for one in imports:
+        if one.account in reported:
+            continue
+        cycle = _cycle_from(one, imports, may_export)
+        if cycle is not None:
+            reported.update(other.account for other in cycle)
+            yield cycle
+
+
+def _cycle_from(first: _Import, imports: list[_Import], may_export: Callable[[str, str], bool]) -> list[_Import] | None:
+    """Return a chain of imports that leads from `first` back to its account, or None."""
+    stack: list[tuple[_Import, str, tuple[_Import, ...]]] = [(first, first.to, (first,))]
+    seen: set[tuple[str, str]] = set()
+    while stack:
+        last, subject, path = stack.pop()
+        if first.kind == "stream" and not may_export(last.source, subject):
+            continue
+        for other in imports:
+            target = other.to if other.kind == "stream" else other.subject
+            if other.account != last.source or other.kind != first.kind or not collide(subject, target):
+                continue
+            if other.source == first.account:
+                return [*path, other]
+            narrower = other.to if covers(subject, other.to) else subject
+            key = (other.source, narrower)
+            if key not in seen:
+                seen.add(key)
+                stack.append((other, narrower, (*path, other)))
+    return None

@@ -1,0 +1,73 @@
+"""Reads how a server declares accounts and authenticates leaf nodes: in its configuration, or through an operator."""
+
+from __future__ import annotations
+
+from momlint.products.config_tree import Map
+from momlint.products.context import Context
+from momlint.products.form import Token
+from momlint.products.nats.accounts import Accounts
+from momlint.products.nats.operator_mode import OPERATOR, RESOLVER, read_operator
+from momlint.products.nats.server import User
+from momlint.products.nats.values import block_of, is_on, known_text, list_of, text_of
+from momlint.products.placeholders import unknown_names
+
+
+def read_authorization(accounts: Accounts, root: Map, context: Context) -> None:
+    """Read the accounts and users of a server."""
+    server = accounts.server
+    if operator := root.get(*OPERATOR, *RESOLVER):
+        read_operator(accounts, root, operator, context)
+    accounts.read(root.get("accounts"))
+    clients, leaves = block_of(root, "authorization"), block_of(root, "leafnodes", "leaf")
+    websocket = block_of(root, "websocket", "ws")
+    accounts.read_users(clients, "")
+    if single_user := text_of(clients.get("user", "username")):
+        server.users[single_user.text] = User("")
+    server.open_users |= bool(clients.get("auth_callout", "auth_hook", "token") or leaves.partial)
+    server.open_users |= websocket.get("no_auth_user", "authorization", "authentication") is not None
+    server.maps_certificates = is_on(block_of(leaves, "tls").get("verify_and_map"))
+    if user := text_of(root.get("no_auth_user")):
+        server.default_user = user.text
+    _check_default_user(accounts, root)
+    if single_user and not server.version.at_least(2, 12):
+        del server.users[single_user.text]  # Older servers check this user for clients only.
+    for name in (text_of(root.get("system_account", "system")), *accounts.importers):
+        _check_account(accounts, name)
+    _read_leaf_users(accounts, block_of(leaves, "authorization"))
+
+
+def _read_leaf_users(accounts: Accounts, block: Map) -> None:
+    """Read ``leafnodes.authorization``. If it has users, leaf nodes cannot log in as the users of clients."""
+    server = accounts.server
+    users = {}
+    for one in (block, *list_of(block.get("users"))):
+        server.open_users |= not isinstance(one, Map) or one.partial
+        if isinstance(one, Map):
+            account = text_of(one.get("account"))
+            _check_account(accounts, account, "$SYS")
+            if name := text_of(one.get("user", "username", "nkey")):
+                users[name.text] = User(account.text if account else "")
+    if users:
+        server.users, server.default_user = users, ""
+    elif account := text_of(block.get("account")):
+        server.leaf_account = account.text
+
+
+def _check_account(accounts: Accounts, name: Token | None, *implicit: str) -> None:
+    native = accounts.native
+    if name is None or unknown_names(name.text) or accounts.server.open_accounts or native.fragment:
+        return
+    if name.text not in ("$G", *implicit) and name.text not in accounts.declared:
+        message = f"there is no account `{name.text}`; the server does not start"
+        help_ = "correct the name, or declare the account"
+        native.report("MOM808", name.at, message, help_, label="unknown account", about={"broker": name.text})
+
+
+def _check_default_user(accounts: Accounts, root: Map) -> None:
+    name, server = known_text(root.get("no_auth_user")), accounts.server
+    is_open = server.open_accounts or server.open_users or any(map(unknown_names, server.users))
+    if name and name.text not in server.users and not is_open and not accounts.native.fragment:
+        message = "`no_auth_user` names a user that is not declared; the server does not start"
+        accounts.native.report(
+            "MOM808", name.at, message, "correct the name, or declare the user", label="unknown user"
+        )

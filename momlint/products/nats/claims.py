@@ -1,0 +1,125 @@
+"""Translates the JWTs of operator mode into the equivalent settings. Signatures and expiry are not checked.
+
+A credentials file also holds a private key. Only the account and permissions from its JWT are kept.
+"""
+
+from __future__ import annotations
+
+import base64
+import json
+import posixpath
+import re
+from contextlib import suppress
+from typing import Final
+
+from momlint.products.config_tree import Entry, Items, Map, Scalar, Value
+from momlint.products.context import Context
+from momlint.products.form import At, NativeFile, Token
+from momlint.products.nats.permissions import UNKNOWN, Permissions, read_permissions
+from momlint.products.nats.server import AccountClaims, User, UserClaims, allows_leaf
+from momlint.products.nats.values import block_of, list_of, text_of, tokens_of
+
+_JWT: Final = re.compile(r"(?<![\w-])eyJ[\w-]++\.([\w-]++)\.", re.ASCII)
+
+
+def possible_paths(path: str) -> list[str]:
+    """Return what a path may mean. It starts at the server's working directory, which may be above the file."""
+    return list(dict.fromkeys(posixpath.join(start, path) for start in ("", "..", "../..")))
+
+
+def read_claims(native: NativeFile, source: Token, context: Context) -> Map | None:
+    """Return the claims of a JWT, given as text or as a path. Return None if they are not available."""
+    try:
+        match = _JWT.match(source.text) or _JWT.search(_file_text(native, source.text, context))
+        claims = _tree(json.loads(base64.urlsafe_b64decode(match[1] + "==")), source.at) if match else None
+    except (OSError, ValueError, RecursionError):
+        return None  # Callers report the missing claims where they affect routing.
+    if not isinstance(claims, Map):
+        return None
+    # Version 1 has no `version`, and states its `type` at the top level.
+    return claims if block_of(claims, "nats").get("version") or claims.get("type") else None
+
+
+def _file_text(native: NativeFile, path: str, context: Context) -> str:
+    for candidate in possible_paths(path):
+        with suppress(FileNotFoundError):
+            file = context.files.read(native.file, candidate)
+            native.consulted.append(file.name)
+            return file.data.decode()
+    return ""
+
+
+def account_settings(claims: Map) -> Map:
+    """Return the entry of ``accounts`` that has the routing of an account JWT."""
+    at, nats = claims.at, block_of(claims, "nats")
+    exports = [{claim(one, "type"): claim(one, "subject")} for one in _maps(nats.get("exports"))]
+    imports = [_import(one) for one in _maps(nats.get("imports"))]
+    mappings = {
+        entry.key: [
+            {"dest": claim(one, "subject"), "weight": claim(one, "weight") or 100, "cluster": claim(one, "cluster")}
+            for one in _maps(entry)
+        ]
+        for entry in block_of(nats, "mappings").entries
+    }
+    settings = {"exports": exports, "imports": imports, "mappings": mappings}
+    return Map(at, [Entry(key, at, _tree(value, at)) for key, value in settings.items()])
+
+
+def user_of(claims: Map) -> UserClaims:
+    """Return the account and permissions in a user JWT."""
+    issuer = claim(claims, "iss")
+    account = claim(block_of(claims, "nats"), "issuer_account") or claim(claims, "issuer_account") or issuer
+    return UserClaims(_user(account, claims, "nats"), issuer)
+
+
+def account_of(claims: Map) -> AccountClaims:
+    """Return the default permissions and the signing keys in an account JWT."""
+    nats = block_of(claims, "nats")
+    keys = nats.get("signing_keys")
+    signers: dict[str, User | None] = {one.text: None for one in tokens_of(keys)}
+    signers.update({claim(scope, "key"): _user("", scope, "template") for scope in _maps(keys)})
+    return AccountClaims(issued_at(claims), _permissions(nats, "default_permissions"), signers)
+
+
+def issued_at(claims: Map) -> int:
+    """Return the time at which a JWT was issued, in seconds since 1970."""
+    text = claim(claims, "iat")
+    return int(text) if re.fullmatch("[0-9]{1,19}", text) else 0
+
+
+def _user(account: str, parent: Map, key: str) -> User:
+    types = tokens_of(block_of(parent, key).get("allowed_connection_types"))
+    return User(account, _permissions(parent, key), allows_leaf(types))
+
+
+def _permissions(parent: Map, key: str) -> Permissions:
+    found = read_permissions(parent.get(key))
+    subjects = (one.text for rule in (found.publish, found.subscribe) for one in (*(rule.allow or ()), *rule.deny))
+    # The subjects of a scope may be templates, such as `{{name()}}`.
+    return UNKNOWN if block_of(parent, key).get("resp") or any("{{" in one for one in subjects) else found
+
+
+def _import(block: Map) -> dict[str, object]:
+    kind, subject, local, to = (claim(block, key) for key in ("type", "subject", "local_subject", "to"))
+    # The deprecated `to` is the exporter's subject for a service, and a prefix for a stream.
+    if to and kind == "service":
+        subject, local, to = to, subject, ""
+    return {kind: {"account": claim(block, "account"), "subject": subject}, "to": local, "prefix": to}
+
+
+def claim(block: Map, key: str) -> str:
+    """Return the text of a claim, or an empty string."""
+    token = text_of(block.get(key))
+    return token.text if token else ""
+
+
+def _maps(entry: Entry | None) -> list[Map]:
+    return [one for one in list_of(entry) if isinstance(one, Map)]
+
+
+def _tree(value: object, at: At) -> Value:
+    if isinstance(value, dict):
+        return Map(at, [Entry(key, at, _tree(one, at)) for key, one in value.items() if one not in (None, "")])
+    if isinstance(value, list):
+        return Items(at, [_tree(one, at) for one in value])
+    return Scalar(str(value).encode(errors="replace").decode(), True, at)

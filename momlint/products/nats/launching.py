@@ -1,0 +1,149 @@
+"""Reads the nats-server that a container runs. Command-line flags override the configuration file."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator
+from typing import Final
+from urllib.parse import unquote
+
+from momlint.products.config_tree import Entry, Items, Map, Scalar
+from momlint.products.context import Container, Context
+from momlint.products.executable_launch import Program, options, report_environment, start
+from momlint.products.form import TOP, At, NativeFile
+from momlint.products.nats import NATS
+from momlint.products.nats.reader import read_server
+from momlint.products.nats.server import server_of
+from momlint.products.nats.validation import validate
+from momlint.products.nats.values import block_of
+from momlint.products.nats_syntax import read_conf
+from momlint.source.origin import Sourced
+
+_OFFICIAL: Final = Program(
+    NATS,
+    ("nats-server", "gnatsd", "nats-streaming-server"),
+    r"(?:^|library/)nats(?:-streaming)?|synadia/nats-server",
+    ("/etc/nats/nats-server.conf", "/nats-server.conf"),
+    ("c", "config"),
+    needs_flag=True,
+    tool_arguments=("-t", "-sl", "--signal", "-h", "--help", "-v", "--version", "-ns", "--nats_server"),
+)
+_BITNAMI: Final = _OFFICIAL._replace(
+    stock="bitnami(?:legacy)?/nats",
+    paths=("/bitnami/nats/conf/nats-server.conf", "/opt/bitnami/nats/conf/nats-server.conf"),
+)
+#: NATS Streaming also configures its embedded server from this file, unless ``-c`` names another.
+_STREAMING_FLAGS: Final = ("sc", "stan_config")
+#: The setting that each flag overrides. The other flags cannot affect routing.
+_FLAGS: Final = {
+    **dict.fromkeys(("n", "name", "server_name"), "server_name"),
+    **dict.fromkeys(("p", "port"), "port"),
+    **dict.fromkeys(("a", "addr", "net"), "host"),
+    **dict.fromkeys(("js", "jetstream"), "jetstream"),
+    **dict.fromkeys(("cluster", "cluster_listen"), "cluster.listen"),
+    "client_advertise": "client_advertise",
+    "cluster_advertise": "cluster.advertise",
+    "cluster_name": "cluster.name",
+    "routes": "cluster.routes",
+}
+
+
+def launch(container: Container, context: Context) -> NativeFile | None:
+    """Read the nats-server that a container runs, if it runs one."""
+    bitnami = "bitnami" in container.image
+    program = _BITNAMI if bitnami else _OFFICIAL
+    given = {flag for flag, _ in options([*container.entrypoint, *container.command])}
+    if given.intersection(_STREAMING_FLAGS) and given.isdisjoint(program.flags):
+        program = program._replace(flags=_STREAMING_FLAGS)
+    if _has_only_server_flags(container):
+        container = container._replace(entrypoint=[container.service._replace(value="nats-server")])
+    startup = start(program, container, context)
+    if startup is None:
+        return None
+    native = startup.native
+    root, used = read_conf(native, context) if startup.has_config else (Map(TOP), set())
+    is_whole = not startup.uncertain and "streaming" not in container.image
+    validate(native, root, used, context.version, is_whole=is_whole)
+    if startup.uncertain:
+        root.partial = True
+        # A start script often gives each server that shares this file its own name.
+        root.entries = [entry for entry in root.entries if entry.key != "server_name"]
+    flags = list(options(startup.arguments))
+    if bitnami:
+        report_environment(native, container, r"NATS_(?:CONF_FILE|FILENAME|CLUSTER_(?:ROUTES|SEED_NODE)_FILE)")
+        flags += _bitnami_flags(native, container, built_in=startup.built_in)
+    elif startup.built_in:
+        _override(root, "cluster.port", "6222", startup.at)
+    for flag, value in flags:
+        if flag in _FLAGS:
+            _override(root, _FLAGS[flag], value.value, native.at(value))
+    read_server(startup, root, used, context)
+    server_of(native).is_scripted = bitnami or container.is_scripted
+    return native
+
+
+def _has_only_server_flags(container: Container) -> bool:
+    """Return whether the image is an unset variable, and the arguments load a server's configuration."""
+    if container.image_name or container.entrypoint or "${" not in container.image:
+        return False
+    flags = {flag: value.value for flag, value in options(container.command)}
+    name = (flags.get("c") or flags.get("config", "")).rpartition("/")[2]
+    # The configuration reloader takes the same file, and `-pid`.
+    return name in NATS.names and container.command[0].value.startswith("-") and "pid" not in flags
+
+
+def _bitnami_flags(native: NativeFile, container: Container, *, built_in: bool) -> Iterator[tuple[str, Sourced]]:
+    """Yield the flags that have the same effect as the Bitnami image's environment variables."""
+
+    def variable(name: str, default: str = "") -> Sourced:
+        value = container.environment.get(f"NATS_{name}")
+        return value if value is not None and value.value else container.service._replace(value=default)
+
+    if built_in:
+        yield "port", variable("CLIENT_PORT_NUMBER", "4222")
+        enabled = variable("ENABLE_CLUSTER")
+        native.is_unknown(enabled.value, native.at(enabled), "cluster setting")
+        if enabled.value.lower() in ("yes", "true", "1"):
+            port, seed, routes = (
+                variable("CLUSTER_PORT_NUMBER", "6222"),
+                variable("CLUSTER_SEED_NODE"),
+                variable("CLUSTER_ROUTES"),
+            )
+            yield "cluster", port
+            yield (
+                "routes",
+                seed._replace(value=f"{seed.value}:{port.value}") if seed.value and not routes.value else routes,
+            )
+    extra = variable("EXTRA_ARGS")
+    if extra.value and not native.is_unknown(extra.value, native.at(extra), "command line"):
+        flags = dict(options([extra._replace(value=word) for word in extra.value.split()]))
+        if "c" in flags or "config" in flags:
+            report_environment(native, container, "NATS_EXTRA_ARGS")
+        yield from flags.items()
+
+
+def _override_login(cluster: Map, url: str, at: At) -> None:
+    """Replace the cluster's login with the one in ``--cluster``. A URL without a login removes it."""
+    user, _, password = url.partition("://")[2].rpartition("@")[0].partition(":")
+    login = [Entry(key, at, Scalar(unquote(text), True, at)) for key, text in (("user", user), ("pass", password))]
+    cluster.entries.append(Entry("authorization", at, Map(at, [*block_of(cluster, "authorization").entries, *login])))
+
+
+def _override(root: Map, setting: str, text: str, at: At) -> None:
+    section, _, key = setting.rpartition(".")
+    block = root
+    if section:
+        if root.get(section) is None:
+            root.entries.append(Entry(section, at, Map(at)))
+        entry = root.get(section)
+        if entry is None or not isinstance(entry.value, Map):
+            return  # The reader reports a block whose value is unknown.
+        block = entry.value
+    if setting == "cluster.listen":
+        _override_login(block, text, at)
+    if key == "routes":
+        # A comma before the at sign of a URL belongs to its password.
+        urls = re.split(r",(?![^,/@]*@)", text)
+        block.entries.append(Entry(key, at, Items(at, [Scalar(url.strip(), True, at) for url in urls])))
+    else:
+        block.entries.append(Entry(key, at, Scalar(text, True, at)))

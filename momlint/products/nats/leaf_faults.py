@@ -1,0 +1,151 @@
+"""Reports leaf node cycles and conflicting cluster names."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+from momlint.products.form import At, NativeFile
+from momlint.products.nats.meshes import Meshes, block_at
+from momlint.products.nats.server import Leaf, server_of
+from momlint.products.nats.validation import assumed
+
+
+class Trees:
+    """The connections between NATS clusters, used to detect leaf node cycles.
+
+    They form a forest whose nodes are (cluster, account). Each edge has the location of the setting that adds it.
+    """
+
+    def __init__(self) -> None:
+        self.edges: dict[tuple[str, str], list[tuple[tuple[str, str], tuple[NativeFile, At]]]] = {}
+
+    def join(
+        self, one: tuple[str, str], other: tuple[str, str], by: tuple[NativeFile, At]
+    ) -> list[tuple[NativeFile, At]] | None:
+        """Connect two clusters. If that would close a cycle, return the existing path between them instead."""
+        came: dict[tuple[str, str], tuple[tuple[str, str], tuple[NativeFile, At]] | None] = {one: None}
+        pending = [one]
+        while pending:
+            node = pending.pop()
+            for following, what in self.edges.get(node, ()):
+                if following not in came:
+                    came[following] = node, what
+                    pending.append(following)
+        if other not in came:
+            self.edges.setdefault(one, []).append((other, by))
+            self.edges.setdefault(other, []).append((one, by))
+            return None
+        path = []
+        at = came[other]
+        while at is not None:
+            path.append(at[1])
+            at = came[at[0]]
+        return path[::-1]
+
+
+def gateway_forest(mesh: Meshes) -> Trees:
+    """Return the gateway connections between clusters, for each account."""
+    trees = Trees()
+    first: dict[str, NativeFile] = {}
+    for native in mesh.files:
+        one = first.setdefault(mesh.meshes.of[native.id], native)
+        ends = mesh.clusters.of[one.id], mesh.clusters.of[native.id]
+        if ends[0] == ends[1]:
+            continue
+        by = native, server_of(native).gateway_at or block_at(native)
+        for account in {broker.key for broker in one.brokers} & {broker.key for broker in native.brokers}:
+            trees.join((ends[0], account), (ends[1], account), by)
+    return trees
+
+
+def report_cycle(mesh: Meshes, native: NativeFile, leaf: Leaf, path: Sequence[tuple[NativeFile, At]]) -> None:
+    """Report a remote that closes a cycle.
+
+    The server normally detects the loop, disconnects and retries. It does not if two clusters of one supercluster
+    connect to the same hub; messages then loop.
+    """
+    gateways = [(other, at) for other, at in path if server_of(other).gateway_at == at]
+    uplinks = [native, *(other for other, at in path if (other, at) not in gateways)]
+    meshes = {mesh.meshes.of[one.id] for one in (*uplinks, *(other for other, _ in gateways))}
+    related = tuple(
+        other.related(at, f"this {'gateway' if (other, at) in gateways else 'remote'} is part of the cycle")
+        for other, at in path
+    )
+    if gateways and len(meshes) == 1:
+        native.report(
+            "MOM801",
+            leaf.at,
+            "two clusters of a supercluster are leaf nodes of one hub, so messages loop through the gateways",
+            "keep the leaf node remote in only one of the clusters",
+            label="closes the cycle",
+            related=related,
+        )
+        return
+    native.report(
+        "MOM802",
+        leaf.at,
+        "this remote closes a cycle of leaf nodes; the server detects the loop and keeps disconnecting",
+        "remove one remote from the cycle: leaf nodes and their hubs must form a tree",
+        label="closes the cycle",
+        related=related,
+    )
+
+
+def shares_cluster_name(native: NativeFile, hub: NativeFile | None) -> bool:
+    """Return whether a hub refuses a leaf node for having the same cluster name, and report that once."""
+    mine, theirs = server_of(native).cluster, None if hub is None else server_of(hub).cluster
+    if hub is None or mine is None or theirs is None or mine.text != theirs.text:
+        return False
+    version = server_of(hub).version
+    if not version.at_least(2, 9):
+        message = f"momlint does not model a leaf cluster with the same name as its hub ({assumed(version)})"
+        native.incomplete(mine.at, message, "give each cluster a unique name, as nats-server 2.9 requires")
+        return False
+    if not any(one.code == "MOM810" and one.span == mine.at.span for one in native.problems):
+        native.report(
+            "MOM810",
+            mine.at,
+            f"this cluster and its hub's are both called `{mine.text}`: the hub refuses the leaf node",
+            f"give each cluster a unique name; {assumed(version)}",
+            label="the hub's name",
+            related=(hub.related(theirs.at, "the hub's cluster"),),
+            about={"broker": mine.text},
+        )
+    return True
+
+
+def report_second(native: NativeFile, leaf: Leaf, first: Leaf) -> None:
+    """Report a server's second remote to the same cluster and account."""
+    hosts = {(one.host, one.port) for one in first.addresses}
+    if hosts & {(one.host, one.port) for one in leaf.addresses}:
+        return  # The hub refuses the second connection and keeps the first.
+    native.report(
+        "MOM802",
+        leaf.at,
+        "this is a second leaf node remote to the same cluster; the server keeps disconnecting or delivers twice",
+        "list the cluster's servers in the `urls` of one remote",
+        label="closes the cycle",
+        related=(native.related(first.at, "the first remote"),),
+    )
+
+
+def check_cluster_names(mesh: Meshes, natives: Sequence[NativeFile]) -> None:
+    """Report leaf clusters of one hub that have the same name."""
+    first: dict[str, NativeFile] = {}
+    for native in natives:
+        name = server_of(native).cluster
+        if name is None:
+            continue
+        other = first.setdefault(name.text, native)
+        if mesh.clusters.of[other.id] != mesh.clusters.of[native.id]:
+            theirs = server_of(other).cluster
+            assert theirs is not None
+            native.report(
+                "MOM810",
+                name.at,
+                f"two clusters below one hub are called `{name.text}`: neither gets the other's messages",
+                "give each cluster a unique name, or join them with routes if they are one cluster",
+                label="taken by another cluster",
+                related=(other.related(theirs.at, "the same name"),),
+                about={"broker": name.text},
+            )

@@ -1,0 +1,253 @@
+"""Links NATS leaf nodes to their hubs, and reports leaf node loops. The behaviour was confirmed on 2.9.10.
+
+A remote serves only the server that declares it, so every server of a leaf cluster needs one. A hub never sends a
+message back to the cluster that it came from. A remote is therefore in the split-horizon group of the leaf's mesh.
+
+``deny_imports`` and the ``subscribe.deny`` of the hub's user block subjects from the hub. Once a client of the leaf
+subscribes to a wildcard that covers one of the denied subjects, the server blocks all of them in both directions.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from dataclasses import replace
+from itertools import permutations
+from typing import NamedTuple
+
+from momlint.products.form import Link, NativeFile, Pass
+from momlint.products.nats.handshakes import check_handshakes
+from momlint.products.nats.leaf_faults import (
+    check_cluster_names,
+    gateway_forest,
+    report_cycle,
+    report_second,
+    shares_cluster_name,
+)
+from momlint.products.nats.logins import log_in
+from momlint.products.nats.mappings import apply_mappings
+from momlint.products.nats.meshes import Meshes, id_prefix
+from momlint.products.nats.operator_mode import check_resolvers
+from momlint.products.nats.permissions import Rule, reachable
+from momlint.products.nats.route_permissions import restrict_routes
+from momlint.products.nats.server import Leaf, User, server_of
+from momlint.products.nats.server_names import check_leaf_names, check_mesh_names
+from momlint.products.nats.subjects import covers
+from momlint.products.network import Network
+from momlint.products.refused_links import report_refused
+from momlint.products.settings import NOT_MODELLED
+from momlint.source.link_traits import TLS
+
+#: The largest number of hubs of a leaf cluster between which traffic is modelled.
+MAX_HUBS = 16
+
+
+def connect(files: Sequence[NativeFile], network: Network) -> None:
+    """Add the links of all routes, gateways and leaf nodes, and report conflicting names."""
+    meshes = Meshes(files, network)
+    meshes.join()
+    leaves = _Leaves(meshes, network)
+    # A login can add an account to the hub's mesh, so logins come before the mesh's links.
+    remotes = list(leaves.remotes())
+    meshes.link()
+    restrict_routes(meshes)
+    leaves.link(remotes)
+    apply_mappings(meshes, leaves.links)
+    check_mesh_names(meshes)
+    uplinks = ((one.native, (one.hub.id, one.leaf.account, one.user.account)) for one in remotes if one.hub)
+    check_leaf_names(uplinks, network)
+    _check_shared_accounts(remotes)
+    check_resolvers(files)
+    for native in files:
+        check_handshakes(native, network)
+
+
+class _Remote(NamedTuple):
+    """A server's remote, its position in ``remotes``, and its user at the hub. An external `hub` is None."""
+
+    native: NativeFile
+    leaf: Leaf
+    number: int
+    hub: NativeFile | None
+    user: User
+
+    @property
+    def outgoing(self) -> Rule:
+        return Rule(deny=tuple(self.leaf.denied_out)).both(self.user.permissions.publish.moved(self.leaf.at))
+
+    @property
+    def incoming(self) -> Rule:
+        return Rule(deny=tuple(self.leaf.denied_in)).both(self.user.permissions.subscribe.moved(self.leaf.at))
+
+    def forwards(self, subject: str) -> bool:
+        """Return whether a subscription is forwarded to the hub. The server treats its wildcards as literal tokens."""
+        return not any(_denies(one.text, subject) for one in self.incoming.deny)
+
+
+class _Leaves:
+    def __init__(self, meshes: Meshes, network: Network) -> None:
+        self.mesh, self.network = meshes, network
+        self.resolve = network.file_at
+        self.links: list[Link] = []
+        #: The remotes and their outward links by the leaf's (id, account), and the remotes by the hub's.
+        self.uplinks: dict[tuple[str, str], list[tuple[_Remote, Link]]] = {}
+        self.downlinks: dict[tuple[str, str] | None, list[_Remote]] = {}
+
+    def remotes(self) -> Iterator[_Remote]:
+        """Yield the remotes whose account at the hub is known."""
+        for native in self.mesh.files:
+            for number, leaf in enumerate(server_of(native).leaves, 1):
+                hubs = [(address, hub) for address in leaf.addresses if (hub := self.resolve(native, address))]
+                for address, other in hubs:
+                    self.mesh.check_port(native, address, other, "leafnodes")
+                hub = hubs[0][1] if hubs else None
+                user = User(leaf.account) if hub is None else log_in(native, leaf, hub, self.mesh)
+                if user is not None and not shares_cluster_name(native, hub):
+                    yield _Remote(native, leaf, number, hub, user)
+
+    def link(self, remotes: Sequence[_Remote]) -> None:
+        """Add the links of each remote that closes no cycle, and report the others."""
+        joined: dict[tuple[str, str, str, str], Leaf] = {}
+        first: dict[tuple[str, str, str, str], NativeFile | None] = {}
+        trees, clusters = gateway_forest(self.mesh), self.mesh.clusters.of
+        below: dict[str, dict[str, NativeFile]] = {}
+        for remote in remotes:
+            native, leaf, number, hub, user = remote
+            address = leaf.addresses[0]
+            external = f"{native.id} remote {number}" if address.unknown else f"{address.host}:{address.port}"
+            mine, there = clusters[native.id], clusters[hub.id] if hub else external
+            key = mine, there, leaf.account, user.account
+            if (native.id, *key[1:]) in joined:
+                report_second(native, leaf, joined[native.id, *key[1:]])
+                continue
+            if key not in first:
+                path = trees.join((mine, leaf.account), (there, user.account), (native, leaf.at))
+                if path is not None:
+                    report_cycle(self.mesh, native, leaf, path)
+                    continue
+                first[key] = hub
+            joined[native.id, *key[1:]] = leaf
+            below.setdefault(there, {})[native.id] = native
+            self.add_links(remote, first[key])
+        for natives in below.values():
+            check_cluster_names(self.mesh, [*natives.values()])
+        for uplinks in self.uplinks.values():
+            for remote, link in uplinks:
+                self.deny_outwards(remote, link)
+            if len(uplinks) > 1 and self.mesh.has_many(uplinks[0][0].native):
+                self.link_hubs(uplinks)
+
+    def deny_outwards(self, remote: _Remote, link: Link) -> None:
+        """Block the denied incoming subjects on the outward link too, if a wildcard subscription covers one."""
+        denied = remote.incoming.deny
+        wildcards = (one for one in self.subscriptions(remote) if _is_wild(one) and remote.forwards(one))
+        if any(covers(wildcard, one.text) for wildcard in wildcards for one in denied):
+            link.passes = reachable([Pass(one.text, "", "", one.at, denied=True) for one in denied] + link.passes)
+
+    def subscriptions(self, remote: _Remote) -> list[str]:
+        """Return the subscriptions at a remote's server and at the leaf nodes below it."""
+        account = remote.leaf.account
+        found = list(self.network.subscribed(remote.native, account))
+        for below in self.downlinks.get((remote.native.id, account), ()):
+            found += [one for one in self.subscriptions(below) if below.forwards(one)]
+        return found
+
+    def add_links(self, remote: _Remote, first: NativeFile | None) -> None:
+        """Add the two links of a remote.
+
+        A message keeps its origin cluster while it is in the hub's cluster. To model this, all servers of a leaf
+        cluster connect to `first`, the hub server of the first one. The hub's full mesh makes that equivalent.
+        """
+        native, leaf, number, hub, user = remote
+        others = self.others(native, leaf, hub, user.account)
+        if first is not None and hub is not None and first is not hub:
+            others = [one for one in dict.fromkeys([(hub.id, user.account), *others]) if one[0] != first.id]
+            hub = first
+        self.report_unmodelled(remote)
+        uplinks = self.uplinks.setdefault((native.id, leaf.account), [])
+        group = self.mesh.group(native) if self.mesh.has_many(native) else self.mesh.own_group(native)
+        if uplinks and not self.mesh.has_many(native):
+            group += f", remote {number}"  # A single server forwards messages from one hub to another.
+        for outward, rule in ((True, remote.outgoing), (False, remote.incoming)):
+            link = Link(
+                f"{id_prefix(leaf.account)}leaf.{number}.{'out' if outward else 'in'}",
+                leaf.account,
+                outward,
+                leaf.at,
+                rule.passes(leaf.at),
+                list(leaf.addresses),
+                other=None if hub is None else (hub.id, user.account),
+                others=others,
+                far_key=user.account,
+                connection=group,
+                global_connection=True,
+                guarantees=frozenset({TLS} if leaf.tls else ()),
+            )
+            self.add(link, remote)
+            if outward:
+                uplinks.append((remote, link))
+                self.downlinks.setdefault(link.other, []).append(remote)
+
+    def add(self, link: Link, *remotes: _Remote) -> None:
+        remotes[0].native.links.append(link)
+        self.links.append(link)
+        if not all(one.user.permissions.is_known for one in remotes):
+            self.network.may_block(link)
+
+    def link_hubs(self, uplinks: Sequence[tuple[_Remote, Link]]) -> None:
+        """Link the hubs of one server of a leaf cluster. Each such server forwards its own copy between them.
+
+        The remotes share the cluster's split-horizon group, so this traffic needs direct links.
+        """
+        if len(uplinks) > MAX_HUBS or any(link.other is None for _, link in uplinks):
+            for remote, _ in uplinks[1:]:
+                message = "traffic between two hubs through a leaf cluster is not modelled"
+                remote.native.incomplete(remote.leaf.at, message, NOT_MODELLED)
+            return
+        for (source, inward), (target, outward) in permutations(uplinks, 2):
+            passes = source.incoming.both(target.outgoing).passes(outward.at)
+            link = replace(outward, id=f"{outward.id}.from.{source.number}", near=inward.other, passes=passes)
+            self.add(link, source, target)
+
+    def report_unmodelled(self, remote: _Remote) -> None:
+        native, leaf = remote.native, remote.leaf
+        if self.mesh.has_many(native) and self.mesh.has_gateways(native):
+            message = "traffic between gateways and this leaf node remote is not modelled for multi-server clusters"
+            native.incomplete(leaf.at, message, NOT_MODELLED)
+        if leaf.is_hub and any(one and self.mesh.has_many(one) for one in (native, remote.hub)):
+            native.incomplete(leaf.at, "`hub: true` is not modelled for multi-server clusters", NOT_MODELLED)
+
+    def others(self, native: NativeFile, leaf: Leaf, other: NativeFile | None, far: str) -> list[tuple[str, str]]:
+        """Return the failover servers at a remote's other URLs."""
+        found = (self.resolve(native, address) for address in leaf.addresses)
+        return [
+            (one.id, far)
+            for one in found
+            if one is not None and one is not other and far in {broker.key for broker in one.brokers}
+        ]
+
+
+def _check_shared_accounts(remotes: Sequence[_Remote]) -> None:
+    """Report two accounts of one server that bind to one account of a hub before 2.10."""
+    seen: dict[tuple[str, str, str], Leaf] = {}
+    for native, leaf, _, hub, user in remotes:
+        if hub is not None and not server_of(hub).version.at_least(2, 10):
+            first = seen.setdefault((native.id, hub.id, user.account), leaf)
+            if first.account != leaf.account:
+                message = "two remotes of this server use one hub account; before 2.10, each disconnects the other"
+                help_ = "upgrade both servers, or use a different hub account for each remote"
+                report_refused(native, leaf.at, message, help_, native.related(first.at, "the other remote"))
+
+
+def _is_wild(subject: str) -> bool:
+    return not {"*", ">"}.isdisjoint(subject.split("."))
+
+
+def _denies(denied: str, subject: str) -> bool:
+    """Return whether a denied filter matches `subject`, whose wildcards count as literal tokens."""
+    names, words = denied.split("."), subject.split(".")
+    for place, name in enumerate(names):
+        if name == ">":
+            return place < len(words)
+        if place >= len(words) or name not in ("*", words[place]):
+            return False
+    return len(names) == len(words)

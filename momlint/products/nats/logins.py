@@ -1,0 +1,104 @@
+"""Determines the account and permissions that a hub gives a leaf node remote."""
+
+from __future__ import annotations
+
+from momlint.findings import Problem, Severity
+from momlint.products.form import Broker, NativeFile
+from momlint.products.nats.meshes import Meshes
+from momlint.products.nats.permissions import UNKNOWN, UNRESTRICTED
+from momlint.products.nats.server import Leaf, Server, User, UserClaims, require_jwt, server_of
+from momlint.products.nats.validation import assumed
+from momlint.products.placeholders import unknown_names
+from momlint.products.settings import NOT_MODELLED
+
+
+def log_in(native: NativeFile, leaf: Leaf, hub: NativeFile, meshes: Meshes) -> User | None:
+    """Return the hub's user for a remote, and add its account to the hub's mesh. Report an unknown user."""
+    server = server_of(hub)
+    user = _jwt_user(native, leaf, server) if server.operator else _configured_user(native, leaf, server)
+    if user is not None and user.account == "$G":
+        user = user._replace(account="")
+    if user is None or not (server.operator or user.account in ("", *server.accounts)):
+        message = "the hub's account for this leaf node remote is unknown, so the remote is not checked"
+        native.incomplete(leaf.at, message, "supply the hub's accounts and the remote's user name")
+        return None
+    if not user.permissions.is_known:
+        message = (
+            "the hub's `permissions` for this leaf node are not modelled; momlint assumes that they allow everything"
+        )
+        native.incomplete(leaf.at, message, NOT_MODELLED, is_filter=True)
+    for member in meshes.meshes.around(hub) if server.operator or not user.account else ():
+        if all(broker.key != user.account for broker in member.brokers):
+            first = member.brokers[0]
+            member.brokers.append(Broker(user.account, first.at, first.hosts, first.ports))
+    return user
+
+
+def _jwt_user(native: NativeFile, leaf: Leaf, hub: Server) -> User | None:
+    if claims := leaf.credentials or hub.user_claims.get(leaf.nsc_name):
+        return _signed_user(native, leaf, hub, claims)
+    if hub.operator != server_of(native).operator:
+        return None
+    message = (
+        "the credentials of this remote are not read; momlint assumes that they select the same account at the hub"
+    )
+    native.incomplete(
+        leaf.at, message, "supply the credentials file for the check; it needs only the JWT, not the seed"
+    )
+    return User(leaf.account)
+
+
+def _signed_user(native: NativeFile, leaf: Leaf, hub: Server, claims: UserClaims) -> User:
+    """Apply the scope of the signing key and the account's default permissions to a user."""
+    user = claims.user
+    require_jwt(hub, user.account, native, leaf.at)
+    if account := hub.account_claims.get(user.account):
+        if hub.has_all_jwts and claims.issuer not in (user.account, *account.signers):
+            _report_refusal(native, leaf, "the key that signed its user is not a signing key of the account")
+        user = (account.signers.get(claims.issuer) or user)._replace(account=user.account)
+        if user.permissions == UNRESTRICTED:
+            user = user._replace(permissions=account.default_permissions)
+    if not user.may_be_leaf:
+        _report_refusal(native, leaf, "its user lacks the connection type `LEAFNODE`")
+    return user
+
+
+def _configured_user(native: NativeFile, leaf: Leaf, hub: Server) -> User | None:
+    name = None if hub.maps_certificates else hub.default_user if leaf.user == "" else leaf.user
+    if name is not None and name in hub.users:
+        if not hub.users[name].may_be_leaf:
+            _report_refusal(native, leaf, "its user lacks the connection type `LEAFNODE`")
+        return hub.users[name]
+    # Users of the system account alone do not make a login necessary.
+    users = [one for one in hub.users.values() if one.account in ("", "$G", *hub.accounts) and one.may_be_leaf]
+    is_open = hub.open_accounts or hub.open_users
+    if not users and not is_open:
+        return User(hub.leaf_account or "")
+    is_known = name is not None and not any(map(unknown_names, (name, *hub.users)))
+    if is_known and not is_open:
+        if name or hub.leaf_account is None:
+            _report_refusal(native, leaf, "it has no such user" if name else "it requires a user")
+        elif hub.version.at_least(2, 15):
+            _report_refusal(native, leaf, f"it requires a user ({assumed(hub.version)})")
+    permissions = UNRESTRICTED if is_known or all(one.permissions == UNRESTRICTED for one in users) else UNKNOWN
+    if hub.leaf_account is not None:
+        return User(hub.leaf_account, permissions)
+    if hub.open_accounts and name != "":
+        return None
+    accounts = {one.account for one in users}.union(hub.accounts if is_open else ())
+    if len(accounts) <= 1:
+        return User(next(iter(accounts), ""), permissions)
+    if not is_known and not (hub.maps_certificates and leaf.account in accounts):
+        return None
+    message = "no user selects the hub's account for this remote; momlint assumes the local account's name"
+    help_ = (
+        "check the user in the certificate" if hub.maps_certificates else "put a user of the hub's account in the URL"
+    )
+    native.incomplete(leaf.at, message, help_)
+    return User(leaf.account if leaf.account in accounts else "", permissions)
+
+
+def _report_refusal(native: NativeFile, leaf: Leaf, reason: str) -> None:
+    message, help_ = f"the hub refuses this remote: {reason}", "log in as a user that the hub accepts for leaf nodes"
+    file, data = native.texts[leaf.at.text][0], {"broker": leaf.addresses[0].text}
+    native.problems.append(Problem("MOM808", leaf.at.span, message, help_, (), file, "refused", data, Severity.WARNING))

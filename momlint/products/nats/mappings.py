@@ -1,0 +1,111 @@
+"""Reads subject mappings and applies them to links.
+
+A server maps the messages of its clients and leaf nodes, but not those of routes, gateways or imports. The model can
+rename only on links, so it renames on incoming leaf links and on all outgoing links. This is exact if no mapping
+matches a mapped or imported subject, and if all servers of a mesh have the same mappings.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from itertools import combinations
+
+from momlint.products.config_tree import Entry, Map
+from momlint.products.form import Link, NativeFile, Pass
+from momlint.products.nats.meshes import Meshes
+from momlint.products.nats.permissions import MAX_SUBJECTS, reachable
+from momlint.products.nats.server import Mappings, server_of
+from momlint.products.nats.subjects import collide, covers, intersection, mapping_fault, renaming
+from momlint.products.nats.values import known_text, list_of, tokens_of
+from momlint.products.settings import NOT_MODELLED
+
+
+def read_mappings(native: NativeFile, block: Map, account: str) -> None:
+    """Record the mappings of an account, or of a server's default account."""
+    entry = block.get("mappings", "maps")
+    if entry is None:
+        return
+    renames = [_rename(one) for one in entry.value.entries] if isinstance(entry.value, Map) else [None]
+    if renames:
+        simple = None if None in renames else [one for one in renames if one and one.strip != one.add]
+        server_of(native).mappings[account] = Mappings(entry.key_at, simple)
+
+
+def _rename(entry: Entry) -> Pass | None:
+    target, values = known_text(entry), list_of(entry)
+    if len(values) == 1 and isinstance(only := values[0], Map) and only.get("cluster") is None:
+        is_total = any(one.text in ("100", "100%") for one in tokens_of(only.get("weight")))
+        target = known_text(only.get("dest", "destination")) if is_total else None
+    if target is None or mapping_fault(entry.key, target.text):
+        return None
+    prefixes = renaming(entry.key, target.text)
+    return None if prefixes is None else Pass(entry.key, *prefixes, entry.key_at)
+
+
+def apply_mappings(meshes: Meshes, leaf_links: Sequence[Link]) -> None:
+    """Rename subjects on the links of each account that has mappings, or report the mappings."""
+    links = [(native, link) for native in meshes.files for link in native.links]
+    network = meshes.network
+    # A mapping yields at most one message, so it cannot cause a loop or a duplicate where links ignore subjects.
+    subjects_matter = (
+        network.declares_interest
+        or bool(network.mqtt_bridges)
+        or any(one.filter != ">" for _, link in links for one in link.passes)
+    )
+    exact = {}
+    for native in meshes.files:
+        for account, mappings in server_of(native).mappings.items():
+            if mappings.renames is not None and _is_exact(native, account, mappings.renames, meshes):
+                exact[native.id, account] = mappings.renames
+            elif subjects_matter:
+                message = "subject `mappings` are not modelled; momlint assumes that subjects keep their names"
+                native.incomplete(mappings.at, message, NOT_MODELLED)
+    is_leaf = set(map(id, leaf_links))
+    for native, link in links if exact else ():
+        ends = link.near or (native.id, link.broker), link.other
+        sender, receiver = ends if link.outward else ends[::-1]
+        rest = Pass(">", "", "", link.at)
+        if sender in exact:
+            link.passes = reachable(_chain([*exact[sender], rest], link.passes, link))
+        if receiver in exact and id(link) in is_leaf:
+            link.passes = reachable(_chain(link.passes, [*exact[receiver], rest], link))
+
+
+def _is_exact(native: NativeFile, account: str, renames: Sequence[Pass], meshes: Meshes) -> bool:
+    if len(renames) > MAX_SUBJECTS or meshes.network.mqtt_bridges or any(link.near for link in native.links):
+        return False
+    unmapped = [_renamed(one.filter, one) for one in renames]
+    for other in map(server_of, meshes.meshes.around(native)):
+        theirs = other.mappings[account].renames if account in other.mappings else None
+        if {one[:3] for one in theirs or ()} != {one[:3] for one in renames}:
+            return False
+        unmapped += [subject for key, subject in other.imported if key == account]
+    # The model delivers a message at its own server under its original subject.
+    misses_local = any(
+        collide(filter_, one.filter) and not covers(filter_, _renamed(one.filter, one))
+        for filter_ in meshes.network.subscribed(native, account)
+        for one in renames
+    )
+    return not (
+        misses_local
+        or any(collide(one.filter, subject) for one in renames for subject in unmapped)
+        or any(collide(one.filter, other.filter) for one, other in combinations(renames, 2))
+    )
+
+
+def _renamed(subject: str, rename: Pass) -> str:
+    return rename.add + subject.removeprefix(rename.strip)
+
+
+def _chain(first: Sequence[Pass], second: Sequence[Pass], link: Link) -> Iterator[Pass]:
+    """Yield the filters that have the effect of `first` and then `second`."""
+    for one in first:
+        image = _renamed(one.filter, one)
+        for other in () if one.denied else second:
+            if collide(image, other.filter):
+                middle = intersection(image, other.filter)
+                source = one.strip + middle.removeprefix(one.add)
+                rename = None if other.denied else renaming(source, _renamed(middle, other))
+                yield Pass(source, *(rename or ("", "")), link.at, denied=other.denied)
+        if one.denied or one is not first[-1]:
+            yield Pass(one.filter, "", "", link.at, denied=True)

@@ -1,0 +1,92 @@
+"""Reads the permissions of users and routes, and turns them into link filters."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from typing import Final, NamedTuple
+
+from momlint.products.config_tree import Entry, Map
+from momlint.products.form import At, Pass, Token
+from momlint.products.nats.subjects import collide, covers, intersection, is_valid
+from momlint.products.nats.values import is_on, tokens_of
+from momlint.products.placeholders import unknown_names
+
+#: The largest number of subjects in one set of permissions or mappings that momlint evaluates.
+MAX_SUBJECTS: Final = 200
+
+
+class Rule(NamedTuple):
+    """The subjects that may travel in one direction. An `allow` of None allows all that are not denied."""
+
+    allow: tuple[Token, ...] | None = None
+    deny: tuple[Token, ...] = ()
+
+    def both(self, other: Rule) -> Rule:
+        """Return the rule for the subjects that both rules allow."""
+        allow = other.allow if self.allow is None else self.allow
+        if self.allow is not None and other.allow is not None:
+            pairs = ((a, b) for a in self.allow for b in other.allow if collide(a.text, b.text))
+            allow = tuple(Token(intersection(a.text, b.text), a.at) for a, b in pairs)
+        return Rule(allow, self.deny + other.deny)
+
+    def moved(self, at: At) -> Rule:
+        """Return the rule with another location, for a link in another server's file."""
+        allow = None if self.allow is None else tuple(Token(one.text, at) for one in self.allow)
+        return Rule(allow, tuple(Token(one.text, at) for one in self.deny))
+
+    def passes(self, at: At) -> list[Pass]:
+        """Return the filters of a link that is defined at `at`."""
+        allow = (Token(">", at),) if self.allow is None else self.allow
+        denied = [Pass(one.text, "", "", one.at, denied=True) for one in self.deny]
+        # The final entry keeps MOM805 away from allowed subjects that no manifest declares, such as reply inboxes.
+        return reachable([*denied, *(Pass(one.text, "", "", at) for one in allow), Pass(">", "", "", at, denied=True)])
+
+
+class Permissions(NamedTuple):
+    """What a peer may send to a server (`publish`) and receive from it. Unless `is_known`, both rules are open."""
+
+    publish: Rule = Rule()
+    subscribe: Rule = Rule()
+    is_known: bool = True
+
+
+UNRESTRICTED: Final = Permissions()
+UNKNOWN: Final = Permissions(is_known=False)
+
+
+def read_permissions(entry: Entry | None) -> Permissions:
+    """Read a ``permissions`` map."""
+    if entry is None:
+        return UNRESTRICTED
+    block = entry.value
+    if not isinstance(block, Map) or block.partial:
+        return UNKNOWN
+    publish, subscribe = _rule(block.get("pub", "publish", "import")), _rule(block.get("sub", "subscribe", "export"))
+    if publish is None or subscribe is None:
+        return UNKNOWN
+    if is_on(block.get("allow_responses", "publish_allow_responses")):
+        publish = publish._replace(allow=publish.allow or ())
+    return Permissions(publish, subscribe)
+
+
+def _rule(entry: Entry | None) -> Rule | None:
+    allow, deny = tokens_of(entry), []
+    if entry is not None and isinstance(entry.value, Map):
+        if entry.value.partial:
+            return None
+        allow, deny = tokens_of(entry.value.get("allow")), tokens_of(entry.value.get("deny"))
+    if len(allow + deny) > MAX_SUBJECTS or any(
+        unknown_names(one.text) or not is_valid(one.text) for one in allow + deny
+    ):
+        return None
+    # An empty `allow` list allows everything.
+    return Rule(tuple(allow) or None, tuple(deny))
+
+
+def reachable(passes: Iterable[Pass]) -> list[Pass]:
+    """Drop each filter that an earlier one covers. Order does not matter to the server, so overlap is not a fault."""
+    kept: list[Pass] = []
+    for one in passes:
+        if not any(covers(earlier.filter, one.filter) for earlier in kept[:MAX_SUBJECTS]):
+            kept.append(one)
+    return kept

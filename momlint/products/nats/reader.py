@@ -1,0 +1,282 @@
+"""Reads the listeners, routes, gateways and leaf node remotes of a nats-server.
+
+The configurations that are reported as refused were tried on nats-server 2.9.10.
+"""
+
+from __future__ import annotations
+
+from typing import Final
+from urllib.parse import unquote
+
+from momlint.products.addresses import ANY_HOST, is_loopback, read_address, read_port
+from momlint.products.config_tree import Entry, Map
+from momlint.products.context import Context
+from momlint.products.executable_launch import Startup
+from momlint.products.form import TOP, Address, Broker, NativeFile, Token
+from momlint.products.nats.accounts import Accounts
+from momlint.products.nats.authorization import read_authorization
+from momlint.products.nats.claims import read_claims, user_of
+from momlint.products.nats.mappings import read_mappings
+from momlint.products.nats.operator_mode import OPERATOR
+from momlint.products.nats.permissions import read_permissions
+from momlint.products.nats.server import Connection, Gateway, Leaf, Server
+from momlint.products.nats.subjects import is_valid
+from momlint.products.nats.validation import validate
+from momlint.products.nats.values import block_of, is_on, known_text, maps_of, text_of, tokens_of
+from momlint.products.nats_syntax import read_conf
+from momlint.products.placeholders import unknown_names
+from momlint.products.settings import open_config, peer_address
+from momlint.products.support import support_of
+from momlint.products.template_filling import hide, reveal
+from momlint.source.files import File
+
+PORTS: Final = {"client": 4222, "cluster": 6222, "leafnodes": 7422, "gateway": 7222}
+
+#: A file that has only these settings, and variables, is meant to be included.
+_SHARED_SETTINGS: Final = frozenset(
+    (
+        "accounts",
+        "authorization",
+        "system_account",
+        "no_auth_user",
+        "mappings",
+        "operator",
+        "resolver",
+        "resolver_preload",
+    )
+)
+#: A file without any of these settings may be included by another, which uses its variables.
+_SERVER_SETTINGS: Final = ("server_name", "listen", "port", "cluster", "gateway", "leafnodes", "leaf")
+
+
+def read(file: File, context: Context) -> NativeFile:
+    """Read a nats-server configuration and its includes."""
+    native, is_text = open_config("nats", file, context)
+    root, used = read_conf(native, context) if is_text else (Map(TOP), set())
+    keys = {entry.key.lower() for entry in root.entries} & support_of("nats").sections["server"].keys()
+    is_main = file.name.rpartition("/")[2] in ("nats.conf", "nats-server.conf")
+    has_only_variables = not keys and "".join(entry.key for entry in root.entries).isupper()
+    native.fragment = (
+        (bool(keys) or has_only_variables) and keys <= _SHARED_SETTINGS and not root.partial and not is_main
+    )
+    if has_only_variables and not is_main:
+        used.update(entry.key for entry in root.entries)
+    validate(native, root, used, context.version, is_whole=is_main or not keys.isdisjoint(_SERVER_SETTINGS))
+    return read_server(Startup(native, is_text), root, used, context)
+
+
+def read_server(startup: Startup, root: Map, used: set[str], context: Context) -> NativeFile:
+    """Read a server from its parsed settings. `used` lists the keys that are variables."""
+    _Reader(startup, root, used, context).run()
+    return startup.native
+
+
+class _Reader:
+    def __init__(self, startup: Startup, root: Map, used: set[str], context: Context) -> None:
+        self.native = startup.native
+        self.at = startup.at
+        self.root = root
+        self.context = context
+        self.server = Server(
+            open_accounts=root.partial, version=context.version, settings=root, loads_file=startup.has_config
+        )
+        self.native.server = self.server
+        self.accounts = Accounts(self.native, root, used, widen=context.widen)
+        self.hosts: set[str] = set()
+
+    def run(self) -> None:
+        name = known_text(self.root.get("server_name"))
+        if name is not None:
+            self.native.called = name.text
+            self.server.name = name
+        self.listener(self.root, "client")
+        read_authorization(self.accounts, self.root, self.context)
+        for names, read_block in (
+            (("cluster",), self.cluster),
+            (("gateway",), self.gateway),
+            (("leafnodes", "leaf"), self.leafnodes),
+        ):
+            # A repeated block replaces the earlier one.
+            if (entry := self.root.get(*names)) is not None:
+                self.native.ports_known &= isinstance(entry.value, Map)
+                for block in maps_of(self.native, entry):
+                    read_block(entry, block)
+        for kind, entry in (("mqtt", self.root.get("mqtt")), ("websocket", self.root.get("websocket", "ws"))):
+            if entry is not None and isinstance(entry.value, Map):
+                self.listener(entry.value, kind)
+        self.brokers()
+        self.check_names()
+        self.check_system_account()
+        read_mappings(self.native, self.root, "")
+        self.accounts.link_imports()
+
+    def listener(self, block: Map, kind: str) -> None:
+        # A `leafnodes` block without a port only has remotes.
+        port = None if kind == "leafnodes" else PORTS.get(kind)
+        if kind in ("cluster", "gateway") and not (block.get("listen", "port") or block.partial or self.root.partial):
+            self.server.portless.add(kind)
+        bound: list[Address] = []
+        for entry in block.entries:
+            key, value = entry.key.lower(), text_of(entry)
+            if value is None or not (key in ("listen", "port", "net", "host", "addr") or key.endswith("advertise")):
+                continue
+            address = read_address(f":{value.text}" if key == "port" or read_port(value.text) else value.text, value.at)
+            if address.host not in ANY_HOST and not unknown_names(address.host):
+                self.hosts.add(address.host)
+            if key != "port" and not key.endswith("advertise"):
+                bound.append(address)
+            if key in ("listen", "port"):
+                port = address.port
+                self.native.ports_known &= port is not None
+            elif address.port is not None:
+                self.server.ports[f"{kind} advertised"] = address.port
+        if port is not None:
+            self.server.ports[kind] = port
+            if bound and all(is_loopback(one.host) and one.host not in ANY_HOST for one in bound):
+                self.native.loopback_ports[port] = bound[0].at
+
+    def name(self, block: Map, what: str) -> Token | None:
+        """Return the name of a cluster or gateway if it is known. Servers with different names do not connect."""
+        name = text_of(block.get("name"))
+        if name is None or self.native.is_unknown(name.text, name.at, what, is_filter=True):
+            return None
+        return name
+
+    def addresses(self, block: Map, urls: list[Token], kind: str, what: str) -> list[Address]:
+        found = []
+        for url in urls:
+            address = peer_address(self.native, url.text, url.at, what, self.context.variables)
+            default = {"ws": 80, "wss": 443}.get(url.text.partition("://")[0], PORTS[kind])
+            found.append(address if address.port is not None else address._replace(port=default))
+            self.server.connections.append(Connection(kind, url, found[-1], block))
+        self.native.peers += found
+        return found
+
+    def cluster(self, entry: Entry, block: Map) -> None:
+        self.listener(block, "cluster")
+        self.server.cluster = self.name(block, "cluster name")
+        self.server.cluster_at = entry.key_at
+        if permissions := block.get("permissions") or block_of(block, "authorization").get("permissions"):
+            self.server.route_permissions = read_permissions(permissions)
+            self.server.route_permissions_at = permissions.key_at
+        routes = [url for url in tokens_of(block.get("routes")) if url.text]
+        self.server.routes += self.addresses(block, routes, "cluster", "route URL")
+
+    def gateway(self, entry: Entry, block: Map) -> None:
+        self.listener(block, "gateway")
+        self.server.gateway = self.name(block, "gateway name")
+        self.server.gateway_at = entry.key_at
+        self.server.rejects_unknown = is_on(block.get("reject_unknown", "reject_unknown_cluster")) and not block.partial
+        for remote in maps_of(self.native, block.get("gateways")):
+            addresses = self.addresses(remote, _urls(remote), "gateway", "gateway URL")
+            if not addresses:
+                self.native.incomplete(remote.at, "this gateway has no URL", "add `url: nats://host:7222`")
+            self.server.gateways.append(Gateway(self.name(remote, "gateway name"), addresses))
+
+    def leafnodes(self, entry: Entry, block: Map) -> None:
+        del entry
+        self.listener(block, "leafnodes")
+        for remote in maps_of(self.native, block.get("remotes")):
+            self.remote(remote)
+
+    def remote(self, block: Map) -> None:
+        disabled = text_of(block.get("disabled"))
+        if disabled is not None and disabled.text.lower() not in ("false", "off", "no"):
+            self.native.is_unknown(disabled.text, disabled.at, "`disabled` setting")
+            return
+        urls = _urls(block)
+        addresses = self.addresses(block, urls, "leafnodes", "leaf node URL")
+        if block.partial:
+            return  # The unread part, which is already reported, may select another account.
+        if not urls:
+            self.native.incomplete(block.at, "this leaf node remote has no URL", "add `url: nats-leaf://host:7422`")
+            return
+        account = self.local_account(text_of(block.get("account", "local")))
+        if account is None:
+            return
+        path = text_of(block.get("credentials", "creds"))
+        claims = read_claims(self.native, path, self.context) if path else None
+        user = reveal(hide(urls[0].text).partition("://")[2].rpartition("@")[0].partition(":")[0])
+        self.server.leaves.append(
+            Leaf(
+                addresses,
+                account,
+                None if block.get("credentials", "creds", "nkey", "seed") else unquote(user),
+                self.denied(block.get("deny_exports", "deny_export")),
+                self.denied(block.get("deny_imports", "deny_import")),
+                urls[0].at,
+                tls=block.get("tls") is not None,
+                credentials=user_of(claims) if claims else None,
+                nsc_name="/".join(path.text.split("/")[-3:]) if path else "",
+                is_hub=is_on(block.get("hub")),
+            )
+        )
+
+    def denied(self, entry: Entry | None) -> list[Token]:
+        """Return the known subjects of a deny list. The server detects leaf node loops whatever the list says."""
+        return [
+            one
+            for one in tokens_of(entry)
+            if not self.native.is_unknown(one.text, one.at, "deny list", is_filter=True) and is_valid(one.text)
+        ]
+
+    def local_account(self, account: Token | None) -> str | None:
+        """Return the broker key for a remote's account, or None if the remote is not checked."""
+        if account is None or account.text == "$G":
+            return ""
+        if account.text in self.accounts.system or self.native.is_unknown(account.text, account.at, "account name"):
+            return None
+        if account.text in self.server.accounts:
+            return account.text
+        if self.server.open_accounts:
+            self.accounts.assume(account)
+            return account.text
+        self.native.report(
+            "MOM808",
+            account.at,
+            f"there is no account `{account.text}` for this leaf node remote; the server does not start",
+            "correct the name, or declare the account",
+            label="unknown account",
+            about={"broker": account.text},
+        )
+        return None
+
+    def brokers(self) -> None:
+        if not self.native.brokers or any(not leaf.account for leaf in self.server.leaves):
+            self.native.brokers.insert(0, Broker("", self.at))
+        for broker in self.native.brokers:
+            broker.ports, broker.hosts = set(self.server.ports.values()), self.hosts
+
+    def check_names(self) -> None:
+        cluster, gateway = self.server.cluster, self.server.gateway
+        if cluster is not None and gateway is not None and cluster.text != gateway.text:
+            self.native.report(
+                "MOM810",
+                gateway.at,
+                f"the gateway is called `{gateway.text}` and the cluster `{cluster.text}`; the server does not start",
+                f"name both `{cluster.text}`",
+                label="differs from the cluster name",
+                related=(self.native.related(cluster.at, "the cluster's name"),),
+                about={"broker": gateway.text},
+            )
+
+    def check_system_account(self) -> None:
+        """Report a server that has gateways and a leaf node listener, but no system account."""
+        gateway = self.server.gateway_at
+        leaves = self.root.get("leafnodes", "leaf")
+        block = leaves.value if leaves is not None else None
+        listens = isinstance(block, Map) and block.get("listen", "port") is not None
+        named = self.root.get("system_account", "system", *OPERATOR)
+        if gateway is not None and leaves is not None and listens and named is None and not self.root.partial:
+            self.native.report(
+                "MOM813",
+                gateway,
+                "a server with gateways that takes leaf nodes needs a system account; it does not start",
+                "declare an account and select it with `system_account: SYS`",
+                label="no `system_account`",
+                related=(self.native.related(leaves.key_at, "the leaf node listener"),),
+            )
+
+
+def _urls(block: Map) -> list[Token]:
+    return [url for url in [*tokens_of(block.get("urls")), *tokens_of(block.get("url"))] if url.text]

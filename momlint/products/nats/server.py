@@ -1,0 +1,151 @@
+"""The settings of one nats-server that are needed to link it to other servers."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, field
+from typing import NamedTuple
+
+from momlint.products.config_tree import Map
+from momlint.products.form import TOP, Address, At, NativeFile, Pass, Token
+from momlint.products.nats.permissions import UNRESTRICTED, Permissions
+from momlint.products.versions import CURRENT, Version
+
+
+class User(NamedTuple):
+    """The account and permissions of a login."""
+
+    account: str
+    permissions: Permissions = UNRESTRICTED
+    may_be_leaf: bool = True
+
+
+class UserClaims(NamedTuple):
+    """The login that a user JWT states, and the public key that signed it."""
+
+    user: User
+    issuer: str
+
+
+class AccountClaims(NamedTuple):
+    """What an account JWT imposes on users. `signers` maps each signing key to its scope, if it has one."""
+
+    issued_at: int
+    default_permissions: Permissions
+    signers: dict[str, User | None]
+
+
+class Mappings(NamedTuple):
+    """The subject mappings of an account. `renames` is None unless each one replaces a prefix of all its messages."""
+
+    at: At
+    renames: list[Pass] | None
+
+
+@dataclass(slots=True)
+class Leaf:
+    """A leaf node remote for the local `account`. `user` is empty without a login, and None if it is unknown."""
+
+    addresses: list[Address]
+    account: str
+    user: str | None
+    denied_out: list[Token]
+    denied_in: list[Token]
+    at: At
+    tls: bool = False
+    #: The user in the remote's credentials file, if that was read.
+    credentials: UserClaims | None = None
+    #: The end of that file's path. nsc uses ``OPERATOR/ACCOUNT/USER.creds``.
+    nsc_name: str = ""
+    #: Whether ``hub: true`` swaps the roles of the two servers.
+    is_hub: bool = False
+
+
+@dataclass(slots=True)
+class Gateway:
+    """A remote gateway. `name` is None if it is unknown."""
+
+    name: Token | None
+    addresses: list[Address]
+
+
+@dataclass(slots=True, repr=False)
+class Connection:
+    """A URL with its credentials, the `kind` of listener that it needs, and the block that lists it."""
+
+    kind: str
+    url: Token
+    address: Address
+    block: Map
+
+
+@dataclass(slots=True)
+class Server:
+    """A server's names, peers and accounts. A name is None if it is absent or unknown.
+
+    `users` holds the logins for leaf nodes. `leaf_account` is the account of leaf nodes without a login.
+    """
+
+    name: Token | None = None
+    cluster: Token | None = None
+    cluster_at: At | None = None
+    gateway: Token | None = None
+    gateway_at: At | None = None
+    routes: list[Address] = field(default_factory=list)
+    gateways: list[Gateway] = field(default_factory=list)
+    leaves: list[Leaf] = field(default_factory=list)
+    users: dict[str, User] = field(default_factory=dict)
+    leaf_account: str | None = None
+    accounts: list[str] = field(default_factory=list)
+    #: Whether an operator, an unread include or a template may declare more accounts or users.
+    open_accounts: bool = False
+    #: The user that a connection without a login becomes (``no_auth_user``).
+    default_user: str = ""
+    #: Whether the server may accept logins that `users` does not list.
+    open_users: bool = False
+    #: Whether a leaf node's certificate selects its user.
+    maps_certificates: bool = False
+    #: Identifies the trusted operator. It is empty outside operator mode.
+    operator: str = ""
+    #: The account JWTs by public key, and the users of the operator's store by `Leaf.nsc_name`.
+    account_claims: dict[str, AccountClaims] = field(default_factory=dict)
+    user_claims: dict[str, UserClaims] = field(default_factory=dict)
+    #: Whether `account_claims` counts as complete, so that a missing account is reported where it is used.
+    has_all_jwts: bool = False
+    #: The location of a resolver that exchanges JWTs with other servers, if its accounts were read.
+    resolver_at: At | None = None
+    route_permissions: Permissions = UNRESTRICTED
+    route_permissions_at: At | None = None
+    mappings: dict[str, Mappings] = field(default_factory=dict)
+    #: The account and subject under which the messages of each import arrive.
+    imported: list[tuple[str, str]] = field(default_factory=list)
+    #: Whether only the listed gateways may connect.
+    rejects_unknown: bool = False
+    #: The blocks, ``cluster`` or ``gateway``, that certainly have no port.
+    portless: set[str] = field(default_factory=set)
+    version: Version = CURRENT
+    connections: list[Connection] = field(default_factory=list)
+    #: The parsed configuration, with flags applied.
+    settings: Map = field(default_factory=lambda: Map(TOP), repr=False)
+    #: Whether the server loads a file, and whether a script may change its logins and TLS settings.
+    loads_file: bool = False
+    is_scripted: bool = False
+    #: The port of each kind of listener: client, cluster, gateway, leafnodes, websocket and mqtt.
+    ports: dict[str, int] = field(default_factory=dict)
+
+
+def server_of(native: NativeFile) -> Server:
+    """Return the `Server` of a nats-server configuration."""
+    assert isinstance(native.server, Server)
+    return native.server
+
+
+def allows_leaf(connection_types: list[Token]) -> bool:
+    """Return whether a user with these connection types may be a leaf node."""
+    return not connection_types or any(one.text.upper().startswith(("LEAFNODE", "$")) for one in connection_types)
+
+
+def require_jwt(server: Server, account: str, native: NativeFile, at: At) -> None:
+    """Report that a link in `native` uses an account whose JWT `server` lacks."""
+    if server.has_all_jwts and account not in server.account_claims:
+        message = f"the JWT of the account `{account[:56]}` is missing, so its imports and permissions are not checked"
+        native.incomplete(at, message, "correct the account, or add its JWT to the server's resolver")

@@ -1,0 +1,63 @@
+"""Reports servers that cannot stay connected because they have the same ``server_name``."""
+
+from __future__ import annotations
+
+from collections.abc import Hashable, Iterable
+
+from momlint.products.form import NativeFile
+from momlint.products.nats.meshes import Meshes
+from momlint.products.nats.server import server_of
+from momlint.products.network import Network
+
+
+def check_mesh_names(meshes: Meshes) -> None:
+    """Report servers of one mesh that have the same name."""
+    first: dict[tuple[str, str], NativeFile] = {}
+    for native in meshes.files:
+        if name := server_of(native).name:
+            other = first.setdefault((meshes.meshes.of[native.id], name.text), native)
+            if other is not native:
+                message = f"two servers of one mesh are called `{name.text}`: they refuse each other"
+                _report(native, other, message, meshes.network)
+
+
+def check_leaf_names(leaves: Iterable[tuple[NativeFile, Hashable]], network: Network) -> None:
+    """Report unclustered leaf nodes with the same name. Each comes with a key for its hub and accounts.
+
+    The hub takes the second for a reconnection of the first, and closes the older connection (confirmed on 2.9.10).
+    """
+    first: dict[Hashable, NativeFile] = {}
+    reported = set()
+    for native, uplink in leaves:
+        server = server_of(native)
+        if server.name and server.cluster_at is None and native.id not in reported:
+            other = first.setdefault((uplink, server.name.text), native)
+            if other is not native and _run_together(native, other):
+                reported.add(native.id)
+                message = f"two leaf nodes of one hub are called `{server.name.text}`: each disconnects the other"
+                _report(native, other, message, network)
+
+
+def _run_together(one: NativeFile, other: NativeFile) -> bool:
+    """Return false for what may be two versions of one server: loose files with one port, or separate projects."""
+    project, other_project = (native.id.rpartition("#")[0] for native in (one, other))
+    if project or other_project:
+        return project == other_project
+    return server_of(one).ports.get("client") != server_of(other).ports.get("client")
+
+
+def _report(native: NativeFile, other: NativeFile, message: str, network: Network) -> None:
+    name, theirs = server_of(native).name, server_of(other).name
+    assert name is not None
+    assert theirs is not None
+    is_shared = native.related(name.at, "") == other.related(theirs.at, "")
+    users = f"`{network.name_of(other)}` and `{network.name_of(native)}`"
+    native.report(
+        "MOM810",
+        name.at,
+        message,
+        "give each server a unique name" + (", for example through an environment variable" if is_shared else ""),
+        label=f"{users} both use this setting" if is_shared else "taken by another server",
+        related=() if is_shared else (other.related(theirs.at, "the same name"),),
+        about={"broker": name.text},
+    )

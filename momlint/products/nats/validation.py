@@ -1,0 +1,218 @@
+"""Reports the settings that ``nats-server -t`` refuses (MOM813), and those that momlint does not model (MOM816)."""
+
+from __future__ import annotations
+
+import re
+from difflib import get_close_matches
+from typing import Final
+
+from momlint.products.config_tree import Entry, Items, Map, Scalar, Value
+from momlint.products.form import At, NativeFile
+from momlint.products.nats import schema
+from momlint.products.nats.subjects import is_valid, mapping_fault
+from momlint.products.nats.values import block_of, is_on, known_text, list_of, tokens_of
+from momlint.products.placeholders import unknown_names
+from momlint.products.settings import MAX_UNKNOWN, refuse, report_unknown_setting
+from momlint.products.support import support_of
+from momlint.products.versions import Version, parse_version
+
+_EXPECTED: Final = {
+    "integer": "a number without quotes",
+    "boolean": "`true` or `false` without quotes",
+    "switch": "`enabled` or `disabled`",
+    "string": "a string; quote it",
+    "name": "a string without spaces",
+    "listen": "a port without quotes, or `host:port`",
+    "url": "a URL such as `nats://host:port`",
+    "subject": "a subject without empty tokens, with `>` only at the end",
+    "prefix": "a subject without wildcards",
+}
+#: An IP address and port without a scheme, or a host that has a space or a port that is not a number.
+_BAD_URL: Final = re.compile(r"[0-9.]+:[0-9]+|[\w-]+://(?:[^/@]*@)?[\w.-]+(?: [\w.: -]+|:[0-9]+[a-z.]\w*)")
+
+
+def assumed(version: Version) -> str:
+    """Return the clause that names the version on which a finding depends."""
+    return version.assumed("nats-server", support_of("nats").current)
+
+
+def validate(native: NativeFile, root: Map, used: set[str], version: Version, *, is_whole: bool) -> None:
+    """Check a parsed file. Unless it `is_whole`, an unknown key may be a variable for another file."""
+    # NATS Streaming embeds a server that accepts unknown settings.
+    is_strict = is_whole and not native.problems and root.get("streaming", "stan") is None
+    # So does version 1, which was called gnatsd.
+    is_strict &= version.at_least(2) if version.numbers else not native.file.endswith("gnatsd.conf")
+    _Validator(native, root, used, version, is_strict=is_strict).section(root, "server")
+
+
+class _Validator:
+    def __init__(self, native: NativeFile, root: Map, used: set[str], version: Version, *, is_strict: bool) -> None:
+        self.native, self.used, self.version, self.is_strict = native, used, version, is_strict
+        self.support = support_of("nats")
+        self.has_leaves = root.get("leafnodes", "leaf") is not None
+        self.reported: set[At] = set()
+        #: Variables let many settings share one value, which is checked only once.
+        self.checked: set[tuple[int, str]] = set()
+        self.users: set[str] = set()
+        self.remotes: set[tuple[str, ...]] = set()
+
+    def is_new(self, at: At) -> bool:
+        if at in self.reported or len(self.reported) >= MAX_UNKNOWN:
+            return False
+        self.reported.add(at)
+        return True
+
+    def refuse(self, at: At, what: str, help_: str) -> None:
+        if self.is_new(at):
+            refuse(self.native, at, what, help_)
+
+    def section(self, block: Map, name: str) -> None:
+        reported = len(self.reported)
+        for entry in _effective(block):
+            self.setting(entry, name)
+        if self.is_strict and len(self.reported) == reported:
+            self.combinations(block, name)
+            self.duplicates(block, name)
+            if name == "import":
+                self.import_target(block)
+
+    def setting(self, entry: Entry, section: str) -> None:
+        key = entry.key.lower()
+        if self.support.find(section, key) is None:
+            # A key with an at sign is the rest of a URL, which the reader reports without its password.
+            if entry.key not in self.used and "@" not in key and key not in ("streaming", "stan"):
+                self.unknown(entry, section)
+            return
+        for minor, names in schema.ADDED.items():
+            if not self.version.at_least(2, minor) and f"{section}.{key}" in names.split():
+                what = f"`{key}` needs nats-server 2.{minor} ({assumed(self.version)})"
+                self.refuse(entry.key_at, what, "upgrade the server, or remove the setting")
+        # The settings that are not modelled affect only leaf nodes.
+        if self.has_leaves and is_on(entry):
+            self.support.check(self.native, section, key, entry.key_at)
+        if (kind := schema.TYPES.get((section, key))) and (entry.key == key or entry.key not in self.used):
+            self.value(entry.value, kind, key)
+
+    def unknown(self, entry: Entry, section: str) -> None:
+        if not self.is_new(entry.key_at):
+            return
+        key = entry.key[:80]
+        similar = get_close_matches(key.lower(), list(self.support.sections[section]), 1, 0.75)
+        help_ = f"did you mean `{similar[0]}`?" if similar else ""
+        if self.version.numbers[:2] > parse_version(self.support.current, "").numbers:
+            message = f"momlint knows the settings of nats-server {self.support.current}, which has no `{key}`"
+            self.native.incomplete(entry.key_at, message, help_ or "review its effect on routing")
+        elif self.is_strict:
+            what = f"`{key}` is neither a setting of this block nor a referenced variable"
+            refuse(self.native, entry.key_at, what, help_ or "move it to the right block, or remove it")
+        else:
+            report_unknown_setting(self.native, entry.key_at, key, help_=help_)
+
+    def value(self, value: Value, kinds: str, key: str) -> None:
+        if (id(value), kinds) in self.checked or (isinstance(value, Scalar) and unknown_names(value.text)):
+            return
+        self.checked.add((id(value), kinds))
+        kind = next((one for one in kinds.split("|") if self.fits(value, one)), None)
+        if kind is None:
+            expected = (
+                _EXPECTED.get(one, "a list in brackets" if one[0] == "[" else "a map in braces")
+                for one in kinds.split("|")
+            )
+            clause = f"; {assumed(self.version)}" if kinds == "name" else ""
+            self.refuse(value.at, f"this value of `{key}` is not valid", f"write {', or '.join(expected)}{clause}")
+        elif isinstance(value, Items):
+            for item in value.values:
+                self.value(item, kind[1:-1], key)
+        elif isinstance(value, Map) and kind[0] == "{":
+            self.section(value, kind[1:-1])
+        elif isinstance(value, Map) and kind != "map":
+            for entry in _effective(value):
+                (self.account if kind == "accounts" else self.mapping)(entry)
+
+    def fits(self, value: Value, kind: str) -> bool:
+        if not isinstance(value, Scalar):
+            return kind[0] == "[" if isinstance(value, Items) else kind.startswith(("{", "map", "accounts"))
+        text, actual = value.text, _type_of(value)
+        if actual != "string":
+            return kind in (actual, "scalar", {"integer": "listen", "boolean": "switch"}.get(actual))
+        match kind:
+            case "name":
+                return " " not in text or not self.version.at_least(2, 11)
+            case "listen":
+                return re.fullmatch(r"(?:\[.*\]|[^:]*):-?[0-9]+", text) is not None
+            case "switch":
+                return text.lower() in ("enabled", "enable", "disabled", "disable")
+            case "url":
+                return _BAD_URL.fullmatch(text.strip()) is None
+            case "subject":
+                return is_valid(text.partition(" ")[0])  # A queue group may follow.
+            case "prefix":
+                return {"*", ">"}.isdisjoint(text.split("."))
+        return kind in ("string", "scalar")
+
+    def account(self, entry: Entry) -> None:
+        if entry.key == "$G":
+            self.refuse(entry.key_at, "`$G` is a reserved account name", "choose another name")
+        elif entry.key not in self.used and (self.is_strict or isinstance(entry.value, Map)):
+            self.value(entry.value, "{account}", "accounts")
+
+    def mapping(self, entry: Entry) -> None:
+        self.value(entry.value, "string|{mapping}|[{mapping}]", "mappings")
+        weights: dict[str, int] = {}
+        for one in list_of(entry):
+            target = known_text(one.get("dest", "destination") if isinstance(one, Map) else entry)
+            if target and (fault := mapping_fault(entry.key, target.text)):
+                self.refuse(target.at, "this mapping is not valid", fault)
+            weight = known_text(one.get("weight")) if isinstance(one, Map) else None
+            if isinstance(one, Map) and weight and re.fullmatch("[0-9]{1,9}%?", weight.text):
+                cluster = "".join(name.text for name in tokens_of(one.get("cluster")))
+                weights[cluster] = weights.get(cluster, 0) + int(weight.text.rstrip("%"))
+        if max(weights.values(), default=0) > 100:
+            self.refuse(entry.key_at, "the weights of this mapping exceed 100%", "lower the weights")
+
+    def combinations(self, block: Map, section: str) -> None:
+        for group in map(str.split, schema.REQUIRED.get(section, ())):
+            if block.get(*group) is None:
+                self.refuse(block.at, f"this entry has no `{group[0]}`", f"add `{group[0]}`")
+        entries = (block.get(*group.split()) for group in schema.EXCLUSIVE.get(section, ()))
+        given = [one for one in entries if one and one.key not in self.used and (known_text(one) or one.key == "users")]
+        if len(given) > 1:
+            self.refuse(
+                given[1].key_at, f"`{given[1].key}` cannot be combined with `{given[0].key}`", "keep one of them"
+            )
+        if section in ("cluster", "gateway") and (entry := block_of(block, "authorization").get("users", "token")):
+            self.refuse(entry.key_at, f"a {section} does not accept `{entry.key}`", "set one `user` and `password`")
+
+    def import_target(self, block: Map) -> None:
+        subject, to = known_text(block_of(block, "stream").get("subject")), known_text(block.get("to"))
+        if subject and to and subject.text.endswith(">") != to.text.endswith(">") and subject.text.endswith(("*", ">")):
+            self.refuse(
+                to.at, "`to` and the imported subject have different wildcards", "keep the wildcards, or use `prefix`"
+            )
+
+    def duplicates(self, block: Map, section: str) -> None:
+        if section == "user" and (user := known_text(block.get("user", "username"))):
+            if user.text in self.users:
+                self.refuse(user.at, "another user has the same name", "give each user of the server a unique name")
+            self.users.add(user.text)
+        if section == "remote" and self.version.at_least(2, 14):
+            groups = (("url", "urls"), ("account", "local"), ("creds", "credentials", "nkey", "seed"))
+            identity = tuple(one.text for group in groups for one in tokens_of(block.get(*group)))
+            if identity in self.remotes and not any(map(unknown_names, identity)):
+                self.refuse(block.at, f"this remote repeats an earlier one ({assumed(self.version)})", "remove it")
+            self.remotes.add(identity)
+
+
+def _effective(block: Map) -> list[Entry]:
+    """Return the entries that no later entry replaces."""
+    return list({entry.key: entry for entry in block.entries}.values())
+
+
+def _type_of(value: Scalar) -> str:
+    if value.quoted:
+        return "string"
+    if re.fullmatch(r"(?i)-?[0-9]+(?:[kmgtpe][bi]*)?", value.text):
+        return "integer"
+    if re.fullmatch(r"-?[0-9]+\.[0-9]+", value.text):
+        return "float"
+    return "boolean" if value.text.lower() in ("true", "false", "on", "off", "yes", "no") else "string"

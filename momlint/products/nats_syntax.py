@@ -1,0 +1,240 @@
+"""Parses nats-server's configuration format, with includes and variables.
+
+An entry is ``key value``, ``key: value`` or ``key = value``. Commas or line breaks separate the entries of maps and
+lists. ``#`` and ``//`` start comments. ``(`` starts a block string, which ends with ``)`` on its own line. ``$NAME``
+refers to the key NAME in the nearest enclosing map, or else to an environment variable.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator, Mapping
+from typing import Final
+
+from momlint.products.config_tree import BadSyntax, Entry, Items, Map, Parser, Scalar, Value
+from momlint.products.context import Context
+from momlint.products.form import TOP, At, NativeFile
+from momlint.products.placeholders import expand
+from momlint.products.settings import refuse
+from momlint.products.template_filling import has_hidden, reveal
+from momlint.source.decoding import Text
+
+__all__ = ["Items", "Map", "Value", "read_conf"]
+
+_BLANK: Final = re.compile(r"(?:[ \t\r\n,;]|#[^\n]*|//[^\n]*)+")
+_SPACE: Final = re.compile(r"(?:[ \t\r\n]|#[^\n]*|//[^\n]*)+")
+_KEY: Final = re.compile(r"\"([^\"\n]*)\"|'([^'\n]*)'|([^\s=:{}\[\],#;\"']+)")
+_TO_VALUE: Final = re.compile(r"[ \t]*(?:[:=][ \t]*)?(?:(?:\r?\n[ \t]*)+(?=[{\[]))?")
+#: Line breaks before a separator, or before a value that is alone on its line.
+_TO_NEXT_LINE: Final = re.compile(
+    r"""\s*+(?:[:=][ \t]*|(?=(?:"[^"\n]*"|'[^'\n]*'|[\w$.]++(?::[/0-9]\S*)?)[ \t\r,]*(?:[\n#}]|\Z)))"""
+)
+_QUOTED: Final = re.compile(r"\"((?:[^\"\\]|\\.)*)\"|'([^']*)'", re.DOTALL)
+_BARE: Final = re.compile(r"[^\s,;\]}#]+(?:(?<!//)#[^\s,;\]}]*)?")
+_ESCAPE: Final = re.compile(r"\\(?:x([0-9A-Fa-f]{2})|(.))", re.DOTALL)
+_ESCAPES: Final = {"t": "\t", "n": "\n", "r": "\r", '"': '"', "\\": "\\"}
+_VARIABLE: Final = re.compile(r"\$[A-Za-z_][\w-]*")
+
+
+def read_conf(native: NativeFile, context: Context | None) -> tuple[Map, set[str]]:
+    """Parse the first text of `native`. Return its entries and the names of the variables that it uses.
+
+    A variable without a value remains in the tree as ``${NAME}``.
+    """
+    root = Map(TOP)
+    _Parser(native, 0, context).parse(root)
+    used: set[str] = set()
+    _look_up(root, [], used, context.variables if context else {})
+    return root, used
+
+
+class _Parser(Parser):
+    title = "nats-server configuration"
+    own_variables = "bare"
+
+    def document(self, into: Map) -> None:
+        self.skip(_BLANK)
+        if self.peek() == "{":
+            self.at += 1
+            self.entries(into, "}")
+            self.at += 1
+        self.entries(into, "")
+
+    def entries(self, into: Map, closer: str) -> None:
+        while True:
+            self.skip(_BLANK)
+            if self.at >= len(self.source):
+                if closer:
+                    raise BadSyntax("unclosed brace", into.at)
+                return
+            if self.source[self.at] == "}":
+                if not closer:
+                    raise BadSyntax("unmatched closing brace", self.place(self.at, self.at + 1))
+                return
+            self.entry(into)
+
+    def entry(self, into: Map) -> None:
+        start = self.at
+        key = _KEY.match(self.source, start)
+        if key is None:
+            raise BadSyntax("expected a key", self.here())
+        self.at = key.end()
+        name = key[1] or key[2] or key[3] or ""
+        at = self.place(start, self.at)
+        if key[3] is not None and name.lower() == "include":
+            self.include_statement(into, at)
+            return
+        if key[3] is not None and self.peek() in ("{", "[") and not has_hidden(name):
+            what = f"the server reads `{self.peek()}` as part of this key"
+            refuse(self.native, at, what, "add a space or a colon after the key")
+        gap = _TO_VALUE.match(self.source, self.at)
+        assert gap is not None
+        self.at = gap.end()
+        has_value = self.peek() not in "\r\n,;}]#"
+        if has_hidden(name) or (not has_value and _VARIABLE.fullmatch(name)):
+            self.gap(into, name, at)
+            if has_value:
+                self.value()
+            return
+        self.find_value(name, at, gap[0], has_value=has_value)
+        into.entries.append(Entry(name, at, self.value()))
+
+    def find_value(self, name: str, at: At, gap: str, *, has_value: bool) -> None:
+        """Check the `gap` after a key, and move to a value on a later line."""
+        # Only inside a map may a line break follow the separator.
+        needs_same_line = self.depth == 0 and bool(gap.strip())
+        if needs_same_line and "\n" in gap and not re.match(r"\s*\{", self.source):
+            refuse(self.native, at, "a line break follows the separator of this key", "start the value on this line")
+        if not has_value:
+            later = None if needs_same_line else _TO_NEXT_LINE.match(self.source, self.at)
+            if later is None or later.end() == len(self.source):
+                raise BadSyntax(f"the key `{name[:60]}` has no value", at)
+            self.at = later.end()
+
+    def value(self) -> Value:
+        start = self.at
+        opener = self.source[start]
+        if opener in "{[":
+            self.nest()
+            self.at += 1
+            found = self.map(start) if opener == "{" else self.items(start)
+            self.depth -= 1
+            return found
+        if opener == "(":
+            return self.block(start)
+        quoted = _QUOTED.match(self.source, start)
+        if quoted:
+            self.at = quoted.end()
+            text = _ESCAPE.sub(_unescape, quoted[1]) if quoted[1] is not None else quoted[2]
+            return Scalar(expand(reveal(text), self.variables), True, self.place(start, self.at))
+        if opener in "\"'":
+            raise BadSyntax("unclosed quote", self.place(start, start + 1))
+        bare = _BARE.match(self.source, start)
+        if bare is None:
+            raise BadSyntax("expected a value", self.here())
+        self.at = bare.end()
+        text = bare[0]
+        if _VARIABLE.fullmatch(text):
+            return Scalar(text[1:], False, self.place(start, self.at), variable=True)
+        return Scalar(expand(reveal(text), self.variables), False, self.place(start, self.at))
+
+    def map(self, start: int) -> Map:
+        found = Map(self.place(start, start + 1))
+        self.entries(found, "}")
+        self.at += 1
+        found.at = self.place(start, self.at)
+        return found
+
+    def items(self, start: int) -> Items:
+        found = Items(self.place(start, start + 1))
+        while True:
+            self.skip(_BLANK)
+            if self.at >= len(self.source):
+                raise BadSyntax("unclosed bracket", found.at)
+            if self.source[self.at] == "]":
+                break
+            found.values.append(self.value())
+        self.at += 1
+        found.at = self.place(start, self.at)
+        return found
+
+    def block(self, start: int) -> Scalar:
+        end = re.compile(r"^[ \t]*\)", re.MULTILINE).search(self.source, start + 1)
+        if end is None:
+            raise BadSyntax("unclosed parenthesis", self.place(start, start + 1))
+        self.at = end.end()
+        return Scalar(reveal(self.source[start + 1 : end.start()]), True, self.place(start, self.at))
+
+    def include_statement(self, into: Map, at: At) -> None:
+        self.skip(_SPACE)
+        if self.at >= len(self.source):
+            raise BadSyntax("`include` names no file", at)
+        value = self.value()
+        if not isinstance(value, Scalar):
+            raise BadSyntax("`include` takes the name of a file", value.at)
+        self.include(into, f"${{{value.text}}}" if value.variable else value.text, at.to(value.at))
+
+
+def _unescape(match: re.Match[str]) -> str:
+    return chr(int(match[1], 16)) if match[1] else _ESCAPES.get(match[2], match[0])
+
+
+def _look_up(value: Value, around: list[Map], used: set[str], variables: Mapping[str, str]) -> None:
+    """Replace the variables below `value`, and add their names to `used`."""
+    scopes = [*around, value] if isinstance(value, Map) else around
+    for holder, index, one in _children(value):
+        if isinstance(one, Scalar) and one.variable:
+            used.add(one.text)
+            _put(holder, index, _variable(one, scopes, variables))
+        elif not isinstance(one, Scalar):
+            _look_up(one, scopes, used, variables)
+
+
+def _children(value: Value) -> Iterator[tuple[Value, int, Value]]:
+    if isinstance(value, Map):
+        for index, entry in enumerate(value.entries):
+            yield value, index, entry.value
+    elif isinstance(value, Items):
+        for index, one in enumerate(value.values):
+            yield value, index, one
+
+
+def _put(holder: Value, index: int, value: Value) -> None:
+    if isinstance(holder, Map):
+        holder.entries[index].value = value
+    elif isinstance(holder, Items):
+        holder.values[index] = value
+
+
+def _variable(reference: Scalar, scopes: list[Map], variables: Mapping[str, str]) -> Value:
+    """Return the value of a variable, following references to other variables."""
+    name = reference.text
+    seen = set()
+    while name not in seen:
+        seen.add(name)
+        entry = next((e for scope in reversed(scopes) for e in reversed(scope.entries) if e.key == name), None)
+        if entry is None:
+            break
+        value = entry.value
+        if not (isinstance(value, Scalar) and value.variable):
+            return value
+        name = value.text
+    if name not in variables:
+        return Scalar(f"${name}" if name in ("G", "SYS") else f"${{{name}}}", False, reference.at)
+    # The server parses an environment variable as a value, so it may hold a list or a map.
+    scratch = NativeFile("nats", [("", Text(f"value: {variables[name]}"))])
+    root, _ = read_conf(scratch, None)
+    if scratch.problems or len(root.entries) != 1:
+        return Scalar(variables[name], True, reference.at)
+    _relocate(root, reference.at)
+    return root.entries[0].value
+
+
+def _relocate(value: Value, at: At) -> None:
+    if value.at is at:
+        return
+    value.at = at
+    for entry in value.entries if isinstance(value, Map) else ():
+        entry.key_at = at
+    for _, _, child in _children(value):
+        _relocate(child, at)

@@ -1,0 +1,58 @@
+"""Creates nodes of the topology language at positions in a broker's configuration file."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping
+
+from momlint.products.form import At
+from momlint.source import MappingNode, Node, ScalarNode, SequenceNode
+
+
+def text_node(text: str, at: At) -> ScalarNode:
+    """Create a string node."""
+    return ScalarNode(text, '"', at.line, at.column, at.end_line, at.end_column)
+
+
+def number_node(number: int, at: At) -> ScalarNode:
+    """Create an integer node."""
+    return ScalarNode(str(number), "", at.line, at.column, at.end_line, at.end_column)
+
+
+def plain_node(text: str, at: At) -> ScalarNode:
+    """Create an unquoted scalar node: true, false or null."""
+    return ScalarNode(text, "", at.line, at.column, at.end_line, at.end_column)
+
+
+def mapping_node(entries: Mapping[str, Node], at: At) -> MappingNode:
+    """Create a mapping node. Each key gets the position of its value."""
+    node = MappingNode(at.line, at.column)
+    for key, value in entries.items():
+        name = ScalarNode(key, '"', value.start_line, value.start_column, value.end_line, value.end_column)
+        node.children += [name, value]
+    node.end_line, node.end_column = at.end_line, at.end_column
+    return node
+
+
+def sequence_node(items: Iterable[Node], at: At) -> SequenceNode:
+    """Create a list node."""
+    node = SequenceNode(at.line, at.column)
+    node.children += items
+    node.end_line, node.end_column = at.end_line, at.end_column
+    return node
+
+
+def value_node(value: object, at: At) -> Node:
+    """Convert a Python value to nodes that all have the same position."""
+    if isinstance(value, str):
+        return text_node(value, at)
+    if isinstance(value, bool):
+        return plain_node("true" if value else "false", at)
+    if value is None:
+        return plain_node("", at)
+    if isinstance(value, int):
+        return number_node(value, at)
+    if isinstance(value, Mapping):
+        return mapping_node({str(key): value_node(one, at) for key, one in value.items()}, at)
+    if isinstance(value, list | tuple):
+        return sequence_node((value_node(one, at) for one in value), at)
+    return text_node(str(value), at)

@@ -1,0 +1,71 @@
+"""Describes a broker product to the rest of momlint. `momlint.products.registry` lists the descriptions."""
+
+from __future__ import annotations
+
+import importlib
+import re
+from collections.abc import Callable, Mapping
+from functools import cache
+from typing import Any, Literal, NamedTuple, TypeAlias
+
+Syntax: TypeAlias = Literal["mqtt", "amqp", "nats", "jms", "kafka"]
+
+_import = cache(importlib.import_module)
+
+
+class Family(NamedTuple):
+    """Products that link to each other with one protocol.
+
+    `guard` is the protocol's loop prevention, in the topology language. `accepts_mqtt` says whether an MQTT bridge can
+    connect. `mqtt_prefix` is the dotted prefix under which such a broker stores MQTT topics. `connect` names a function
+    ``(files: Sequence[NativeFile], network: Network) -> None`` that adds the links that depend on several files.
+    `routed` products forward along least-cost paths, and the others are bridged.
+    """
+
+    name: str
+    syntax: Syntax
+    guard: Mapping[str, object]
+    accepts_mqtt: bool = True
+    mqtt_prefix: str = ""
+    connect: str | None = None
+    routed: bool = False
+
+
+class Product(NamedTuple):
+    """A broker product. Functions are named as ``module:function``, so that a reader loads only when it is needed.
+
+    `kind` is the product's name in a manifest. `names` are file names that always belong to it. `detect` receives the
+    UTF-8 content of any other file that has one of the `suffixes`. `comments` are the signs that start a comment.
+
+    `read` names ``(file: File, context: Context) -> NativeFile``. `launch` names ``(container: Container, context:
+    Context) -> NativeFile | None``, which returns None if the container does not run this product.
+    `images` is a regular expression for the names of the images whose tags are versions of the product.
+    """
+
+    kind: str
+    title: str
+    family: Family
+    names: tuple[str, ...]
+    suffixes: tuple[str, ...]
+    detect: Callable[[bytes], bool]
+    read: str
+    launch: str | None = None
+    comments: tuple[str, ...] = ("#",)
+    images: str = ""
+
+
+def load(reference: str) -> Any:
+    """Import the function that ``module:function`` names."""
+    module, _, name = reference.partition(":")
+    return getattr(_import(module), name)
+
+
+def has(data: bytes, pattern: bytes) -> bool:
+    """Return whether the regular expression occurs in `data`."""
+    return re.search(pattern, data, re.MULTILINE) is not None
+
+
+def has_line(data: bytes, pattern: bytes) -> bool:
+    """Return whether a line of `data` starts with the regular expression, ignoring indentation."""
+    # Searching for a line break is several times faster than testing `^` at every position.
+    return has(b"\n" + data, rb"\n[ \t]*" + pattern)

@@ -1,0 +1,27 @@
+"""Describes Qpid Dispatch and the Skupper router for the product registry."""
+
+from momlint.products.product import Family, Product, has, has_line
+
+_SECTION = rb"(?:router|listener|connector|autoLink|linkRoute)"
+_SETTING = (
+    rb'\b(?:mode"?\s*:\s*"?(?:interior|edge|standalone)|role"?\s*:\s*"?(?:inter-router|inter-edge|route-container|edge)'
+    rb"|saslMechanisms|authenticatePeer|port: *amqps?)\b"
+)
+
+
+def _detect(data: bytes) -> bool:
+    has_section = has_line(data, _SECTION + rb"\s*\{") or has(data, rb'\[\s*"%s"\s*,\s*\{' % _SECTION)
+    return has_section and has(data, _SETTING)
+
+
+_FAMILY = Family("qpid", "amqp", {}, accepts_mqtt=False, connect=f"{__name__}.connections:connect", routed=True)
+QPID = Product(
+    "qpid",
+    "Qpid Dispatch and Skupper",
+    _FAMILY,
+    ("qdrouterd.json", "skrouterd.json"),  # Cyrus SASL also has a qdrouterd.conf, so only that file's content counts.
+    (".conf", ".json", ".cfg"),
+    _detect,
+    f"{__name__}.reader:read",
+    f"{__name__}.launching:launch",
+)

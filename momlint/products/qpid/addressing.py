@@ -1,0 +1,65 @@
+"""Checks the sections that apply to message addresses: auto links, link routes, waypoints and exchanges."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator, Sequence
+from dataclasses import replace
+from itertools import takewhile
+
+from momlint.findings import Severity
+from momlint.products.form import NativeFile
+from momlint.products.placeholders import PLACEHOLDER, unknown_names
+from momlint.products.qpid.model import Diversion, router_of
+from momlint.products.qpid.syntax import Section
+from momlint.products.settings import refuse
+from momlint.products.support import support_of
+
+
+def is_enabled(value: str) -> bool:
+    """Return whether a Boolean attribute is true."""
+    return value.lower() in ("yes", "true", "on")
+
+
+def check_containers(native: NativeFile, sections: Sequence[Section]) -> None:
+    """Report the auto links and link routes that can never attach to a broker."""
+    ends = [one for one in sections if one.kind in ("connector", "listener")]
+    names = {one.text("name") for one in ends if one.text("role") not in ("", "normal", "inter-router")}
+    are_known = not any(map(unknown_names, names))
+    for one in sections:
+        if one.kind not in ("autoLink", "linkRoute"):
+            continue
+        direction, connection = one.text("direction", "dir"), one.get("connection")
+        if direction not in ("in", "out") and not unknown_names(direction):
+            refuse(native, one.at, f"the `{one.kind}` has no valid direction", "set `direction` to `in` or `out`")
+        if connection and are_known and connection.text not in names and not unknown_names(connection.text):
+            message = f"the `{one.kind}` uses `{connection.text}`, which is not a route-container connector or listener"
+            help_ = "correct the name, or set `role: route-container` on that connector"
+            native.report("MOM808", connection.at, message, help_, about={"broker": connection.text})
+            # A management client can add the connector later.
+            native.problems[-1] = replace(native.problems[-1], severity=Severity.WARNING)
+
+
+def diversions(sections: Sequence[Section]) -> Iterator[Diversion]:
+    """Yield the settings in effect that can redirect or block an address."""
+    support = support_of("qpid")
+    for one in sections:
+        for name, (value, at) in one.attributes.items() if one.kind in support.sections else ():
+            setting = support.find(one.kind, name)
+            is_neutral = value.lower() in ("no", "false", "off", "0", "balanced", "closest", "multicast")
+            if setting and setting.status == "not_modelled" and not is_neutral:
+                words = _words(PLACEHOLDER.sub("*", one.text("prefix", "pattern", "address", "addr")))
+                prefix = tuple(takewhile(lambda word: "*" not in word and word != "#", words))
+                yield Diversion(prefix, f"`{name}` of `{one.kind}`, which {setting.effect}", at)
+
+
+def report_diversions(native: NativeFile, topics: Sequence[str]) -> None:
+    """Report the settings that may apply to a declared topic. They do not change the routes between routers."""
+    for prefix, setting, at in router_of(native).diversions:
+        if topic := next((one for one in topics if _words(one)[: len(prefix)] == prefix), None):
+            help_ = f"review its effect on the topic `{topic}`, and then suppress this note"
+            native.incomplete(at, f"momlint does not model {setting}", help_, is_filter=True)
+
+
+def _words(address: str) -> tuple[str, ...]:
+    return tuple(re.findall(r"[^./]+", address))

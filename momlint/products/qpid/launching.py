@@ -1,0 +1,98 @@
+"""Reads the router that a container runs, from its command line or from ``QDROUTERD_CONF``."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator
+from typing import Final
+
+from momlint.products.commands import commands_of, program_of
+from momlint.products.config_tree import MAX_FILES
+from momlint.products.context import Container, Context
+from momlint.products.executable_launch import Program, report_environment, start
+from momlint.products.form import NativeFile, Token
+from momlint.products.qpid import QPID
+from momlint.products.qpid.model import router_of
+from momlint.products.qpid.reader import read_router
+from momlint.products.qpid.syntax import parse
+from momlint.products.settings import add_text, open_config, report_unread
+from momlint.source.files import File
+from momlint.source.generated import embedded
+from momlint.source.origin import Sourced
+from momlint.source.values import Scalar
+
+_PROGRAM: Final = Program(
+    QPID,
+    ("qdrouterd", "skrouterd"),
+    r"qdrouterd|skupper-router(?:-rhel\d+)?|qpid-dispatch(?:-router)?|amq-interconnect(?:-[\d.]+-openshift)?",
+    (
+        "/etc/qpid-dispatch/qdrouterd.conf",
+        "/etc/skupper-router/skrouterd.conf",
+        "/usr/local/etc/qpid-dispatch/qdrouterd.conf",
+        "/usr/local/etc/skupper-router/skrouterd.conf",
+    ),
+    ("c", "config", "conf"),
+    tool_arguments=("-h", "--help", "-v", "--version"),
+)
+
+
+def launch(container: Container, context: Context) -> NativeFile | None:
+    """Read the router that a container runs, if it runs one."""
+    commands = commands_of(container)
+    # The image's start script reads the variables. The router itself does not.
+    runs_script = not commands or program_of(commands[-1]).endswith(".sh")
+    setting = container.environment.get("QDROUTERD_CONF") or container.environment.get("QDROUTERD_CONFIG_FILE")
+    if runs_script and setting and setting.value:
+        native, numbers = _from_variable(setting, container, context)
+        at = native.at(container.service)
+    elif startup := start(_PROGRAM, container, context):
+        native, numbers, at = startup.native, [0] if startup.has_config else [], startup.at
+    else:
+        return None
+    report_environment(native, container, r"QDROUTERD_CONFIG_(?!FILE$)")
+    sections = [one for number in numbers for one in parse(native, number, context.variables)]
+    read_router(native, sections, context, at)
+    discovery = container.environment.get("QDROUTERD_AUTO_MESH_DISCOVERY")
+    if runs_script and discovery and discovery.value:
+        at = native.at(discovery)
+        if not native.is_unknown(discovery.value, at, "mesh discovery"):
+            application = context.variables.get("APPLICATION_NAME") if discovery.value.upper() == "QUERY" else None
+            group = application or f"{container.service.file}:{container.service.span.start.line}"
+            router_of(native).mesh = Token(f"{context.variables.get('POD_NAMESPACE')}/{group}", at)
+    return native
+
+
+def _from_variable(setting: Sourced, container: Container, context: Context) -> tuple[NativeFile, list[int]]:
+    """Open the configuration that a variable holds or lists. Also return the numbers of the texts to parse."""
+    if re.search(r"(?<![${])\{(?!\{)", setting.value):
+        file, origin = embedded(f"{context.id}/QDROUTERD_CONF", Scalar.of(setting))
+        native, is_text = open_config("qpid", file, context)
+        native.origins[file.name] = origin
+        return native, [0] if is_text else []
+    errors: dict[str, OSError | ValueError] = {}
+    files = list(_listed_files(setting.value, container, context, errors))
+    native = NativeFile("qpid", [], id=context.id)
+    numbers = [number for file in files[:MAX_FILES] if (number := add_text(native, file)) is not None]
+    if len(files) > MAX_FILES:
+        native.incomplete(native.at(setting), f"only the first {MAX_FILES} files are read", "merge the files")
+    for path, error in errors.items():
+        report_unread(native, native.at(setting), path, error)
+    for path, command in container.edited.items():
+        if path.endswith(QPID.suffixes):
+            message = "the container's start command may change the router's configuration"
+            native.incomplete(native.at(command), message, "mount the finished file")
+    return native, numbers
+
+
+def _listed_files(
+    paths: str, container: Container, context: Context, errors: dict[str, OSError | ValueError]
+) -> Iterator[File]:
+    """Yield the listed files, and the ``.conf`` files of the listed folders. Add unreadable paths to `errors`."""
+    for path in dict.fromkeys(re.findall(r"[^:,]+", paths.strip())):
+        try:
+            if any(one.startswith(f"{path.rstrip('/')}/") for one in container.paths):
+                yield from context.files.folder("", path, ".conf")
+            else:
+                yield context.files.read("", path)
+        except (OSError, ValueError) as error:
+            errors[path] = error

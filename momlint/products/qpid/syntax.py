@@ -1,0 +1,136 @@
+"""Parses a router's configuration: sections with one attribute per line, or a JSON list of sections."""
+
+from __future__ import annotations
+
+import json
+import re
+from collections.abc import Iterator, Mapping
+from typing import Final, NamedTuple
+
+from momlint.products.config_tree import MAX_DEPTH, BadSyntax
+from momlint.products.form import At, NativeFile, Token
+from momlint.products.settings import refuse
+from momlint.products.template_filling import Rendered, has_hidden, report_gap, reveal
+
+_HARMLESS: Final = re.compile(r"(?:log|sslProfile) *\{|(?:sasl\w+|\w+File|password|module|enable|workerThreads) *:")
+_OPENING: Final = re.compile(r"([\w-]+)[ \t]*\{")
+_ATTRIBUTE: Final = re.compile(r"([\w-]+)[ \t]*:[ \t]*(\S.*)")
+#: A ``#`` in the value of these attributes is a wildcard, and does not start a comment.
+_WITH_WILDCARDS: Final = re.compile(r"(?:pattern|bindingKey|hostname)[ \t]*:[ \t]*\S+")
+_STRING: Final = r'"(?:[^"\\\n]|\\.)*+"?'
+_JSON_TOKEN: Final = re.compile(rf'{_STRING}|[\[\]{{}}]|[^\s\[\]{{}}:,"]+')
+
+
+class Section(NamedTuple):
+    """A section with its attributes. A nested map has the text ``{``. A `partial` section may have more attributes."""
+
+    kind: str
+    at: At
+    attributes: dict[str, Token]
+    partial: bool = False
+
+    def get(self, *names: str) -> Token | None:
+        """Return the first of these attributes that is set."""
+        return next((self.attributes[name] for name in names if name in self.attributes), None)
+
+    def text(self, *names: str) -> str:
+        """Return the value of the first of these attributes that is set, or an empty string."""
+        token = self.get(*names)
+        return token.text if token else ""
+
+
+def parse(native: NativeFile, number: int, variables: Mapping[str, str]) -> list[Section]:
+    """Return the sections of the text with index `number`. Report a syntax error and return none."""
+    rendered = Rendered(native, number, variables, _HARMLESS.match)
+    source = re.sub(r"(?m)^[ \t]*#.*", lambda match: " " * len(match[0]), rendered.source)
+    is_json = source.lstrip().startswith("[") or native.texts[number][0].endswith(".json")
+    try:
+        return _json_sections(source, rendered) if is_json else list(_sections(source, rendered, native))
+    except BadSyntax as error:
+        if rendered.has_blocks or (is_json and _without_placeholders(source) != source):
+            native.incomplete(error.at, "this template could not be parsed", "check the rendered file instead")
+        elif is_json:
+            refuse(native, error.at, error.why, 'write a JSON list of sections, such as `[["router", {"id": "a"}]]`')
+        else:
+            refuse(native, error.at, error.why, "put `section {`, each `name: value` and `}` on separate lines")
+        return []
+
+
+def _name(written: str) -> str:
+    """Convert a name to camel case, as the router does."""
+    return re.sub(r"[-_](\w)", lambda match: match[1].upper(), written.removeprefix("router.config."))
+
+
+def _lines(source: str, rendered: Rendered) -> Iterator[Token]:
+    for match in re.finditer(r"\S.*", source):
+        kept = _WITH_WILDCARDS.match(match[0])
+        line = kept[0] if kept else match[0] if match[0].startswith('"') else match[0].partition("#")[0]
+        line = line.rstrip()
+        yield Token(line, rendered.place(match.start(), match.start() + len(line)))
+
+
+def _sections(source: str, rendered: Rendered, native: NativeFile) -> Iterator[Section]:
+    section, depth = None, 0
+    for line, at in _lines(source, rendered):
+        if depth:
+            bare = re.sub(_STRING, "", line)
+            depth = max(0, depth + bare.count("{") - bare.count("}"))
+        elif section is None and (opening := _OPENING.fullmatch(line)):
+            section = Section(_name(opening[1]), at, {})
+        elif section is not None and line == "}":
+            yield section
+            section = None
+        elif section is not None and (attribute := _ATTRIBUTE.fullmatch(line)):
+            if attribute[2].startswith('"'):
+                raise BadSyntax("a value must not be quoted", at)
+            section.attributes[_name(attribute[1])] = Token(reveal(attribute[2]), at)
+            depth = int(attribute[2] == "{")
+        elif has_hidden(line):
+            report_gap(native, reveal(line), at)
+            section = section and section._replace(partial=True)
+        else:
+            raise BadSyntax("expected an attribute or `}`" if section else "expected the start of a section", at)
+    if section is not None:
+        raise BadSyntax(f"the `{section.kind}` section is not closed", section.at)
+
+
+def _without_placeholders(source: str) -> str:
+    """Replace each placeholder outside a JSON string with a padded zero."""
+    return _JSON_TOKEN.sub(
+        lambda match: "0".ljust(len(match[0])) if match[0][0] != '"' and has_hidden(match[0]) else match[0], source
+    )
+
+
+def _json_tokens(source: str, rendered: Rendered) -> Iterator[tuple[int, re.Match[str]]]:
+    """Yield each key, scalar and opening bracket with its nesting depth."""
+    depth = 0
+    for match in _JSON_TOKEN.finditer(source):
+        if match[0] in ("]", "}"):
+            depth -= 1
+            continue
+        yield depth, match
+        depth += match[0] in ("[", "{")
+        if depth > MAX_DEPTH:
+            raise BadSyntax(f"the file has more than {MAX_DEPTH} nesting levels", rendered.place(*match.span()))
+
+
+def _json_sections(source: str, rendered: Rendered) -> list[Section]:
+    tokens = iter(list(_json_tokens(source, rendered)))
+    try:
+        data = json.loads(_without_placeholders(source), parse_int=float)
+    except json.JSONDecodeError as error:
+        raise BadSyntax("the file is not valid JSON", rendered.place(error.pos, error.pos)) from error
+    if not isinstance(data, list) or any(not isinstance(one, list) or [*map(type, one)] != [str, dict] for one in data):
+        raise BadSyntax("the file is not a list of sections", rendered.place(0, 1))
+    sections: list[Section] = []
+    for depth, match in tokens:
+        if depth == 2 and match[0] != "{":
+            sections.append(Section(_name(_json_text(match[0])), rendered.place(*match.span()), {}))
+        elif depth == 3 and (value := next(tokens)[1])[0] != "null":
+            at = rendered.place(match.start(), value.end())
+            sections[-1].attributes[_name(_json_text(match[0]))] = Token(_json_text(value[0]), at)
+    return sections
+
+
+def _json_text(token: str) -> str:
+    return reveal(json.loads(token).encode("utf-8", "replace").decode() if token.startswith('"') else token)

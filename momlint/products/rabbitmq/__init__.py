@@ -1,0 +1,44 @@
+"""Describes RabbitMQ for the product registry."""
+
+import re
+
+from momlint.products.product import Family, Product, has
+
+
+def has_static_shovels(data: bytes) -> bool:
+    """Return whether an Erlang configuration has a list of shovels that is not empty or commented out."""
+    if b"shovels" not in data or not re.match(rb"(?:\s++|%[^\n]*+)*+\[", data):
+        return False
+    code = re.sub(rb'"[^"\n]*+"|%[^\n]*', b"", data)
+    return has(code, rb"\{\s*'?shovels'?\s*,\s*+(?!\[\s*\])")
+
+
+def _detect(data: bytes) -> bool:
+    if has_static_shovels(data):
+        return True
+    if has(data, rb'"rabbit(?:mq)?_version"\s*:') and has(data, rb'"(?:users|vhosts|queues|policies)"\s*:\s*\['):
+        return True
+    if has(data, rb'"policies"\s*:\s*\[') and has(data, rb'"federation-upstream(?:-set|-pattern)?"\s*:\s*"'):
+        return True
+    if has(data, rb'"exchanges"\s*:\s*\[') and has(data, rb'"(?:vhosts?|queues|bindings|rabbit(?:mq)?_version)"\s*:'):
+        return True
+    if has(data, rb'"bindings"\s*:\s*\[') and has(data, rb'"destination_type"\s*:') and has(data, rb'"vhost"\s*:'):
+        return True
+    return has(data, rb'"parameters"\s*:\s*\[') and has(
+        data, rb'"(?:rabbit(?:mq)?_version|global_parameters|vhosts)"\s*:|"component"\s*:\s*"(?:federation|shovel)'
+    )
+
+
+_FAMILY = Family("amqp", "amqp", {"visited": "broker"}, mqtt_prefix="amq.topic", connect=f"{__name__}.links:connect")
+RABBITMQ = Product(
+    "rabbitmq",
+    "RabbitMQ",
+    _FAMILY,
+    (),
+    (".json", ".conf", ".config"),
+    _detect,
+    f"{__name__}.reader:read",
+    f"{__name__}.launch:launch",
+    comments=("#", "%%", "%"),
+    images=r"^rabbitmq|(?:library|docker\.io|bitnami|bitnamilegacy|amd64|arm\d+v\d)/rabbitmq",
+)

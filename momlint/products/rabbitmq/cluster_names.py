@@ -1,0 +1,131 @@
+"""Finds messages that RabbitMQ federation drops because its loop prevention confuses two brokers."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from momlint.products.form import NativeFile
+from momlint.products.rabbitmq.clusters import Groups
+from momlint.products.rabbitmq.forwarding import Forwarding
+from momlint.products.rabbitmq.model import rabbit
+from momlint.products.rabbitmq.peers import Pull, VhostId
+
+#: Before this version, a message records the clusters that it has visited, but not their virtual hosts.
+_VHOSTS_COUNT = (3, 8, 9)
+#: Limits on the length and number of the federation paths that are searched.
+_MAX_DEPTH, _MAX_PATHS = 5, 2_000
+
+
+class ClusterNames:
+    """Checks the cluster names that federation records in each message."""
+
+    def __init__(self, forwarding: Forwarding) -> None:
+        self.pulls = forwarding.peers.pulls
+        self.by_file = forwarding.peers.by_file
+        self.entries = forwarding.traffic.entries
+
+    def check_names(self) -> None:
+        """Report federated clusters that have the same name (MOM810)."""
+        joined: Groups[VhostId] = Groups()
+        taking: set[VhostId] = set()
+        for pull in self.pulls:
+            if pull.one.what == "exchange":
+                joined.join(pull.source, pull.target)
+                taking |= {pull.source, pull.target}
+        first: dict[tuple[str, str, VhostId], NativeFile] = {}
+        reported: set[str] = set()
+        for spot in sorted(
+            (one for one in taking if one.file is not None), key=lambda one: (one.file or "", one.vhost)
+        ):
+            assert spot.file is not None
+            native = self.by_file[spot.file]
+            cluster = rabbit(native).definitions.cluster
+            if cluster is None:
+                continue
+            other = first.setdefault((cluster.text, spot.vhost, joined.root(spot)), native)
+            before = rabbit(other).definitions.cluster
+            if other is native or native.id in reported or before is None:
+                continue
+            reported.add(native.id)
+            native.report(
+                "MOM810",
+                cluster.at,
+                f"two clusters are named `{cluster.text}`; federation treats them as one and drops messages",
+                "give each cluster a unique name with `rabbitmqctl set_cluster_name`",
+                label="the name of another cluster",
+                related=(other.related(before.at, "the other cluster's name"),),
+                about={"broker": cluster.text},
+            )
+
+    def check_paths(self) -> None:
+        """Report multi-hop paths that RabbitMQ before 3.8.9 blocks although `max-hops` allows them (MOM803).
+
+        In those versions, a message that has left a cluster cannot enter another virtual host of that cluster.
+        """
+        into: dict[VhostId, list[Pull]] = {}
+        for pull in self.pulls:
+            if pull.one.what == "exchange":
+                into.setdefault(pull.target, []).append(pull)
+        direct = {(pull.source, pull.target) for pull in self.pulls}
+        for pull in self.pulls:
+            if pull.one.what != "exchange" or pull.one.upstream.hops < 2 or not self._is_old(pull.source):
+                continue
+            for path in self._paths(pull, into):
+                start = path[0].source
+                if start == pull.target or (start, pull.target) in direct or not self._same_cluster(start, pull.target):
+                    continue
+                self._report_blocked(pull, path)
+                break
+
+    def _paths(self, last: Pull, into: dict[VhostId, list[Pull]]) -> Iterator[tuple[Pull, ...]]:
+        """Yield the paths of two or more links that end with `last` and satisfy `max-hops`, shortest first."""
+        waiting: list[tuple[Pull, ...]] = [(last,)]
+        for looked, path in enumerate(waiting):
+            if looked > _MAX_PATHS:
+                return
+            if len(path) > 1 and all(pull.one.upstream.hops >= hop for hop, pull in enumerate(path, 1)):
+                yield path
+            if len(path) >= min(_MAX_DEPTH, last.one.upstream.hops):
+                continue
+            taken = {remote for _, remote in path[0].one.pairs}
+            for before in into.get(path[0].source, ()):
+                if before in path or not self._feeds(before, path[0].source, taken):
+                    continue
+                waiting.append((before, *path))
+
+    def _feeds(self, before: Pull, spot: VhostId, taken: set[str]) -> bool:
+        """Return whether messages from the link `before` reach one of the exchanges in `taken`."""
+        lands = {local for local, _ in before.one.pairs}
+        return any(
+            kind == "exchange" and name in lands
+            for remote in sorted(taken)
+            for kind, name, _ in self.entries(spot, "exchange", remote)
+        )
+
+    def _is_old(self, spot: VhostId) -> bool:
+        if spot.file is None:
+            return False
+        return not rabbit(self.by_file[spot.file]).definitions.version.at_least(*_VHOSTS_COUNT)
+
+    def _same_cluster(self, one: VhostId, other: VhostId) -> bool:
+        """Return whether two virtual hosts belong to the same cluster."""
+        if one.file is None or other.file is None:
+            return False
+        return one.file == other.file
+
+    def _report_blocked(self, pull: Pull, path: tuple[Pull, ...]) -> None:
+        names = [pull.source.vhost for pull in path] + [path[-1].target.vhost]
+        version = ".".join(map(str, rabbit(pull.native).definitions.version.numbers))
+        pull.native.report(
+            "MOM803",
+            pull.one.link.at,
+            f"`{names[-1]}` does not receive messages that reach `{names[-2]}` from `{names[0]}`: loop prevention in "
+            f"RabbitMQ {version} treats the virtual hosts of a cluster as one",
+            "upgrade to 3.8.9 or later, or federate directly from the publishing virtual host",
+            label="nothing crosses here as a second hop",
+            related=tuple(
+                one.native.related(one.one.link.at, f"this link forwards them to `{one.target.vhost}`")
+                for one in path[:-1]
+            ),
+            about={"broker": names[-1], "source": names[0]},
+        )

@@ -1,0 +1,198 @@
+"""Describes the objects that RabbitMQ definitions declare: exchanges, queues, bindings, policies and parameters."""
+
+from __future__ import annotations
+
+import re
+from dataclasses import dataclass, field
+from functools import cached_property
+from typing import Final, NamedTuple
+
+from momlint.products.form import At, Token
+from momlint.products.rabbitmq.json_objects import JsonObject
+from momlint.products.versions import CURRENT, Version
+
+#: The source of a version that the definitions state themselves.
+EXPORT: Final = "the export"
+FEDERATION_KEYS: Final = ("federation-upstream", "federation-upstream-set", "federation-upstream-pattern")
+#: The exchanges that every virtual host has, with their types.
+BUILT_IN: Final = {
+    "amq.direct": "direct",
+    "amq.fanout": "fanout",
+    "amq.topic": "topic",
+    "amq.headers": "headers",
+    "amq.match": "headers",
+}
+
+
+@dataclass(slots=True)
+class Exchange:
+    """An exchange of type `kind`. `alternate` names its alternate exchange. A built-in one is not `declared`.
+
+    If it is `assumed`, its type is a guess.
+    """
+
+    name: str
+    kind: str
+    at: At
+    internal: bool = False
+    declared: bool = True
+    alternate: Token | None = None
+    assumed: bool = False
+
+
+@dataclass(slots=True)
+class Queue:
+    """A queue. `dead` and `dead_key` are its dead-letter exchange and routing key.
+
+    `expires` says whether a TTL or length limit removes messages. `kind` is the ``apply-to`` value for its queue type.
+    """
+
+    name: str
+    at: At
+    dead: Token | None = None
+    dead_key: Token | None = None
+    expires: bool = False
+    kind: str = "classic_queues"
+
+
+class Binding(NamedTuple):
+    """A binding from an exchange to a queue or, if `to_exchange` is set, to another exchange."""
+
+    source: Token
+    destination: Token
+    to_exchange: bool
+    key: Token
+    at: At
+    #: The first argument that a headers exchange would ignore.
+    ignored_header: Token | None = None
+
+
+@dataclass(eq=False)
+class Policy:
+    """A policy. `pattern` is None if it cannot be evaluated. `kinds` lists the object types that it applies to."""
+
+    name: str
+    pattern: re.Pattern[str] | None
+    kinds: frozenset[str]
+    priority: int
+    definition: JsonObject
+    at: At
+    upstreams: list[Upstream] = field(default_factory=list)
+    #: Example objects, as (name, type), if applications declare all the objects that the policy federates.
+    assumed: list[tuple[str, str]] = field(default_factory=list)
+
+    @cached_property
+    def settings(self) -> dict[str, str]:
+        """Return the keys of the definition with their scalar values."""
+        return {key: self.definition.string(key) for key in self.definition.table}
+
+    def affects(self, kind: str) -> bool:
+        """Return whether any key of the policy has a meaning for this type of object."""
+        return self.federates or any((key == "alternate-exchange") == (kind == "exchanges") for key in self.settings)
+
+    @cached_property
+    def federates(self) -> bool:
+        """Return whether the policy names federation upstreams."""
+        return any(key in self.definition for key in FEDERATION_KEYS)
+
+    def may_match(self, name: str, kind: str) -> bool:
+        """Return whether the policy matches an exchange or queue, or has an unknown pattern that could."""
+        return kind in self.kinds and (self.pattern is None or self.pattern.search(name[:255]) is not None)
+
+
+class Upstream(NamedTuple):
+    """A federation upstream. `uris` are alternatives. `exchange` and `queue` override the remote name.
+
+    `hops` is ``max-hops``. `at` locates that setting, or the first URI if it is not set.
+    """
+
+    name: str
+    uris: tuple[Token, ...]
+    exchange: Token | None
+    queue: Token | None
+    hops: int
+    at: At
+    ack_mode: Token | None = None
+
+
+class Member(NamedTuple):
+    """A member of an upstream set. The settings in `value` override those of the upstream."""
+
+    upstream: Token
+    value: JsonObject
+
+
+class Shovel(NamedTuple):
+    """A shovel's name and settings. A static shovel `declares` objects at its ``src`` and ``dest`` ends."""
+
+    name: str
+    value: JsonObject
+    at: At
+    declares: dict[str, Vhost] | None = None
+
+
+@dataclass(slots=True)
+class Vhost:
+    """A virtual host."""
+
+    name: str
+    at: At
+    exchanges: dict[str, Exchange] = field(default_factory=dict)
+    queues: dict[str, Queue] = field(default_factory=dict)
+    bindings: list[Binding] = field(default_factory=list)
+    policies: list[Policy] = field(default_factory=list)
+    operator_policies: list[Policy] = field(default_factory=list)
+    upstreams: dict[str, Upstream] = field(default_factory=dict)
+    sets: dict[str, list[Member]] = field(default_factory=dict)
+    shovels: list[Shovel] = field(default_factory=list)
+    _best: dict[tuple[str, str], list[Policy]] = field(default_factory=dict)
+
+    def __post_init__(self) -> None:
+        for name, kind in BUILT_IN.items():
+            self.exchanges.setdefault(name, Exchange(name, kind, self.at, declared=False))
+
+    def policy(self, name: str, kind: str) -> Policy | None:
+        """Return the matching policy with the highest priority, or None if there is none or it is unknown."""
+        return _known(self.best_policies(name, kind))
+
+    def best_policies(self, name: str, kind: str) -> list[Policy]:
+        """Return the matching policies with the highest priority. Call this only after all policies are added."""
+        if (name, kind) not in self._best:
+            self._best[name, kind] = _best(self.policies, name, kind)
+        return self._best[name, kind]
+
+    def operator_policy(self, queue: Queue) -> Policy | None:
+        """Return the operator policy that applies to a queue."""
+        return _known(_best(self.operator_policies, queue.name, queue.kind))
+
+
+def _best(policies: list[Policy], name: str, kind: str) -> list[Policy]:
+    """Return the candidates for an object. Federation policies come first, so that a tie hides no link."""
+    matching = [one for one in policies if one.may_match(name, kind)]
+    highest = max((one.priority for one in matching), default=0)
+    return sorted((one for one in matching if one.priority == highest), key=lambda one: not one.federates)
+
+
+def _known(best: list[Policy]) -> Policy | None:
+    return best[0] if best and best[0].pattern is not None else None
+
+
+@dataclass(slots=True)
+class Definitions:
+    """The definitions of one cluster. `cluster` is its name.
+
+    `partial` says that some input is unknown, so that no missing name is an error. `open` says that the input is not a
+    full export: applications may declare more exchanges, queues and bindings.
+    """
+
+    vhosts: dict[str, Vhost] = field(default_factory=dict)
+    static_shovels: list[Shovel] = field(default_factory=list)
+    cluster: Token | None = None
+    version: Version = CURRENT
+    partial: bool = False
+    open: bool = False
+    has_routing: bool = False
+    has_queues: bool = False
+    has_bindings: bool = False
+    #: The location of a permission that does not allow everything, by user and virtual host.
+    restrictions: dict[tuple[str, str], At] = field(default_factory=dict)

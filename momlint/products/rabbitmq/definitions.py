@@ -1,0 +1,293 @@
+"""Reads the declarations in RabbitMQ definitions files and API calls, and applies policies to exchanges and queues."""
+
+from __future__ import annotations
+
+from typing import Final
+
+from momlint.products.context import Context
+from momlint.products.form import At, NativeFile, Token
+from momlint.products.placeholders import unknown_names
+from momlint.products.rabbitmq.bindings import ignored_header
+from momlint.products.rabbitmq.declarations import (
+    EXPORT,
+    Binding,
+    Definitions,
+    Exchange,
+    Member,
+    Policy,
+    Queue,
+    Shovel,
+    Upstream,
+    Vhost,
+)
+from momlint.products.rabbitmq.json_objects import Document, JsonObject
+from momlint.products.rabbitmq.json_syntax import parse_file
+from momlint.products.rabbitmq.model import Inputs
+from momlint.products.rabbitmq.patterns import compile_pattern
+from momlint.products.rabbitmq.settings import SettingChecks, refuse
+from momlint.products.rabbitmq.store import Store
+from momlint.products.versions import parse_version
+
+_QUEUES: Final = frozenset(("classic_queues", "quorum_queues", "streams"))
+#: The object types that each `apply-to` value selects.
+_KINDS: Final = {
+    "all": _QUEUES | {"exchanges"},
+    "queues": _QUEUES,
+    **{kind: frozenset((kind,)) for kind in ("exchanges", *_QUEUES)},
+}
+
+
+def read_definitions(native: NativeFile, inputs: Inputs) -> Definitions:
+    """Import the files, apply the requests, and return the resulting declarations. Report invalid ones."""
+    document = Document(native, inputs.context.variables)
+    store = Store(document)
+    for file in inputs.definitions:
+        root = parse_file(file, document)
+        if root is None:
+            document.partial = True
+        else:
+            store.load(root)
+    for request in inputs.requests:
+        store.apply(request)
+    found = _Definitions(store, inputs.context, inputs.queue_type).read()
+    for vhost in found.vhosts.values():
+        if found.open:
+            assume_bound_exchanges(vhost)
+        _apply_policies(vhost)
+    found.partial = document.partial
+    return found
+
+
+class _Definitions:
+    def __init__(self, store: Store, context: Context, queue_type: str) -> None:
+        self.store = store
+        self.native = store.document.native
+        self.found = Definitions(version=context.version, open=store.has_calls or not store.imports)
+        self.checks = SettingChecks(self.native, self.found)
+        self.widen = context.widen
+        # A wider binding takes messages away from an alternate exchange, so widening would not cover every case.
+        self.can_widen = True
+        self.queue_type = queue_type
+        self.vhost_queue_types: dict[str, Token | None] = {}
+
+    def read(self) -> Definitions:
+        found, store = self.found, self.store
+        self.header()
+        for section, read in (
+            ("exchanges", self.exchange),
+            ("queues", self.queue),
+            ("policies", self.policy),
+            ("bindings", self.binding),
+            ("operator_policies", self.operator_policy),
+            ("parameters", self.parameter),
+        ):
+            for name, one in store.objects(section):
+                if name not in found.vhosts:
+                    one.is_unknown("vhost")
+                    found.vhosts[name] = Vhost(name, one.at)
+                read(found.vhosts[name], one)
+        for name, one in (*store.objects("permissions"), *store.objects("topic_permissions")):
+            self.permission(name, one)
+        if store.imports and not found.vhosts:
+            root, name = store.imports[0]
+            found.vhosts[name] = Vhost(name, root.at)
+        found.has_bindings, found.has_queues = store.lists("bindings"), store.lists("queues")
+        found.has_routing = store.has_calls or bool(store.imports)
+        return found
+
+    def header(self) -> None:
+        """Read the version, the cluster name and the virtual hosts."""
+        found = self.found
+        for root, _ in self.store.imports:
+            self.checks.keys(root, "definitions")
+            version = root.string("rabbitmq_version") or root.string("rabbit_version") or root.string("product_version")
+            if not found.version.numbers:
+                found.version = parse_version(version, EXPORT)
+        for _, one in self.store.objects("global_parameters"):
+            name = one.text("name")
+            if name is not None and name.text == "cluster_name":
+                found.cluster = None if one.is_unknown("value") else one.text("value")
+        for _, one in self.store.objects("vhosts"):
+            if name := one.text("name"):
+                found.vhosts[name.text] = Vhost(name.text, name.at)
+                self.vhost_queue_types[name.text] = (one.child("metadata") or one).text("default_queue_type")
+
+    def permission(self, vhost: str, one: JsonObject) -> None:
+        for pattern in (one.unchecked("read"), one.unchecked("write")):
+            if "user" in one and pattern and pattern.text.strip("^$") not in (".*", ".+"):
+                self.found.restrictions.setdefault((one.string("user"), vhost), pattern.at)
+
+    def exchange(self, vhost: Vhost, one: JsonObject) -> None:
+        name, kind = one.text("name"), one.text("type")
+        if name is None or kind is None:
+            return
+        self.checks.keys(one, "exchanges")
+        # A direct exchange routes the fewest messages, so it adds no fault that depends on an unknown type.
+        assumed = bool(unknown_names(kind.text))
+        exchange = Exchange(
+            name.text, "direct" if assumed else kind.text, name.at, one.true("internal"), assumed=assumed
+        )
+        if arguments := one.child("arguments"):
+            self.checks.keys(arguments, "exchange arguments")
+            if kind.text == "x-delayed-message":
+                exchange.kind = (arguments.text("x-delayed-type") or kind).text
+            exchange.alternate = arguments.text("alternate-exchange")
+            self.can_widen &= exchange.alternate is None
+        vhost.exchanges[name.text] = exchange
+
+    def queue(self, vhost: Vhost, one: JsonObject) -> None:
+        name = one.text("name")
+        if name is None:
+            return
+        self.checks.keys(one, "queues")
+        if arguments := one.child("arguments"):
+            self.checks.keys(arguments, "queue arguments")
+        kind = one.text("type") or self.vhost_queue_types.get(vhost.name)
+        vhost.queues[name.text] = queue_of(name, arguments, kind.text if kind else self.queue_type)
+
+    def binding(self, vhost: Vhost, one: JsonObject) -> None:
+        source, destination, key = one.any_text("source"), one.text("destination"), one.unchecked("routing_key")
+        if one.document.is_unknown(key, "routing_key", is_filter=self.can_widen) and not self.widen:
+            return
+        if source is None or destination is None:
+            return
+        self.checks.keys(one, "bindings")
+        kind = one.text("destination_type")
+        to_exchange = kind is not None and kind.text == "exchange"
+        at = (key or destination).at
+        vhost.bindings.append(
+            Binding(source, destination, to_exchange, key or Token("", source.at), at, ignored_header(one))
+        )
+
+    def policy(self, vhost: Vhost, one: JsonObject) -> None:
+        if found := self.policy_of(one.text("name"), one):
+            vhost.policies.append(found)
+            self.can_widen &= "alternate-exchange" not in found.definition
+
+    def operator_policy(self, vhost: Vhost, one: JsonObject) -> None:
+        if found := self.policy_of(one.text("name"), one.child("value") or one):
+            vhost.operator_policies.append(found)
+
+    def policy_of(self, name: Token | None, one: JsonObject) -> Policy | None:
+        pattern, definition = one.any_text("pattern"), one.child("definition")
+        if name is None:
+            return None
+        self.checks.keys(one, "policies")
+        if one.is_unknown("definition") or one.is_unknown("apply-to"):
+            return None
+        if pattern is None or definition is None:
+            missing = "pattern" if pattern is None else "definition"
+            refuse(self.native, one.at, f"the policy `{name.text}` has no {missing}", f"give it a `{missing}`")
+            return None
+        kinds = one.text("apply-to") or Token("all", name.at)
+        if kinds.text not in _KINDS:
+            what = f"`{kinds.text}` is not a valid `apply-to` value"
+            refuse(self.native, kinds.at, what, "write exchanges, queues or all")
+            return None
+        if not self.checks.policy(definition):
+            return None
+        compiled = compile_pattern(self.native, pattern)
+        one.document.partial |= compiled is None
+        return Policy(name.text, compiled, _KINDS[kinds.text], one.number("priority") or 0, definition, name.at)
+
+    def parameter(self, vhost: Vhost, one: JsonObject) -> None:
+        component, name = one.text("component"), one.text("name")
+        if component is None or name is None:
+            self.native.incomplete(one.at, "this parameter lacks a `component` or a `name`", "add the missing key")
+            return
+        self.checks.name(component, "parameter components")
+        match component.text:
+            case "federation-upstream" if value := one.child("value"):
+                self.checks.keys(value, "upstreams")
+                self.upstream(vhost, name, value)
+            case "federation-upstream-set":
+                members = [(item.text("upstream"), item) for item in one.children("value")]
+                for _, item in members:
+                    self.checks.keys(item, "upstreams")
+                vhost.sets[name.text] = [Member(upstream, item) for upstream, item in members if upstream]
+            case "shovel" if value := one.child("value"):
+                self.checks.keys(value, "shovels")
+                vhost.shovels.append(Shovel(name.text, value, name.at))
+            case "federation-upstream" | "shovel" if not one.is_unknown("value"):
+                what = f"the parameter `{name.text}` has no `value` object"
+                refuse(self.native, name.at, what, 'put its settings inside `"value": {...}`')
+            case "operator_policy" if (value := one.child("value")) and value.child("definition"):
+                self.operator_policy(vhost, one)
+
+    def upstream(self, vhost: Vhost, name: Token, value: JsonObject) -> None:
+        uris = tuple(value.uris("uri"))
+        if not uris:
+            refuse(self.native, name.at, f"the upstream `{name.text}` has no uri", 'add `"uri": "amqp://<host>"`')
+            return
+        hops, where = limit_of(self.native, value, 1, uris[0].at)
+        vhost.upstreams[name.text] = Upstream(
+            name.text, uris, value.text("exchange"), value.text("queue"), hops, where, value.unchecked("ack-mode")
+        )
+
+
+def queue_of(name: Token, arguments: JsonObject | None, default_type: str) -> Queue:
+    """Return the queue that a declaration creates."""
+    queue, kind = Queue(name.text, name.at), None
+    if arguments is not None:
+        queue.dead = arguments.any_text("x-dead-letter-exchange")
+        queue.dead_key = arguments.any_text("x-dead-letter-routing-key")
+        queue.expires = _expires(arguments, "x-")
+        kind = arguments.text("x-queue-type")
+    queue.kind = {"quorum": "quorum_queues", "stream": "streams"}.get(kind.text if kind else default_type, queue.kind)
+    return queue
+
+
+def assume_bound_exchanges(vhost: Vhost) -> None:
+    """Add the exchanges that bindings use and applications declare. One without binding keys counts as a fanout."""
+    keyed = {one.source.text for one in vhost.bindings if one.key.text}
+    for binding in vhost.bindings:
+        for name, at in (binding.source, binding.destination)[: 1 + binding.to_exchange]:
+            if name and name not in vhost.exchanges:
+                kind = "topic" if name in keyed else "fanout"
+                vhost.exchanges[name] = Exchange(name, kind, at, declared=False, assumed=True)
+
+
+def _apply_policies(vhost: Vhost) -> None:
+    """Copy policy settings to exchanges and queues. Their own arguments take precedence."""
+    for exchange in vhost.exchanges.values():
+        policy = vhost.policy(exchange.name, "exchanges")
+        if policy is not None and exchange.alternate is None:
+            exchange.alternate = policy.definition.text("alternate-exchange")
+    for queue in vhost.queues.values():
+        apply_queue_policies(vhost, queue)
+
+
+def apply_queue_policies(vhost: Vhost, queue: Queue) -> None:
+    """Copy the dead-letter and expiry settings of a queue's policies to it."""
+    if queue.kind == "streams":
+        return  # A stream never dead-letters.
+    if policy := vhost.policy(queue.name, queue.kind):
+        queue.dead = queue.dead or policy.definition.any_text("dead-letter-exchange")
+        queue.dead_key = queue.dead_key or policy.definition.any_text("dead-letter-routing-key")
+        queue.expires = queue.expires or _expires(policy.definition, "")
+    if by_operator := vhost.operator_policy(queue):
+        queue.expires = queue.expires or _expires(by_operator.definition, "")
+
+
+def limit_of(native: NativeFile, value: JsonObject, default: int, where: At) -> tuple[int, At]:
+    """Return an upstream's ``max-hops`` and its location, or `default` and `where` if it is not set."""
+    if "max-hops" not in value:
+        return default, where
+    at = (value.unchecked("max-hops") or value.key("max-hops")).at
+    if value.is_unknown("max-hops"):
+        return 1, at
+    number = value.number("max-hops")
+    if number is None or number < 0:
+        help_ = "write 1, or more to also receive messages that the upstream federates"
+        refuse(native, at, "`max-hops` must be a whole number of 0 or more", help_)
+        return default, at
+    return min(number, 1_000_000), at
+
+
+def _expires(arguments: JsonObject, prefix: str) -> bool:
+    """Return whether a TTL or a length limit dead-letters a queue's messages."""
+    overflow = arguments.text(f"{prefix}overflow")
+    if f"{prefix}message-ttl" in arguments:
+        return True
+    is_full = f"{prefix}max-length" in arguments or f"{prefix}max-length-bytes" in arguments
+    return is_full and (overflow is None or overflow.text != "reject-publish")

@@ -1,0 +1,130 @@
+"""Creates the federation links that the policies of a RabbitMQ virtual host start."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from momlint.products.form import Link, NativeFile
+from momlint.products.placeholders import unknown_names
+from momlint.products.rabbitmq.declarations import Policy, Upstream, Vhost
+from momlint.products.rabbitmq.definitions import limit_of
+from momlint.products.rabbitmq.guarantees import link_guarantees, policy_guarantees
+from momlint.products.rabbitmq.json_objects import JsonObject
+from momlint.products.rabbitmq.model import Federation, What, rabbit
+from momlint.products.rabbitmq.patterns import compile_pattern, example_names
+from momlint.products.rabbitmq.uris import check_vhost_path, first_address
+
+
+def federate(native: NativeFile, vhost: Vhost) -> None:
+    """Add one link for the exchanges and one for the queues that each upstream feeds."""
+    objects = federable_objects(vhost)
+    for policy in vhost.policies:
+        policy.upstreams = list(_upstreams(native, vhost, policy))
+        if policy.upstreams and not any(policy.may_match(*one) for one in objects):
+            policy.assumed = _run_time_objects(vhost, policy, is_open=rabbit(native).definitions.open)
+    links: dict[tuple[What, Upstream], Federation | None] = {}
+    for policy, what, names in _federated(vhost, objects):
+        for upstream in policy.upstreams:
+            renamed = upstream.exchange if what == "exchange" else upstream.queue
+            if renamed and unknown_names(renamed.text) and names != [renamed.text]:
+                continue
+            if (what, upstream) not in links:
+                links[what, upstream] = _link(native, vhost, what, upstream)
+            if federation := links[what, upstream]:
+                federation.pairs += [(name, renamed.text if renamed else name) for name in names]
+    used = {upstream.name for _, upstream in links}
+    for name, upstream in vhost.upstreams.items():
+        if name not in used and rabbit(native).definitions.open:
+            first_address(native, upstream.uris)  # Another node of the cluster may have the policy.
+
+
+def federable_objects(vhost: Vhost) -> list[tuple[str, str]]:
+    r"""Return the name and ``apply-to`` type of each exchange and queue that federation can feed.
+
+    A built-in exchange counts if a binding uses it, or if a policy such as ``^amq\.`` names it.
+    """
+    bound = {one.source.text for one in vhost.bindings}
+    bound.update(one.destination.text for one in vhost.bindings if one.to_exchange)
+    exchanges = [
+        (name, "exchanges")
+        for name, one in vhost.exchanges.items()
+        if not one.internal and (one.declared or name in bound or _named_by_policy(vhost, name))
+    ]
+    return exchanges + [(name, one.kind) for name, one in vhost.queues.items() if one.kind != "streams"]
+
+
+def _federated(vhost: Vhost, objects: list[tuple[str, str]]) -> Iterator[tuple[Policy, What, list[str]]]:
+    """Yield each policy with the exchanges, or the queues, that it applies to."""
+    groups: dict[tuple[Policy, What], list[str]] = {}
+    for name, kind in dict.fromkeys([*objects, *(one for policy in vhost.policies for one in policy.assumed)]):
+        if policy := vhost.policy(name, kind):
+            groups.setdefault((policy, "exchange" if kind == "exchanges" else "queue"), []).append(name)
+    return ((policy, what, names) for (policy, what), names in groups.items())
+
+
+def _run_time_objects(vhost: Vhost, policy: Policy, *, is_open: bool) -> list[tuple[str, str]]:
+    """Return objects that stand for those that applications declare, unless the definitions list their type."""
+    has_exchanges = any(one.declared for one in vhost.exchanges.values())
+    listed = {"exchanges": has_exchanges, "classic_queues": bool(vhost.queues), "quorum_queues": bool(vhost.queues)}
+    kind = next((one for one in listed if one in policy.kinds and (is_open or not listed[one])), None)
+    return [(name, kind) for name in example_names(policy.pattern)] if kind and policy.pattern else []
+
+
+def _named_by_policy(vhost: Vhost, built_in: str) -> bool:
+    policy = vhost.policy(built_in, "exchanges")
+    return policy is not None and policy.pattern is not None and "amq" in policy.pattern.pattern
+
+
+def _link(native: NativeFile, vhost: Vhost, what: What, upstream: Upstream) -> Federation | None:
+    server, address = rabbit(native), first_address(native, upstream.uris)
+    if address is None:
+        return None
+    check_vhost_path(native, address)
+    link = Link(
+        server.unique_id(vhost.name, f"{upstream.name}.queues" if what == "queue" else upstream.name),
+        server.keys[vhost.name],
+        False,
+        upstream.at,
+        [],
+        [address] if address.host else [],
+        max_hops=upstream.hops if what == "exchange" else None,
+        guarantees=link_guarantees(upstream.ack_mode, upstream.uris),
+    )
+    for policy in vhost.policies:
+        if policy.pattern is not None and upstream in policy.upstreams:
+            link.guarantees |= policy_guarantees(policy.pattern.pattern)
+    native.links.append(link)
+    server.federations.append(Federation(vhost.name, what, upstream, address, link))
+    return server.federations[-1]
+
+
+def _upstreams(native: NativeFile, vhost: Vhost, policy: Policy) -> Iterator[Upstream]:
+    """Yield the declared upstreams that a policy selects."""
+    single = policy.definition.text("federation-upstream")
+    several = policy.definition.text("federation-upstream-set")
+    pattern = policy.definition.text("federation-upstream-pattern")
+    if single is not None and single.text in vhost.upstreams:
+        yield vhost.upstreams[single.text]
+    elif several is not None and several.text == "all" and "all" not in vhost.sets:
+        yield from vhost.upstreams.values()
+    elif several is not None:
+        for member in vhost.sets.get(several.text, ()):
+            if upstream := vhost.upstreams.get(member.upstream.text):
+                yield _overridden(native, upstream, member.value)
+    elif pattern is not None:
+        compiled = compile_pattern(native, pattern)
+        policy.definition.document.partial |= compiled is None
+        yield from (one for name, one in vhost.upstreams.items() if compiled and compiled.search(name[:255]))
+
+
+def _overridden(native: NativeFile, upstream: Upstream, value: JsonObject) -> Upstream:
+    """Return an upstream with the overrides of an upstream set member applied."""
+    hops, at = limit_of(native, value, upstream.hops, upstream.at)
+    return upstream._replace(
+        uris=tuple(value.uris("uri")) or upstream.uris,
+        exchange=value.text("exchange") or upstream.exchange,
+        queue=value.text("queue") or upstream.queue,
+        hops=hops,
+        ack_mode=value.unchecked("ack-mode") or upstream.ack_mode,
+        at=at,
+    )

@@ -1,0 +1,29 @@
+"""Derives the guarantees of federation links and shovels from their settings."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Sequence
+
+from momlint.products.addresses import read_address
+from momlint.products.form import Token
+from momlint.source.link_traits import TLS, standby
+
+
+def link_guarantees(ack_mode: Token | None, *ends: Sequence[Token]) -> frozenset[str]:
+    """Return the guarantees of a link, given the URIs of each end. The default ``ack-mode`` is ``on-confirm``."""
+    found = {standby(read_address(*uri).host) for uris in ends for uri in uris[1:]}
+    if any(uris[0].text.startswith("amqps:") for uris in ends if uris):
+        found.add(TLS)
+    mode = "on-confirm" if ack_mode is None else ack_mode.text
+    if mode != "no-ack":
+        found.add("acknowledgements")
+    if mode not in ("no-ack", "on-publish"):
+        found.add("publisher confirms")
+    return frozenset(found)
+
+
+def policy_guarantees(pattern: str) -> frozenset[str]:
+    """Return what a repair must preserve if a policy also federates exchanges or queues that are declared later."""
+    is_one_name = re.fullmatch(r"\^(?:[\w-]|\\\.)+\$", pattern)
+    return frozenset(() if is_one_name else (f"a path that federates every name matching `{pattern}`",))

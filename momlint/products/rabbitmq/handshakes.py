@@ -1,0 +1,49 @@
+"""Reports the upstream and shovel URIs whose scheme contradicts the listener that they reach."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Mapping
+
+from momlint.products.addresses import read_port
+from momlint.products.context import Container
+from momlint.products.form import NativeFile
+from momlint.products.network import Network
+from momlint.products.rabbitmq.model import rabbit
+from momlint.products.refused_links import direct_peer, is_literal, report_refused, tls_fault
+from momlint.source.origin import Sourced
+
+
+def read_listeners(native: NativeFile, container: Container, settings: Mapping[str, Sourced]) -> dict[int | None, bool]:
+    """Return whether each AMQP port uses TLS. The result is empty if anything else may change the listeners."""
+    is_official = re.fullmatch(r"(?:docker\.io/)?(?:library/)?rabbitmq", container.repository)
+    may_change = container.is_built or container.is_scripted or container.edited or container.product
+    has_override = any(re.match("RABBITMQ_(?:SSL|NODE_|CONF_ENV)", name) for name in container.environment)
+    has_unread = any(one.value.startswith("/etc") for one in container.opaque) or any(
+        path.endswith("rabbitmq-env.conf") for path in container.paths
+    )
+    if not is_official or may_change or has_override or has_unread or "proxy_protocol" in settings:
+        return {}
+    has_default = not any(key.startswith("listeners.tcp") for key in settings)
+    listeners: dict[int | None, bool] = {5672: False} if has_default else {}
+    for key, value in settings.items():
+        if key.startswith(("listeners.tcp.", "listeners.ssl.")):
+            port, is_tls = read_port(value.value.rpartition(":")[2]), key.startswith("listeners.ssl.")
+            if listeners.setdefault(port, is_tls) != is_tls or not is_literal(native, native.at(value)):
+                return {}
+    return listeners
+
+
+def check_schemes(native: NativeFile, network: Network) -> None:
+    """Report ``amqp://`` to a TLS listener and ``amqps://`` to a plain one."""
+    for address in dict.fromkeys(native.peers):
+        scheme, separator, _ = address.text.partition("://")
+        peer = direct_peer(native, address, network) if separator else None
+        node = rabbit(peer).node if peer else None
+        if peer is None or node is None:
+            continue
+        expects = node.listeners.get(network.port_at(native, address))
+        fault = tls_fault(address, uses=scheme.lower() == "amqps", expects=expects)
+        if fault and is_literal(native, address.at, scheme):
+            help_ = "use `amqps://` with a port from that broker's `listeners.ssl`"
+            report_refused(native, address.at, f"`{network.name_of(peer)}` {fault}", help_)

@@ -1,0 +1,87 @@
+"""Parses a RabbitMQ definitions file, which may be a template, into located values."""
+
+from __future__ import annotations
+
+import json
+import re
+from dataclasses import replace
+from typing import Final
+
+from momlint.products.form import At, NativeFile
+from momlint.products.placeholders import PLACEHOLDER
+from momlint.products.rabbitmq.json_objects import Document, JsonObject
+from momlint.products.template_masking import RENDER, mask_template
+from momlint.products.text import read_text
+from momlint.source import read_source
+from momlint.source.decoding import Text
+from momlint.source.files import File
+from momlint.source.json_values import parse_json
+from momlint.source.values import Invalid, Scalar, Source, Table, folder_of
+
+#: An export has about ten values for each queue or binding.
+_MAX_VALUES: Final = 2_000_000
+_STRING_OR_PLACEHOLDER: Final = re.compile(r'"(?:[^"\\\n]++|\\.)*"?|' + PLACEHOLDER.pattern)
+
+
+def parse_file(file: File, document: Document) -> JsonObject | None:
+    """Add a file to the broker and return its root object. Report the reason and return None if there is none."""
+    native = document.native
+    text, problems, is_text = read_text(file.data, file.name)
+    number = document.at(Scalar("", Source(file.name, text, ""))).text
+    native.problems += problems
+    if not is_text:
+        return None
+    masked, has_statements = mask_template(native, number)
+    document.partial |= has_statements
+    content = _hide_placeholders(masked, file.name, document)
+    if not _is_json(content, native, number, is_template=has_statements or content != masked):
+        return None
+    source = Source(file.name, text if content == text.text else Text(content), folder_of(file.name))
+    try:
+        root = parse_json(Scalar(content, source, 0, len(content), content), _MAX_VALUES)
+    except Invalid as error:
+        native.problems.append(error.problem)
+        return None
+    if isinstance(root, Table):
+        return JsonObject(root, document, Scalar("", source))
+    help_ = "export the definitions with `rabbitmqctl export_definitions`"
+    native.incomplete(At(0, 0, 0, 1, number), "this file does not contain a definitions object", help_)
+    return None
+
+
+def _hide_placeholders(content: str, file: str, document: Document) -> str:
+    """Replace each placeholder outside a string with a padded zero, and record it in `document`."""
+
+    def hide(match: re.Match[str]) -> str:
+        if match[0].startswith('"'):
+            return match[0]
+        document.unquoted[file, match.start()] = match[0]
+        return "0".ljust(len(match[0]))
+
+    return _STRING_OR_PLACEHOLDER.sub(hide, content) if PLACEHOLDER.search(content) else content
+
+
+def _is_json(content: str, native: NativeFile, number: int, *, is_template: bool) -> bool:
+    """Check the syntax with Python's strict parser, and report errors and repeated keys."""
+    file, text = native.texts[number]
+    repeats: set[bool] = set()
+    try:
+        json.loads(content, parse_int=len, object_pairs_hook=lambda pairs: repeats.add(len(dict(pairs)) < len(pairs)))
+    except json.JSONDecodeError as error:
+        line, column = text.place(error.pos)
+        at = At(line, column, line, column + 1, number)
+        if is_template:
+            native.incomplete(at, "this JSON template cannot be read until it is rendered", RENDER)
+        else:
+            message = f"invalid JSON: {error.msg[:1].lower()}{error.msg[1:]}"
+            native.report("MOM101", at, message, "fix this error; the file is not checked until then")
+        return False
+    except RecursionError:
+        help_ = "check that this is a RabbitMQ definitions file"
+        native.report("MOM101", At(0, 0, 0, 1, number), "this JSON is nested too deeply", help_)
+        return False
+    if True in repeats:
+        # JSON is a subset of YAML, whose reader locates both occurrences.
+        problems = read_source(content.replace("\t", " ").encode(), file).problems
+        native.problems += [replace(one, file=file) for one in problems if one.code == "MOM103"]
+    return True

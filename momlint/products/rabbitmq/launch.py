@@ -1,0 +1,214 @@
+"""Finds the definitions, listeners and cluster of a RabbitMQ container, in the official and Bitnami images."""
+
+from __future__ import annotations
+
+import posixpath
+import re
+from collections.abc import Iterator, Mapping
+from typing import Final
+
+from momlint.products.addresses import read_address, read_port
+from momlint.products.context import Container, Context
+from momlint.products.form import NativeFile
+from momlint.products.placeholders import expand, unknown_names
+from momlint.products.rabbitmq import RABBITMQ
+from momlint.products.rabbitmq.handshakes import read_listeners
+from momlint.products.rabbitmq.model import Inputs, NodeSettings, rabbit
+from momlint.products.rabbitmq.reader import load_inputs
+from momlint.products.script_launch import ScriptLaunch, Signature
+from momlint.products.support import support_of
+from momlint.products.text import read_text
+from momlint.source.files import File
+from momlint.source.origin import Sourced
+
+_SIGNATURE: Final = Signature(
+    image=r"rabbitmq",
+    server=r"\brabbitmq-server\b(?![./-])|/scripts/rabbitmq/run\.sh",
+    client=r"\b(?:rabbitmq(?:ctl|admin|-diagnostics|-plugins)|curl)\b",
+    config=r"rabbitmq\.conf(?:ig)?|custom\.conf|advanced\.config|[\w.-]*definitions?\.json",
+    folder=r"(?:/opt/bitnami/rabbitmq)?/etc/rabbitmq(?:/conf\.d)?|/bitnami/rabbitmq/conf",
+)
+_SETTING: Final = re.compile(r"(?m)^[ \t]*([\w.-]+)[ \t]*=[ \t]*([^\r\n]*?)(?:[ \t]+#[^\r\n]*|[ \t]*)\r?$")
+_DEFINITIONS_KEYS: Final = ("definitions.local.path", "load_definitions", "management.load_definitions")
+#: Variables that name a node to join, in the Bitnami image and in common start-up scripts.
+_JOIN_VARIABLES: Final = ("RABBITMQ_CLUSTER_NODE_NAME", "CLUSTER_WITH", "JOIN_CLUSTER_HOST")
+_COOKIE_VARIABLES: Final = ("RABBITMQ_ERLANG_COOKIE", "RABBITMQ_ERL_COOKIE", "ERLANG_COOKIE")
+#: The default ports of AMQP, MQTT and MQTT over WebSocket, each with and without TLS.
+_PORTS: Final = (5672, 5671, 1883, 8883, 15675, 15676)
+_EXPORT: Final = "export the broker's definitions to the repository, and load them with `load_definitions`"
+
+
+def launch(container: Container, context: Context) -> NativeFile | None:
+    """Read the broker that a container runs, or return None if it does not run RabbitMQ."""
+    if any(path.startswith("/bitnami/rabbitmq/conf/") for path in container.paths):
+        # The Bitnami image fills its own configuration folder from that one.
+        opaque = [one for one in container.opaque if one.value.rstrip("/") != "/opt/bitnami/rabbitmq/etc/rabbitmq"]
+        container = container._replace(opaque=opaque)
+    startup = ScriptLaunch(RABBITMQ._replace(suffixes=(".json",)), _SIGNATURE, container, context)
+    if not startup.runs_product():
+        return None
+    configs = _config_files(startup)
+    settings = {
+        key: value for path, file in configs if path.endswith(".conf") for key, value in _settings(file, context)
+    }
+    erlang = [_erlang_text(file) for path, file in configs if path.endswith(".config")]
+    erlang += [value for name, value in container.environment.items() if re.fullmatch("RABBITMQ_SERVER_.*ARGS", name)]
+    files = _definitions_files(startup, settings, erlang)
+    native = NativeFile("rabbitmq", [], id=context.id)
+    if not files:
+        native.at(container.service)  # The first text is the broker's main file.
+    queue_type = settings["default_queue_type"].value if "default_queue_type" in settings else ""
+    default = startup.variable("RABBITMQ_DEFAULT_VHOST", "RABBITMQ_VHOST") or settings.get("default_vhost")
+    vhost = container.service._replace(value=default.value if default else "/")
+    static = [file for path, file in configs if path.endswith(".config")]
+    load_inputs(
+        native, Inputs(context, files, static, container.requests, queue_type, vhost, settings.get("cluster_name"))
+    )
+    definitions = rabbit(native).definitions
+    for key, value in settings.items():
+        if key != "definitions.https.url" and (key, value.value) != ("shovel.operating_mode", "standard"):
+            support_of("rabbitmq").check(native, "rabbitmq.conf", key, native.at(value))
+    for value in erlang:
+        native.at(value)  # Lists the configuration files among the broker's inputs.
+    _add_ports(native, startup, settings, erlang)
+    rabbit(native).node = node = _node(native, startup, settings, erlang, tuple(file.name for file in files))
+    node.listeners = read_listeners(native, container, settings)
+    is_configured = bool(files or definitions.static_shovels) or definitions.has_routing
+    if command := startup.search(r"(?:set_parameter|declare parameter|api/parameters)[^\n;]*(?:shovel|federation)"):
+        startup.gap(command, "the start-up command declares shovels or federation upstreams", _EXPORT)
+    elif not is_configured and (plugin := _link_plugin(startup)):
+        message = "the shovel or federation plugin is enabled, but no definitions are loaded"
+        native.incomplete(native.at(plugin), message, _EXPORT)
+        node.plugin_note = native.problems[-1]
+    return startup.finish(native, has_config=is_configured, has_gap=node.plugin_note is not None)
+
+
+def _config_files(startup: ScriptLaunch) -> list[tuple[str, File]]:
+    """Return the ``.conf`` and ``.config`` files with their container paths, in the order that the node reads them."""
+    container = startup.container
+    available = [path for path in container.paths if path.endswith((".conf", ".config"))]
+    main = [path for path in startup.standard_paths() if path in available and "/conf.d/" not in path]
+    extra = [path for path in available if re.fullmatch(r".*/etc/rabbitmq/conf\.d/[^/]+\.conf", path)]
+    for name in ("RABBITMQ_CONFIG_FILE", "RABBITMQ_ADVANCED_CONFIG_FILE", "RABBITMQ_CONFIG_FILES"):
+        given = startup.variable(name)
+        if given is None:
+            continue
+        stem = given.value.removesuffix("/*.conf").rstrip("/")
+        found = [path for path in available if stem in (path, posixpath.splitext(path)[0], posixpath.dirname(path))]
+        if not found:
+            startup.required(given)
+        if name == "RABBITMQ_CONFIG_FILES":
+            extra = found
+        else:
+            main = [path for path in main if path.endswith("advanced.config") != ("ADVANCED" in name)] + found
+    paths = [*sorted(main, key=lambda path: path.endswith("custom.conf")), *extra]
+    return [(path, file) for path in paths if (file := startup.required(container.service._replace(value=path)))]
+
+
+def _settings(file: File, context: Context) -> Iterator[tuple[str, Sourced]]:
+    """Yield the settings of a ``rabbitmq.conf``, where ``$(NAME)`` stands for an environment variable."""
+    text = read_text(file.data, file.name, latin1=True)[0]
+    for found in _SETTING.finditer(text.text):
+        value = expand(re.sub(r"\$\((\w+)\)", r"${\1}", found[2]), context.variables).strip("'\"")
+        yield found[1], Sourced(value, file.name, text, text.span(*found.span(2)))
+
+
+def _erlang_text(file: File) -> Sourced:
+    """Return a configuration in Erlang syntax without its comments."""
+    text = read_text(file.data, file.name, latin1=True)[0]
+    value = re.sub(r'("[^"\n]*")|%.*', lambda found: found[1] or "", text.text)
+    return Sourced(value, file.name, text, text.span(0, 0))
+
+
+def _definitions_files(startup: ScriptLaunch, settings: Mapping[str, Sourced], erlang: list[Sourced]) -> list[File]:
+    """Return the definitions that the node imports, from one file or from every file in a folder."""
+    if "definitions.https.url" in settings:
+        startup.gap(settings["definitions.https.url"], "momlint does not download definitions", _EXPORT)
+        return []
+    named = next((settings[key] for key in _DEFINITIONS_KEYS if key in settings), None)
+    for one in erlang:
+        found = re.search(r"""load_definitions[\s,"'\\]+([^\s"'\\]+)""", one.value)
+        if found is not None:
+            named = one._replace(value=found[1])
+    enabled = startup.variable("RABBITMQ_LOAD_DEFINITIONS")
+    if enabled is None or enabled.value.lower() not in ("no", "false"):
+        named = named or startup.variable("RABBITMQ_DEFINITIONS_FILE")
+    if named is None and enabled and enabled.value.lower() in ("yes", "true") and "bitnami" in startup.container.image:
+        named = enabled._replace(value="/app/load_definition.json")
+    if named is not None:
+        inside = [path for path in startup.container.paths if posixpath.dirname(path) == named.value.rstrip("/")]
+        paths = [named._replace(value=path) for path in inside if path.endswith(".json")]
+        if paths:
+            return [file for path in paths if (file := startup.required(path))]
+    if named is None and any(one.path and one.path[0].value == "definitions" for one in startup.container.requests):
+        return []  # A script imports the file that the container holds.
+    file = startup.config(named, [path for path in startup.standard_paths() if path.endswith("/definitions.json")])
+    return [] if file is None else [file]
+
+
+def _add_ports(
+    native: NativeFile, startup: ScriptLaunch, settings: Mapping[str, Sourced], erlang: list[Sourced]
+) -> None:
+    """Give each virtual host the default ports and those of the configured listeners."""
+    values = [value for key, value in settings.items() if re.search(r"listeners\.(?:tcp|ssl)\.|web_mqtt.*port$", key)]
+    values += [value for name, value in startup.container.environment.items() if re.match("RABBITMQ_NODE_.*PORT", name)]
+    ports = [read_port(value.value.rpartition(":")[2]) for value in values]
+    native.ports_known = None not in ports and not any("listeners" in one.value for one in erlang)
+    for broker in native.brokers:
+        broker.ports.update(_PORTS, filter(None, ports))
+
+
+def _node(
+    native: NativeFile,
+    startup: ScriptLaunch,
+    settings: Mapping[str, Sourced],
+    erlang: list[Sourced],
+    files: tuple[str, ...],
+) -> NodeSettings:
+    """Return the settings that decide which cluster the node joins and where its MQTT clients publish."""
+    node = NodeSettings(files, has_start_command=bool(startup.commands), plugins=_fixed_plugins(startup))
+    formation = {key: value for key, value in settings.items() if key.startswith("cluster_formation.")}
+    names = [value for key, value in formation.items() if ".classic_config.nodes." in key]
+    joins = startup.variable(*_JOIN_VARIABLES) or startup.search(r"""join_cluster\s+(?:--\w+\s+)*["']?([^\s"';&]+)""")
+    for request in startup.container.requests:
+        # The API cannot join a cluster. This request stands for `rabbitmqctl join_cluster`.
+        if request.method == "PUT" and len(request.path) == 2 and request.path[0].value == "nodes":
+            joins = request.path[1].sourced()
+    for one in erlang:
+        listed = re.search(r"cluster_nodes[^\[\]]*\[([^\]]*)", one.value)
+        names += [one._replace(value=name) for name in re.findall(r"@([\w.-]+)", listed[1] if listed else "")]
+    for name in filter(None, (*names, joins)):
+        # A script that all nodes share leaves its variable unset on the first node.
+        if name is joins and unknown_names(name.value):
+            continue
+        if not native.is_unknown(name.value, native.at(name), "cluster node name"):
+            node.members.append(read_address(name.value.rpartition("@")[2], native.at(name)))
+    native.peers += node.members
+    discovery = [
+        key for key in formation if re.search(r"\.(?:dns\.hostname|host|svc|endpoints\.\d+|cluster_name)$", key)
+    ]
+    node.discovery = tuple(sorted((key, formation[key].value) for key in discovery))
+    has_cookie_file = any(path.endswith("/.erlang.cookie") for path in startup.container.paths)
+    node.has_cookie = has_cookie_file or startup.variable(*_COOKIE_VARIABLES) is not None
+    for key, default in (("mqtt.exchange", "amq.topic"), ("mqtt.vhost", "/")):
+        if key in settings and settings[key].value != default:
+            node.mqtt_override = native.at(settings[key])
+    return node
+
+
+def _fixed_plugins(startup: ScriptLaunch) -> str | None:
+    """Return the plugin list that an official image mounts, unless a build, script or variable may extend it."""
+    container, file = startup.container, startup.optional("/etc/rabbitmq/enabled_plugins")
+    is_official = re.fullmatch(r"(?:docker\.io/)?(?:library/)?rabbitmq", container.repository)
+    may_change = container.is_built or container.requests or container.edited or startup.commands
+    if file is None or not is_official or may_change or any("PLUGINS" in name for name in container.environment):
+        return None
+    text = _erlang_text(file).value
+    return text if re.fullmatch(r"\s*\[[\w\s,']*\]\s*\.\s*", text) else None
+
+
+def _link_plugin(startup: ScriptLaunch) -> Sourced | None:
+    """Return the place that enables the shovel or federation plugin."""
+    file, variable = startup.optional("/etc/rabbitmq/enabled_plugins"), startup.variable("RABBITMQ_PLUGINS")
+    sources = (file and _erlang_text(file), variable, *startup.commands)
+    return next((one for one in sources if one and re.search("rabbitmq_(?:shovel|federation)", one.value)), None)

@@ -1,0 +1,62 @@
+"""Finds the neighbouring files that configure the same RabbitMQ broker, if no container says which belong together."""
+
+from __future__ import annotations
+
+import json
+import posixpath
+import re
+from typing import Final
+
+from momlint.products.rabbitmq import has_static_shovels
+from momlint.source.decoding import decode
+from momlint.source.files import File, Files
+
+_ERLANG_NAMES: Final = ("advanced.config", "rabbitmq.config")
+_LOAD: Final = re.compile(rb"""(?m)^[^#%\n]*?(?:load_definitions|definitions\.local\.path)[\s=,"']+([^\s"']+)""")
+
+
+def broker_files(file: File, files: Files) -> tuple[list[File], list[File]]:
+    """Return the definitions files and the files with static shovels of the broker that `file` configures."""
+    is_erlang = _has_shovels(file)
+    name = posixpath.basename(file.name)
+    # `north.advanced.config` goes with `north.definitions.json`.
+    match = re.fullmatch(r"(.*?)(?:advanced|rabbitmq|definitions)(.*)\.(?:config|json)", name)
+    prefix, suffix = match.groups() if match else ("", "")
+
+    def beside(other: str) -> list[File]:
+        stem, extension = posixpath.splitext(other)
+        return _optional(files, file, f"{prefix}{stem}{suffix}{extension}")
+
+    erlang = [file] if is_erlang else [one for other in _ERLANG_NAMES for one in beside(other)]
+    named = [found[1] for one in (*beside("rabbitmq.conf"), *erlang) if (found := _LOAD.search(one.data))]
+    main = posixpath.basename(named[0].decode("utf-8", "replace")) if named else ""
+    if is_erlang:
+        loaded = _optional(files, file, main) if main.endswith(".json") else []
+        return loaded or (beside("definitions.json") if match else []), erlang
+    if match or name == main:
+        return [file], [one for one in erlang if _has_shovels(one)]
+    return [*(one for one in beside("definitions.json") if _extends(file, one)), file], []
+
+
+def _has_shovels(file: File) -> bool:
+    return not file.name.endswith(".json") and has_static_shovels(decode(file.data)[0].text.encode())
+
+
+def _optional(files: Files, parent: File, name: str) -> list[File]:
+    try:
+        return [files.read(parent.name, name)]
+    except (OSError, ValueError):
+        return []  # Discovery reports a file that exists and cannot be read.
+
+
+def _extends(file: File, base: File) -> bool:
+    """Return whether `file` can be imported only after `base`, which declares its virtual hosts."""
+    used = set(re.findall(r'"vhost"\s*:\s*"([^"]+)"', file.data.decode("utf-8", "replace"))) - {"/"}
+    return bool(used) and not _vhosts(file) and used <= _vhosts(base)
+
+
+def _vhosts(file: File) -> set[str]:
+    try:
+        return {one["name"] for one in json.loads(file.data)["vhosts"]}
+    except (ValueError, LookupError, TypeError, RecursionError):
+        return set()  # The reader reports a malformed file.

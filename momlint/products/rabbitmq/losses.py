@@ -1,0 +1,257 @@
+"""Finds RabbitMQ dead-letter and alternate exchanges that lose messages (MOM811).
+
+Confirmed on RabbitMQ 3.10.8: a missing exchange drops messages silently, and an alternate exchange gets the original
+routing key. A message in a dead-letter cycle is dropped on its second visit to a queue, unless a consumer rejected it.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Iterable
+
+from momlint.findings import Related
+from momlint.products.amqp_keys import EVERYTHING, TooMany, Words, covered, example, literal, meet
+from momlint.products.form import NativeFile, Token
+from momlint.products.rabbitmq.bindings import similar_name
+from momlint.products.rabbitmq.dead_letter_cycles import CycleSearch
+from momlint.products.rabbitmq.declarations import Binding, Exchange, Queue, Vhost
+from momlint.products.rabbitmq.model import rabbit
+from momlint.products.rabbitmq.routing import QUEUES, Routing, binding_words
+
+
+def find_losses(native: NativeFile, vhost: Vhost, tapped: Iterable[str]) -> None:
+    """Report the message losses in a virtual host. `tapped` lists the exchanges that links consume from."""
+    dead = [queue for queue in vhost.queues.values() if queue.dead is not None]
+    alternate = [exchange for exchange in vhost.exchanges.values() if exchange.alternate is not None]
+    if dead or alternate:
+        _Losses(native, vhost, set(tapped)).run(dead, alternate)
+
+
+class _Losses:
+    def __init__(self, native: NativeFile, vhost: Vhost, tapped: set[str]) -> None:
+        self.native = native
+        self.vhost = vhost
+        self.routing = Routing(vhost, tapped)
+        self.to_queues = self.routing.flows(QUEUES)
+        self.tapped = tapped | self._federated()
+        definitions = rabbit(native).definitions
+        self.has_bindings = definitions.has_bindings
+        self.lists_exchanges = not definitions.open or any(one.declared for one in vhost.exchanges.values())
+        self.without_dead = Routing(vhost, self.tapped, dead_letters=False)
+        #: The exchanges that receive dead-lettered or unroutable messages, and so only known routing keys.
+        self.fallbacks = {one.dead.text for one in vhost.queues.values() if one.dead}
+        self.fallbacks.update(one.alternate.text for one in vhost.exchanges.values() if one.alternate)
+        self.bindings_to: dict[str, list[Binding]] = defaultdict(list)
+        for binding in vhost.bindings:
+            if not binding.to_exchange:
+                self.bindings_to[binding.destination.text].append(binding)
+
+    def _federated(self) -> set[str]:
+        """Return the federated exchanges. Other brokers often use these as upstreams, so they need no local queue."""
+        found = set()
+        for exchange in self.vhost.exchanges.values():
+            policy = self.vhost.policy(exchange.name, "exchanges")
+            if policy is not None and policy.federates:
+                found.add(exchange.name)
+        return found
+
+    def run(self, dead: list[Queue], alternate: list[Exchange]) -> None:
+        for exchange in alternate:
+            self.alternate(exchange)
+        lost = {queue.name for queue in dead if self.dead(queue)}
+        search = CycleSearch(self.routing, self.without_dead)
+        for cycle in search.cycles([queue for queue in dead if queue.expires and queue.name not in lost]):
+            self._report_cycle([self.vhost.queues[name] for name in cycle])
+        if self.routing.cut or search.cut:
+            message = f"`{self.vhost.name}` has too many bindings to check every dead-letter and alternate exchange"
+            self.native.incomplete(self.vhost.at, message, "check an export that omits per-client queues")
+
+    def report(self, token: Token, message: str, help_: str, label: str, related: tuple[Related, ...] = ()) -> None:
+        self.native.report(
+            "MOM811", token.at, message, help_, label=label, related=related, about={"broker": token.text}
+        )
+
+    def _is_unknown(self, target: Exchange | None) -> bool:
+        """Return whether an application may declare an exchange, and bind to it."""
+        return not self.lists_exchanges if target is None else target.assumed
+
+    def alternate(self, exchange: Exchange) -> None:
+        token = exchange.alternate
+        assert token is not None
+        target = self.vhost.exchanges.get(token.text)
+        if self._is_unknown(target):
+            return
+        if target is None:
+            self.report(
+                token,
+                f"the exchange `{token.text}` is not declared; messages that `{exchange.name}` cannot route are lost",
+                "correct the name, or declare the exchange",
+                "not declared",
+            )
+            return
+        taken = self.routing.bound(exchange.name)
+        if exchange.name in self.tapped or target.name in self.tapped or self._routes_everything(exchange, taken):
+            return
+        caught = [flow.pattern for flow in self.to_queues.get(("exchange", target.name), ())]
+        if not caught:
+            if self.has_bindings:
+                self.report(
+                    token,
+                    f"`{target.name}` routes to no queue; messages that `{exchange.name}` cannot route are lost",
+                    f"bind a queue to `{target.name}`",
+                    "nothing is bound to it",
+                )
+            return
+        if exchange.kind not in ("topic", "direct", "fanout") or target.kind != "direct":
+            return
+        others = self._ring(exchange)
+        if any(one.at > token.at for one in others):
+            return  # All exchanges of a ring lose the same messages, so only the last one is reported.
+        try:
+            key = example(EVERYTHING, [*taken, *caught])
+        except TooMany:
+            return
+        if key is not None:
+            self.report(
+                token,
+                f"the direct exchange `{target.name}` routes only its binding keys; other keys that "
+                f"`{exchange.name}` cannot route, such as `{'.'.join(key)}`, are lost",
+                f"make `{target.name}` a fanout exchange, because messages keep their original routing keys",
+                "routes only some keys",
+                related=tuple(self.native.related(one.at, "this alternate exchange leads back") for one in others),
+            )
+
+    def _ring(self, exchange: Exchange) -> list[Token]:
+        """Return the other `alternate-exchange` settings if direct exchanges form a ring through `exchange`."""
+        found: list[Token] = []
+        one = exchange
+        while one.alternate is not None and one.kind == "direct":
+            following = self.vhost.exchanges.get(one.alternate.text)
+            if following is exchange:
+                return found
+            if following is None or following.alternate is None or following.alternate in found:
+                return []
+            found.append(following.alternate)
+            one = following
+        return []
+
+    def _routes_everything(self, exchange: Exchange, taken: list[Words]) -> bool:
+        if exchange.kind not in ("topic", "direct", "fanout"):
+            return False
+        return covered(EVERYTHING, taken)
+
+    def dead(self, queue: Queue) -> bool:
+        """Report and return whether all of a queue's dead-lettered messages are lost."""
+        token = queue.dead
+        assert token is not None
+        if not token.text:
+            return self._dead_to_queue(queue)
+        target = self.vhost.exchanges.get(token.text)
+        if self._is_unknown(target):
+            return False
+        if target is None:
+            self.report(
+                token,
+                f"the exchange `{token.text}` is not declared; dead-lettered messages from `{queue.name}` are lost",
+                "correct the name, or declare the exchange",
+                "not declared",
+            )
+            return True
+        if self.routing.cut or target.name in self.tapped or target.kind not in ("topic", "direct", "fanout"):
+            return False
+        caught = [flow.pattern for flow in self.to_queues.get(("exchange", target.name), ())]
+        if not caught:
+            if self.has_bindings:
+                self.report(
+                    token,
+                    f"`{target.name}` routes to no queue; dead-lettered messages from `{queue.name}` are lost",
+                    f"bind a queue to `{target.name}`",
+                    "nothing is bound to it",
+                )
+            return self.has_bindings
+        keys = self.keys(queue)
+        if self._meets(keys, caught):
+            if queue.dead_key is None:
+                self._partial_loss(queue, token, caught)
+            return False
+        shown = ".".join(keys[0]) or '""'
+        self.report(
+            token if queue.dead_key is None else queue.dead_key,
+            f"no binding of `{target.name}` matches the routing keys from `{queue.name}`, such as `{shown}`; "
+            "its dead-lettered messages are lost",
+            f"bind a queue to `{target.name}` with that key, or set `x-dead-letter-routing-key`",
+            "never matches",
+        )
+        return True
+
+    def _partial_loss(self, queue: Queue, token: Token, caught: list[Words]) -> None:
+        """Report a binding key of a queue that its dead-letter exchange does not route."""
+        for binding in self.bindings_to[queue.name]:
+            source = self.vhost.exchanges.get(binding.source.text)
+            if source is None or source.kind not in ("topic", "direct") or source.name in self.fallbacks:
+                continue
+            pattern = binding_words(source.kind, binding.key.text)
+            # A delay queue accepts any key, and relies on publishers to use those that its target routes.
+            if pattern == EVERYTHING and queue.expires and self.vhost.exchanges[token.text].kind == "direct":
+                continue
+            try:
+                key = None if covered(pattern, caught) else example(pattern, caught)
+            except TooMany:
+                self.routing.cut = True
+                return
+            if key:
+                self.report(
+                    token,
+                    f"`{token.text}` routes only some routing keys from `{queue.name}`; "
+                    f"dead-lettered messages with a key such as `{'.'.join(key)}` are lost",
+                    f"bind a queue to `{token.text}` with that key, or set `x-dead-letter-routing-key`",
+                    "routes only some keys",
+                    related=(self.native.related(binding.at, "this binding accepts the key"),),
+                )
+                return
+
+    def _dead_to_queue(self, queue: Queue) -> bool:
+        """Report and return whether a queue dead-letters through the default exchange to a missing queue."""
+        key = queue.dead_key
+        if key is None or not key.text or key.text in self.vhost.queues:
+            return False
+        if rabbit(self.native).definitions.open and not similar_name(key.text, self.vhost.queues):
+            return False
+        self.report(
+            key,
+            f"the queue `{key.text}` is not declared; dead-lettered messages from `{queue.name}` are lost",
+            "correct the name, or declare the queue",
+            "not declared",
+        )
+        return True
+
+    def _meets(self, keys: list[Words], caught: list[Words]) -> bool:
+        try:
+            return meet(keys, caught)
+        except TooMany:
+            return True
+
+    def keys(self, queue: Queue) -> list[Words]:
+        """Return the routing keys that a queue's dead-lettered messages can have."""
+        if queue.dead_key is not None:
+            return [literal(queue.dead_key.text)]
+        return self.routing.keys_in(queue.name)
+
+    def _report_cycle(self, cycle: list[Queue]) -> None:
+        last = max(cycle, key=lambda queue: queue.dead.at if queue.dead is not None else queue.at)
+        token = last.dead
+        assert token is not None
+        names = [f"`{queue.name}`" for queue in cycle]
+        path = " to ".join([*names, names[0]])
+        related = tuple(
+            self.native.related(queue.dead.at, f"`{queue.name}` dead-letters its messages here")
+            for queue in cycle
+            if queue is not last and queue.dead is not None
+        )
+        self.report(
+            token,
+            f"TTL or length limits dead-letter messages from {path}; RabbitMQ drops them when they return",
+            "remove the limit from one queue, or have a consumer reject or republish the messages",
+            "this closes the cycle",
+            related=related,
+        )

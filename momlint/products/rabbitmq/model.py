@@ -1,0 +1,156 @@
+"""Holds the federation links and shovels of a RabbitMQ broker until the other brokers are known."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import dataclass, field, replace
+from typing import Final, Literal, NamedTuple, TypeAlias
+
+from momlint.findings import Problem, Severity
+from momlint.products.context import Context, Request
+from momlint.products.form import Address, At, Link, NativeFile, Token
+from momlint.products.rabbitmq.declarations import Definitions, Upstream, Vhost
+from momlint.source.files import File
+from momlint.source.origin import Sourced
+
+What: TypeAlias = Literal["exchange", "queue"]
+
+DECLARE_LINKS: Final = "to check the messages that it forwards, declare equivalent `links` in a manifest"
+
+
+@dataclass(slots=True)
+class Federation:
+    """The exchanges or queues that a virtual host federates from one upstream.
+
+    `pairs` holds (local name, upstream name). `address` is None for the local broker.
+    """
+
+    vhost: str
+    what: What
+    upstream: Upstream
+    address: Address | None
+    link: Link
+    pairs: list[tuple[str, str]] = field(default_factory=list)
+
+    @property
+    def renamed(self) -> Token | None:
+        """Return the upstream's own name for the exchange or queue, if it sets one."""
+        return self.upstream.exchange if self.what == "exchange" else self.upstream.queue
+
+    def pair(self, local: str) -> tuple[str, str]:
+        """Return a local name with its upstream name."""
+        renamed = self.renamed
+        return local, renamed.text if renamed else local
+
+
+@dataclass(slots=True)
+class End:
+    """A shovel's source or destination: a queue, or an exchange with an optional routing key."""
+
+    what: What
+    name: Token
+    key: Token | None
+    address: Address | None
+    vhost: str
+    #: The objects that a static shovel declares at this end.
+    declares: Vhost | None = None
+
+
+@dataclass(slots=True)
+class ShovelLink:
+    """A shovel and its link. `republishes` says that it sends each message to the message's original exchange."""
+
+    source: End
+    target: End
+    link: Link
+    republishes: bool = False
+
+
+class Inputs(NamedTuple):
+    """What declares a broker's objects: definitions files, Erlang configuration and API calls.
+
+    The remaining fields are defaults from the node's configuration.
+    """
+
+    context: Context
+    definitions: Sequence[File]
+    erlang: Sequence[File]
+    requests: Sequence[Request] = ()
+    queue_type: str = ""
+    vhost: Sourced | None = None
+    cluster: Sourced | None = None
+
+
+@dataclass(slots=True)
+class NodeSettings:
+    """The settings of a RabbitMQ node that runs in a container."""
+
+    #: The names of the definitions files that the node loads.
+    files: tuple[str, ...] = ()
+    #: The other nodes of its cluster, as far as they are listed.
+    members: list[Address] = field(default_factory=list)
+    #: The peer discovery settings. Nodes with equal settings form one cluster.
+    discovery: tuple[tuple[str, str], ...] = ()
+    #: Whether the Erlang cookie is set, which nodes need in order to be clustered by hand.
+    has_cookie: bool = False
+    #: The location of a setting that changes the exchange or virtual host of MQTT clients.
+    mqtt_override: At | None = None
+    #: The note that a link plugin is enabled without definitions. A link to or from the node withdraws it.
+    plugin_note: Problem | None = None
+    #: Whether the repository holds the command that starts the node.
+    has_start_command: bool = False
+    #: The text of ``enabled_plugins``, or None if other plugins may be enabled.
+    plugins: str | None = None
+    #: Whether each AMQP port uses TLS, as far as that is certain.
+    listeners: dict[int | None, bool] = field(default_factory=dict)
+
+
+@dataclass(slots=True)
+class Rabbit:
+    """A broker's definitions and links. `keys` maps each virtual host to its `Broker.key`."""
+
+    definitions: Definitions
+    keys: dict[str, str]
+    inputs: Inputs
+    federations: list[Federation] = field(default_factory=list)
+    shovels: list[ShovelLink] = field(default_factory=list)
+    #: The addresses of each URI list that has more than one.
+    alternatives: list[list[Address]] = field(default_factory=list)
+    #: The user name in the URI at each location.
+    users: dict[At, str] = field(default_factory=dict)
+    #: The `Request.causes` of all API calls.
+    causes: dict[str, str] = field(default_factory=dict)
+    node: NodeSettings | None = None
+    link_ids: set[str] = field(default_factory=set)
+    #: The number of problems after reading. Later ones come from the packaging.
+    own_problems: int = 0
+
+    def unique_id(self, vhost: str, name: str) -> str:
+        """Return an unused link id for an upstream or shovel of a virtual host."""
+        name = f"{self.keys[vhost]}.{name}" if self.keys[vhost] else name
+        found, number = name, 2
+        while found in self.link_ids:
+            found, number = f"{name} #{number}", number + 1
+        self.link_ids.add(found)
+        return found
+
+
+def rabbit(native: NativeFile) -> Rabbit:
+    """Return the RabbitMQ-specific part of a broker."""
+    assert isinstance(native.server, Rabbit)
+    return native.server
+
+
+def at_self(address: Address | None) -> bool:
+    """Return whether an address has no host, which means the local broker."""
+    return address is None or not address.host
+
+
+def upstream_vhost(federation: Federation) -> str:
+    """Return the virtual host of an upstream. It defaults to the name of the downstream virtual host."""
+    return federation.address.path if federation.address is not None and federation.address.path else federation.vhost
+
+
+def set_severity(native: NativeFile, severity: Severity) -> None:
+    """Override the severity of the problem that was reported last."""
+    native.problems[-1] = replace(native.problems[-1], severity=severity)

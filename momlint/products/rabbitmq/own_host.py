@@ -1,0 +1,59 @@
+"""Guesses whether a host name in a RabbitMQ export is that of the exporting cluster."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+
+from momlint.products.addresses import is_loopback
+from momlint.products.form import Address
+from momlint.products.rabbitmq.declarations import Vhost
+from momlint.products.rabbitmq.model import Rabbit, ShovelLink
+
+
+def is_own_host(server: Rabbit, address: Address) -> bool:
+    """Guess whether an unresolved host is the public name of a lone definitions file's own cluster.
+
+    That is assumed if every URI in the file has this host, and each link joins two of the file's virtual hosts.
+    It is also assumed if a shovel has this host at both ends, and the file declares both of them, or if it is the
+    hub of a file that has nothing but static shovels.
+    """
+    if server.node is not None:
+        return False
+    if _hub(server) == (address.host, address.port):
+        return True
+    if any(_stays_inside(one, address, server.definitions.vhosts) for one in server.shovels):
+        return True
+    names = server.keys.keys()
+    return all(
+        one.address is not None and one.address.host == address.host and one.address.path in names - {one.vhost}
+        for one in server.federations
+    ) and all(
+        (end.address is None or end.address.host == address.host) and end.vhost in names - {other.vhost}
+        for one in server.shovels
+        for end, other in ((one.source, one.target), (one.target, one.source))
+    )
+
+
+def _hub(server: Rabbit) -> tuple[str, int | None] | None:
+    """Return the first host and port that all shovels use, if the broker has no objects and no local shovel end.
+
+    Such a broker routes nothing itself, so the paths of messages are the same whether or not it is that host.
+    """
+    if server.definitions.has_routing or not server.shovels:
+        return None
+    ends = [end.address for one in server.shovels for end in (one.source, one.target)]
+    hosts = [(one.host, one.port) for one in ends if one and not one.unknown and not is_loopback(one.host)]
+    if len(hosts) < len(ends):
+        return None
+    pairs = [*zip(hosts[::2], hosts[1::2], strict=True)]
+    return next((host for host in pairs[0] if all(host in pair for pair in pairs)), None)
+
+
+def _stays_inside(shovel: ShovelLink, address: Address, vhosts: Mapping[str, Vhost]) -> bool:
+    return all(
+        end.address is not None
+        and (end.address.host, end.address.port) == (address.host, address.port)
+        and (vhost := vhosts.get(end.vhost)) is not None
+        and end.name.text in (vhost.queues if end.what == "queue" else vhost.exchanges)
+        for end in (shovel.source, shovel.target)
+    )

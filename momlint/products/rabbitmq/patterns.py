@@ -1,0 +1,89 @@
+"""Compiles the regular expressions of policies, and finds names that they match."""
+
+from __future__ import annotations
+
+import re
+import string
+import warnings
+from typing import Final
+
+from momlint.products.form import NativeFile, Token
+from momlint.products.placeholders import unknown_names
+
+# Nested repetitions, repeated alternatives and back references can take exponential time.
+_SLOW: Final = re.compile(r"[*+}?|][^()]*\)\s*[*+{]|\)\)+[*+{]|\\[1-9]|\(\?(?![:i=!])")
+_OPEN: Final = re.compile(r"(?<!\\)[*+{]")
+_GROUP: Final = re.compile(r"(?<!\\)\((\?(?:i?:|[i=!]))?((?:[^()\\]|\\.)*+)\)\??")
+_ATOM: Final = re.compile(r"(\[\^?\]?(?:[^\]\\]|\\.)*+\]|\\.|.)(?:([*+?])|\{([0-9]{1,2})[0-9,]*\})?[?+]?")
+_CHARACTERS: Final = f"x1{string.ascii_letters}{string.digits}._-/:{string.punctuation} "
+_MAX_EXAMPLES: Final = 8
+
+
+def compile_pattern(native: NativeFile, pattern: Token) -> re.Pattern[str] | None:
+    """Compile a policy's regular expression. Return None if it is unknown, unsupported or could be very slow."""
+    text = pattern.text
+    if unknown_names(text):
+        return None  # Reading the value has reported it.
+    if text.startswith(("*", "+", "?")):
+        message = f"`{text[:80]}` is not a regular expression; the broker refuses it"
+        native.report("MOM813", pattern.at, message, "write `.*` to match any text")
+        return None
+    is_fast = len(text) <= 1_000 and not _SLOW.search(text) and _repetitions(text) <= 3
+    compiled = _compile(text) if is_fast else None
+    if compiled is None:
+        native.incomplete(
+            pattern.at,
+            f"momlint does not support the pattern `{text[:80]}`, so this policy is not checked",
+            "use at most three repetitions, and no nested repetitions, back references or POSIX classes",
+        )
+    return compiled
+
+
+def example_names(pattern: re.Pattern[str]) -> list[str]:
+    r"""Return a matching name for each of the first few alternatives: ``^(a|b)\.`` gives ``a.x`` and ``b.x``."""
+    texts = [f"({pattern.pattern})"]
+    while any(map(_GROUP.search, texts)):
+        texts = [one for text in texts for one in _without_group(text)][:_MAX_EXAMPLES]
+    names = []
+    for text in texts:
+        name = _ATOM.sub(_example_text, text)[:254]
+        candidates = (name, f"{name}x") if name[-1:].isalnum() else (f"{name}x", name)
+        names += [one for one in candidates if one and pattern.search(one)][:1]
+    return list(dict.fromkeys(names))
+
+
+def _repetitions(text: str) -> int:
+    """Count the repetitions that one match can use. It takes only one alternative of each group."""
+    outside = _GROUP.sub("", text)
+    if "(" in outside or "[" in text or "\\|" in text:
+        return len(_OPEN.findall(text))
+    choices = [outside, *(group[2] for group in _GROUP.finditer(text))]
+    return sum(max(len(_OPEN.findall(one)) for one in choice.split("|")) for choice in choices)
+
+
+def _compile(text: str) -> re.Pattern[str] | None:
+    try:
+        # Python warns about syntax that it reads differently from PCRE, such as `[[:alpha:]]`.
+        with warnings.catch_warnings(action="error"):
+            return re.compile(text)
+    except (re.error, OverflowError, RecursionError, Warning):
+        return None
+
+
+def _without_group(text: str) -> list[str]:
+    """Replace the first innermost group with each of its alternatives."""
+    group = _GROUP.search(text)
+    if group is None:
+        return [text]
+    choices = [""] if group[1] in ("?!", "?i") else group[2].split("|")
+    return [text[: group.start()] + one + text[group.end() :] for one in choices]
+
+
+def _example_text(match: re.Match[str]) -> str:
+    atom, repeat, count = match.groups()
+    if atom in "^$" or repeat in ("*", "?"):
+        return ""
+    if len(atom) > 1 or (atom == "." and (repeat or match.start() == 0)):
+        compiled = _compile(atom)
+        atom = next((one for one in (*_CHARACTERS, atom[-1]) if compiled and compiled.fullmatch(one)), "")
+    return str(atom) * int(count or 1)

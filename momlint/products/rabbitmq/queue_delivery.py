@@ -1,0 +1,58 @@
+"""Checks that the messages in each queue of a manifest reach its RabbitMQ consumers (MOM803).
+
+A federated queue pulls messages only for a client or a shovel. Another federation link does not count as a consumer.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection
+
+from momlint.products.queues import has_unread_routes
+from momlint.products.rabbitmq.forwarding import Forwarding, Step
+from momlint.products.rabbitmq.peers import VhostId
+from momlint.products.rabbitmq.routing import Entry
+
+
+def check_queue_delivery(forwarding: Forwarding) -> None:
+    """Report the first producer and consumer of each declared queue that no links connect."""
+    peers = forwarding.peers
+    for queue, spots in peers.declared_queues():
+        peers.network.checked_queues.add(queue)
+        if any(map(has_unread_routes, peers.files)):
+            continue
+        steps = forwarding.steps()
+        consumed = {(spots[name], queue.name) for name in queue.consumers} | peers.shovelled_queues()
+        idle = {one for one in steps if one.on_demand and (one.target, one.arrival[1]) not in consumed}
+        active = [one for one in steps if one not in idle]
+        for producer in queue.producers:
+            reached = _paths(forwarding, active, spots[producer], queue.name)
+            consumer = next((name for name in queue.consumers if spots[name] not in reached), None)
+            if consumer is None:
+                continue
+            native = peers.by_file[spots[consumer].file or ""]
+            at, help_ = native.brokers[0].at, f"federate the queue at `{consumer}` from `{producer}`, or shovel it"
+            path = _paths(forwarding, steps, spots[producer], queue.name).get(spots[consumer], ())
+            if stop := next((one for one in path if one in idle), None):
+                native, at = peers.by_file[stop.owner], stop.at
+                help_ = f"this link pulls messages only for a local consumer; {help_}"
+            message = (
+                f"messages sent to the queue `{queue.name}` at `{producer}` never reach its consumer at `{consumer}`"
+            )
+            native.report("MOM803", at, message, help_, label="the queue stops here", about={"queue": queue.name})
+            break
+
+
+def _paths(
+    forwarding: Forwarding, steps: Collection[Step], start: VhostId, queue: str
+) -> dict[VhostId, tuple[Step, ...]]:
+    """Return a path to each virtual host in which the messages from `start` enter a queue of the same name."""
+    leaving: dict[tuple[VhostId, Entry], list[Step]] = {}
+    for step in steps:
+        leaving.setdefault((step.source, step.entry), []).append(step)
+    waiting: list[tuple[VhostId, Entry, tuple[Step, ...]]] = [(start, ("queue", queue, None), ())]
+    found: dict[VhostId, tuple[Step, ...]] = {}
+    for spot, entry, path in waiting:
+        if entry in forwarding.traffic.entries(spot, "queue", queue):
+            found.setdefault(spot, path)
+        waiting += [(one.target, one.arrival, (*path, one)) for one in leaving.pop((spot, entry), ())]
+    return found

@@ -1,0 +1,227 @@
+"""Computes how bindings route messages inside one RabbitMQ virtual host.
+
+The search follows bindings backwards from a sink, such as an upstream exchange or a shovel's source queue. It finds the
+routing keys that reach the sink from each exchange and queue. Binding cycles are harmless: a message visits each
+exchange once, and a queue receives one copy (confirmed on RabbitMQ 3.10.8).
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from typing import Final, NamedTuple, TypeAlias
+
+from momlint.products.amqp_keys import EVERYTHING, TooMany, Words, covered, literal, matches, shared, words_of
+from momlint.products.form import At
+from momlint.products.placeholders import unknown_names
+from momlint.products.rabbitmq.declarations import Binding, Exchange, Vhost
+
+#: ``("exchange", name)`` or ``("queue", name)``.
+Node: TypeAlias = tuple[str, str]
+#: A sink that every queue leads to.
+QUEUES: Final[Node] = ("queues", "")
+
+#: A publishing target, as (kind, name, key). `key` is set if a shovel replaces every routing key with it.
+#: A queue is a target through the default exchange.
+Entry: TypeAlias = tuple[str, str, str | None]
+
+#: The largest number of key patterns that are tracked from one exchange to one sink.
+_MAX_FLOWS: Final = 200
+
+
+class Flow(NamedTuple):
+    """The routing keys that match `pattern` and no pattern in `without`. `at` locates the queue binding, if any.
+
+    If dead-lettering republishes the messages on the way, they arrive with `exchange`, and with `key` if that is set.
+    """
+
+    pattern: Words
+    without: frozenset[Words] = frozenset()
+    at: At | None = None
+    exchange: str | None = None
+    key: str | None = None
+
+
+class _Edge(NamedTuple):
+    """One routing step from `source`. `key` and `exchange` replace those of the message unless they are None."""
+
+    source: Node
+    pattern: Words
+    without: frozenset[Words]
+    key: str | None
+    at: At | None
+    exchange: str | None = None
+
+
+def binding_words(kind: str, key: str) -> Words:
+    """Return the keys that a binding matches on an exchange of type `kind`. Header and hash bindings match all."""
+    if unknown_names(key):
+        return EVERYTHING  # Such a binding is kept only with `Context.widen`.
+    match kind:
+        case "topic":
+            return words_of(key)
+        case "direct":
+            return literal(key)
+    return EVERYTHING
+
+
+class Routing:
+    """The routing graph of a virtual host.
+
+    `tapped` lists the exchanges that a link consumes from; these never use their alternate exchange. `dead_letters`
+    selects whether expired and overflowing messages continue to their dead-letter exchange.
+    """
+
+    def __init__(self, vhost: Vhost, tapped: Iterable[str] = (), *, dead_letters: bool = True) -> None:
+        self.vhost = vhost
+        self.tapped = set(tapped)
+        #: Whether a size limit truncated a result.
+        self.cut = False
+        self._into: dict[Node, list[_Edge]] = {}
+        self._bound: dict[str, list[Words]] = {}
+        for binding in vhost.bindings:
+            self._bind(binding)
+        for exchange in vhost.exchanges.values():
+            self._alternate(exchange)
+        for queue in vhost.queues.values():
+            if dead_letters and queue.dead is not None and queue.expires:
+                key = None if queue.dead_key is None else queue.dead_key.text
+                if queue.dead.text:
+                    target: Node | None = ("exchange", queue.dead.text)
+                else:
+                    target = None if queue.dead_key is None else ("queue", queue.dead_key.text)
+                if target is not None:
+                    self._add_edge(
+                        target, _Edge(("queue", queue.name), EVERYTHING, frozenset(), key, None, queue.dead.text)
+                    )
+        names = {*vhost.queues, *(one.destination.text for one in vhost.bindings if not one.to_exchange)}
+        for name in sorted(names):
+            self._add_edge(QUEUES, _Edge(("queue", name), EVERYTHING, frozenset(), None, None))
+
+    def bound(self, exchange: str) -> list[Words]:
+        """Return the key patterns of an exchange's bindings."""
+        return self._bound.get(exchange, [])
+
+    def _add_edge(self, target: Node, edge: _Edge) -> None:
+        self._into.setdefault(target, []).append(edge)
+
+    def _bind(self, binding: Binding) -> None:
+        source = self.vhost.exchanges.get(binding.source.text)
+        if source is None or (binding.to_exchange and binding.destination.text not in self.vhost.exchanges):
+            return
+        pattern = binding_words(source.kind, binding.key.text)
+        self._bound.setdefault(source.name, []).append(pattern)
+        target = ("exchange" if binding.to_exchange else "queue", binding.destination.text)
+        where = None if binding.to_exchange else binding.at
+        self._add_edge(target, _Edge(("exchange", source.name), pattern, frozenset(), None, where))
+
+    def _alternate(self, exchange: Exchange) -> None:
+        """Add the edge that sends unroutable messages to the alternate exchange."""
+        if exchange.alternate is None or exchange.name in self.tapped:
+            return
+        taken = frozenset(self.bound(exchange.name)) if exchange.kind in ("topic", "direct", "fanout") else frozenset()
+        if EVERYTHING not in taken:
+            edge = _Edge(("exchange", exchange.name), EVERYTHING, taken, None, None)
+            self._add_edge(("exchange", exchange.alternate.text), edge)
+
+    def flows(self, sink: Node) -> dict[Node, list[Flow]]:
+        """Return the routing keys that reach `sink` from each exchange and queue."""
+        found: dict[Node, list[Flow]] = {sink: [Flow(EVERYTHING)]}
+        waiting = [sink]
+        while waiting:
+            node = waiting.pop()
+            for edge in self._into.get(node, ()):
+                if self._add(found.setdefault(edge.source, []), self._back(edge, found[node])):
+                    waiting.append(edge.source)
+        return {node: flows for node, flows in found.items() if flows}
+
+    def keys_in(self, queue: str) -> list[Words]:
+        """Return the routing keys that messages in a queue can have. The default exchange uses the queue's name."""
+        found = [
+            flow.pattern if flow.key is None else literal(flow.key)
+            for (kind, _), flows in self.flows(("queue", queue)).items()
+            for flow in flows
+            if kind == "exchange"
+        ]
+        return list(dict.fromkeys([*found, literal(queue)]))
+
+    def _back(self, edge: _Edge, flows: list[Flow]) -> list[Flow]:
+        if edge.exchange is not None:
+            flows = [one._replace(exchange=edge.exchange) if one.exchange is None else one for one in flows]
+        if edge.key is not None:
+            return [one._replace(at=None) for one in _with_key(flows, edge.key)]
+        found = []
+        for flow in flows:
+            try:
+                patterns = shared(edge.pattern, flow.pattern)
+            except TooMany:
+                self.cut = True
+                continue
+            found += [Flow(one, edge.without | flow.without, edge.at or flow.at, *flow[3:]) for one in patterns]
+        return found
+
+    def narrowed(self, flow: Flow, pattern: Words) -> list[Flow]:
+        """Restrict a set of routing keys to those that also match a binding pattern."""
+        if flow.key is not None:
+            return [flow] if matches(pattern, literal(flow.key)) else []
+        try:
+            return [flow._replace(pattern=one) for one in shared(flow.pattern, pattern)]
+        except TooMany:
+            self.cut = True
+            return []
+
+    def _add(self, flows: list[Flow], more: list[Flow]) -> bool:
+        """Add the routing key patterns that `flows` does not cover yet, and return whether there were any."""
+        added = False
+        for flow in more:
+            if self.cut and len(flows) >= _MAX_FLOWS:
+                break
+            wider = [one.pattern for one in flows if _includes(one, flow)]
+            if covered(flow.pattern, wider) or covered(flow.pattern, flow.without):
+                continue
+            if len(flows) >= _MAX_FLOWS:
+                self.cut = True
+                break
+            flows[:] = [one for one in flows if not (_includes(flow, one) and covered(one.pattern, [flow.pattern]))]
+            flows.append(flow)
+            added = True
+        return added
+
+    def entries(self, sink: Node, constants: Iterable[tuple[str, str]] = ()) -> dict[Entry, list[Flow]]:
+        """Return the routing keys that reach `sink` from each publishing target, starting with the sink itself.
+
+        `constants` lists the (exchange, key) pairs that shovels publish to with a fixed routing key.
+        """
+        flows = self.flows(sink)
+        order = sorted(flows, key=lambda node: (node != sink, node))
+        found: dict[Entry, list[Flow]] = {}
+        for node in order:
+            kind, name = node
+            if kind == "exchange":
+                found["exchange", name, None] = sorted(
+                    flows[node], key=lambda flow: (len(flow.without), len(flow.pattern), flow.pattern)
+                )
+            elif kind == "queue" and (taking := [one for one in flows[node] if takes(one, name)]):
+                found["queue", name, None] = [one._replace(pattern=EVERYTHING, without=frozenset()) for one in taking]
+        for exchange, key in sorted(constants):
+            if taking := _with_key(flows.get(("exchange", exchange), []), key):
+                found["exchange", exchange, key] = taking
+        return found
+
+
+def takes(flow: Flow, key: str) -> bool:
+    """Return whether a set of routing keys contains `key`."""
+    words = literal(key)
+    return matches(flow.pattern, words) and not any(matches(one, words) for one in flow.without)
+
+
+def _with_key(flows: list[Flow], key: str) -> list[Flow]:
+    """Return the flows for messages whose routing key is replaced with `key` before they enter `flows`."""
+    taking = (one for one in flows if takes(one, key))
+    return [
+        Flow(EVERYTHING, at=one.at, exchange=one.exchange, key=key if one.key is None else one.key) for one in taking
+    ]
+
+
+def _includes(one: Flow, other: Flow) -> bool:
+    """Return whether `one` can stand for `other`, if its pattern is wide enough."""
+    return one.without <= other.without and one.key == other.key and one.exchange == other.exchange

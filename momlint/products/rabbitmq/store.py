@@ -1,0 +1,177 @@
+"""Replays definitions imports and management API calls, to find the objects that a RabbitMQ broker ends up with."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator, Sequence
+from typing import Final
+from urllib.parse import unquote
+
+from momlint.products.context import Request
+from momlint.products.form import Token
+from momlint.products.rabbitmq.json_objects import Document, JsonObject
+from momlint.source.values import Scalar, Table
+
+#: The sections of a definitions file, with the keys that identify an object inside its virtual host.
+_IDENTITY: Final = {
+    "global_parameters": ("name",),
+    "vhosts": ("name",),
+    "exchanges": ("name",),
+    "queues": ("name",),
+    "bindings": ("source", "destination_type", "destination", "routing_key"),
+    "policies": ("name",),
+    "operator_policies": ("name",),
+    "parameters": ("component", "name"),
+    "permissions": ("user",),
+    "topic_permissions": ("user", "exchange"),
+}
+#: The keys that the segments of an API path stand for.
+_PATHS: Final = {
+    **{section: ("vhost", keys[0]) for section, keys in _IDENTITY.items()},
+    "global_parameters": ("name",),
+    "vhosts": ("name",),
+    "bindings": ("vhost", "source_kind", "source", "destination_type", "destination"),
+    "parameters": ("component", "vhost", "name"),
+}
+_GLOBAL: Final = ("global_parameters", "vhosts")
+_ROUTING: Final = ("exchanges", "queues", "bindings", "policies", "parameters")
+
+
+class Store:
+    """The objects of one broker, in the form of a definitions file.
+
+    `imports` holds each imported document with its default virtual host. `has_calls` says whether single API calls
+    declared routing objects.
+    """
+
+    def __init__(self, document: Document) -> None:
+        self.document = document
+        self.imports: list[tuple[JsonObject, str]] = []
+        self.has_calls = False
+        self._objects: dict[str, dict[tuple[str, ...], JsonObject]] = {section: {} for section in _IDENTITY}
+
+    def objects(self, section: str) -> Iterator[tuple[str, JsonObject]]:
+        """Yield the objects of a section with their virtual hosts."""
+        return ((key[0], one) for key, one in self._objects[section].items())
+
+    def lists(self, section: str) -> bool:
+        """Return whether the input manages a section: it declares such objects or has an empty list of them."""
+        return bool(self._objects[section]) or any(section in root for root, _ in self.imports)
+
+    def load(self, root: JsonObject, vhost: str = "") -> None:
+        """Import definitions. A `vhost` overrides the virtual host of every object."""
+        metadata = root.child("metadata")
+        own = root.text("original_vhost_name") or (None if metadata is None else metadata.text("virtual_host"))
+        default = vhost or (own.text if own else "/")
+        self.imports.append((root, default))
+        for section in _ROUTING if vhost else _IDENTITY:
+            for one in root.children(section):
+                self._put(section, vhost or one.string("vhost") or default, one)
+
+    def apply(self, request: Request) -> None:
+        """Apply an API call. Calls that read state or publish messages have no effect."""
+        path = list(request.path)
+        if path and not path[-1].value:
+            path.pop()
+        if not path or request.method in ("GET", "HEAD") or self._is_unknown(path[0], "path"):
+            return
+        section = path[0].value.replace("-", "_")
+        if section in ("definitions", "all_configuration"):
+            if (body := self._body(request)) is not None:
+                vhost = self.document.expand(path[1].value) if path[1:] else ""
+                self.load(JsonObject(body, self.document, request.at), vhost)
+        elif section == "cluster_name":
+            if (body := self._body(request)) is not None:
+                body.put(request.at.with_value("value"), body.get("name"))
+                self._put("global_parameters", "", self._object(request, body, name=path[0].with_value(section)))
+        elif section in _PATHS:
+            self._change(section, path[1:], request)
+
+    def _change(self, section: str, path: Sequence[Scalar], request: Request) -> None:
+        deletes = request.method == "DELETE"
+        fields = _fields(section, path, deletes=deletes)
+        if fields is None or not (deletes or request.method == ("POST" if section == "bindings" else "PUT")):
+            if (
+                section in _ROUTING
+                and not deletes
+                and (not path or path[-1].value not in ("publish", "get", "actions"))
+            ):
+                message = "this call matches no method and path of the management API, so it is not evaluated"
+                self._gap(request.at, message, "use POST for bindings and PUT for other objects; write `/` as `%2F`")
+            return
+        body = (
+            self._body(request) if not deletes and (section in _ROUTING or isinstance(request.body, Table)) else Table()
+        )
+        # Objects create their virtual host on first use, so an unused one with an unknown name does not matter.
+        if body is None or (section == "vhosts" and fields["name"].unset):
+            return
+        if section == "exchanges" and "type" not in body:
+            fields["type"] = request.at.with_value("direct")
+        one = self._object(request, body, **fields)
+        if deletes:
+            self._delete(section, one)
+        else:
+            self.has_calls |= section in _ROUTING
+            self._put(section, one.string("vhost") or "/", one)
+
+    def _body(self, request: Request) -> Table | None:
+        """Return a copy of a request's body, or None if it is unknown."""
+        body = Table()
+        if isinstance(request.body, Table):
+            body.update(request.body)
+            body.at.update(request.body.at)
+        elif request.body is not None:
+            if not (isinstance(request.body, Scalar) and self._is_unknown(request.body, "body")):
+                self._gap(request.at, "the body of this call is not a JSON object", "correct the body")
+            return None
+        return body
+
+    def _object(self, request: Request, body: Table, **fields: Scalar) -> JsonObject:
+        for key, value in fields.items():
+            body.put(value.with_value(key), value)
+        return JsonObject(body, self.document, request.at)
+
+    def _put(self, section: str, vhost: str, one: JsonObject) -> None:
+        key = _key(section, vhost, one)
+        # Declaring an exchange, queue or binding again does not change it.
+        if key not in self._objects[section] or section not in ("exchanges", "queues", "bindings"):
+            self._objects[section][key] = one
+
+    def _delete(self, section: str, one: JsonObject) -> None:
+        vhost, name = one.string("vhost"), one.string("name")
+        existed = self._objects[section].pop(_key(section, vhost, one), None)
+        if section == "vhosts" and name:
+            for other in _IDENTITY:
+                self._remove(other, lambda key: key[0] == name)
+        elif section in ("exchanges", "queues") and existed:
+            end = (section[:-1], name)
+            self._remove("bindings", lambda key: key[0] == vhost and end in (("exchange", key[1]), key[2:4]))
+        elif section == "topic_permissions":
+            self._remove(section, lambda key: key[:2] == (vhost, one.string("user")))
+
+    def _remove(self, section: str, matches: Callable[[tuple[str, ...]], bool]) -> None:
+        self._objects[section] = {key: one for key, one in self._objects[section].items() if not matches(key)}
+
+    def _is_unknown(self, value: Scalar, what: str) -> bool:
+        return bool(value.unset) and self.document.is_unknown(Token(value.value, self.document.at(value)), what)
+
+    def _gap(self, at: Scalar, message: str, help_: str) -> None:
+        self.document.partial = True
+        self.document.native.incomplete(self.document.at(at), message, help_)
+
+
+def _key(section: str, vhost: str, one: JsonObject) -> tuple[str, ...]:
+    return ("" if section in _GLOBAL else vhost, *map(one.string, _IDENTITY[section]))
+
+
+def _fields(section: str, path: Sequence[Scalar], *, deletes: bool) -> dict[str, Scalar] | None:
+    """Return the keys that an API path sets, or None if it does not name an object."""
+    names = _PATHS[section]
+    if len(path) != len(names) + (deletes and section == "bindings"):
+        return None
+    fields = dict(zip(names, path, strict=False))
+    if kind := fields.get("destination_type"):
+        fields["destination_type"] = kind.with_value({"e": "exchange", "q": "queue"}.get(kind.value, kind.value))
+        if deletes:
+            # The last segment is the escaped routing key, followed by `~` and a hash if the binding has arguments.
+            fields["routing_key"] = path[-1].with_value(unquote(path[-1].value.partition("~")[0]))
+    return fields

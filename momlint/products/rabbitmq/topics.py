@@ -1,0 +1,92 @@
+"""Names RabbitMQ messages as topics, and writes sets of routing keys as link filters."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from functools import cache
+
+from momlint.products.amqp_keys import EVERYTHING, Words, covered
+from momlint.products.form import At, Pass
+from momlint.products.rabbitmq.declarations import BUILT_IN
+from momlint.products.rabbitmq.routing import Entry, Flow
+
+
+class Labels:
+    """Maps publishing targets to topic prefixes: the exchange name, or ``amq.default.<queue>`` for a queue.
+
+    Dots in a name become slashes if another name would otherwise be a prefix of it.
+    """
+
+    def __init__(self, exchanges: Iterable[str], queues: Iterable[str]) -> None:
+        self._exchanges = _prefix_free(set(exchanges) | set(BUILT_IN))
+        self._queues = _prefix_free(set(queues))
+
+    def of(self, entry: Entry) -> str:
+        """Return the topic prefix of a publishing target, without a trailing dot."""
+        kind, name, key = entry
+        if kind == "queue":
+            return "amq.default." + self._queues(name)
+        label = self._exchanges(name)
+        return label if key is None else f"{label}={_plain(key)}"
+
+
+def _plain(name: str) -> str:
+    return "/".join(_word(word) for word in name.split("."))
+
+
+def _word(word: str) -> str:
+    return {"*": "%2A", "#": "%23", "+": "%2B", ">": "%3E", "": "%"}.get(word, word)
+
+
+def _prefix_free(names: set[str]) -> Callable[[str], str]:
+    """Return a function that escapes names so that none is a dotted prefix of another."""
+    # RabbitMQ reserves the prefix `amq.`.
+    names = names - {"amq"}
+    dotted = {".".join(name.split(".")[:end]) for name in names for end in range(1, name.count(".") + 1)}
+    ambiguous = names & dotted
+
+    @cache
+    def write(name: str) -> str:
+        parts = name.split(".")
+        begins_like_another = any(".".join(parts[:end]) in ambiguous for end in range(1, len(parts)))
+        if name == "amq":
+            return "amq%"
+        if begins_like_another or name == "amq.default" or name.startswith("amq.default."):
+            return _plain(name)
+        return ".".join(_word(word) for word in parts)
+
+    return write
+
+
+def passes(label: str, flows: Sequence[tuple[Flow, str]], at: At) -> Iterator[Pass]:
+    """Yield the link filters for the messages under the prefix `label`. Each flow comes with its new prefix.
+
+    The first matching filter applies.
+    """
+    done: list[Words] = []
+    excluded = [flow.without for flow, _ in flows if flow.without]
+    for flow, target in sorted(flows, key=lambda one: bool(one[0].without)):
+        if flow.without and excluded:
+            without, excluded = sorted(frozenset.intersection(*excluded)), []
+            denied = [words for words in without if not covered(words, done)]
+            yield from (Pass(topic_filter(label, words), "", "", at, denied=True) for words in denied)
+            done += without
+        if not covered(flow.pattern, done):
+            done.append(flow.pattern)
+            yield _pass(label, flow.pattern, target, at)
+
+
+def topic_filter(label: str, words: Words) -> str:
+    """Return the topic filter for a routing key pattern under a prefix."""
+    return ".".join((label, *words))
+
+
+def _pass(label: str, words: Words, target: str, at: At) -> Pass:
+    """Return a link filter that forwards a routing key pattern and replaces the prefix `label` with `target`."""
+    if label == target:
+        return Pass(topic_filter(label, words), "", "", at)
+    if not words:
+        return Pass(label, "", f"{target}.", at)
+    # The key needs at least one word, or the prefix with its dot would not match.
+    given = ("*", "#") if words == EVERYTHING else words
+    return Pass(topic_filter(label, given), f"{label}.", f"{target}.", at)

@@ -1,0 +1,177 @@
+"""Computes which messages each RabbitMQ link takes from its source, and where it publishes them."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import NamedTuple
+
+from momlint.products.amqp_keys import EVERYTHING, Words, literal
+from momlint.products.form import TOP, Pass
+from momlint.products.rabbitmq.model import rabbit
+from momlint.products.rabbitmq.peers import Peers, VhostId
+from momlint.products.rabbitmq.routing import Entry, Flow, Routing
+from momlint.products.rabbitmq.topics import Labels, passes
+
+
+class Route(NamedTuple):
+    """One stream of messages over a link, from the exchange or queue `name` to a publishing target.
+
+    `keys` are the patterns that the link binds with, or None for all keys. Without `publish_to`, each message goes to
+    the exchange that it came from. `key` replaces the routing key unless it is None.
+    """
+
+    source: VhostId
+    what: str
+    name: str
+    keys: tuple[Words, ...] | None
+    publish_to: tuple[str, str] | None
+    key: str | None = None
+
+
+class Messages(NamedTuple):
+    """The messages of a route: where they are published, where they arrive, and their filters without locations."""
+
+    entries: frozenset[Entry]
+    arrivals: tuple[Entry, ...]
+    passes: list[Pass]
+    #: Each entry with the target at which its messages arrive.
+    steps: list[tuple[Entry, Entry]]
+
+
+class Traffic:
+    """The routing graphs of all virtual hosts, and the messages on the routes between them."""
+
+    def __init__(self, peers: Peers) -> None:
+        self.peers = peers
+        #: The sources that one message can reach twice, with different routing keys or exchanges.
+        self.forked: dict[VhostId, str] = {}
+        #: The exchanges whose bindings were assumed to match every message.
+        self.approximated: set[tuple[VhostId, str]] = set()
+        self.labels = _labels(peers)
+        self.routings: dict[VhostId, Routing] = {}
+        self.tapped: dict[VhostId, set[str]] = {}
+        self.constants: dict[VhostId, set[tuple[str, str]]] = {}
+        #: The queues that links and declared producers publish to. The routing key is then the queue's name.
+        self.fed = {(spots[one], queue.name) for queue, spots in peers.declared_queues() for one in queue.producers}
+        self._messages: dict[Route, Messages] = {}
+
+    def gather(self, routes: Sequence[tuple[Route, VhostId]]) -> None:
+        """Record what the routes consume from, and the fixed routing keys that reach each virtual host."""
+        for route, target in routes:
+            if route.what == "exchange":
+                self.tapped.setdefault(route.source, set()).add(route.name)
+            if route.publish_to and route.publish_to[0] == "queue":
+                self.fed.add((target, route.publish_to[1]))
+        changed = {route.source for route, _ in routes}
+        while changed:
+            self._messages = {route: one for route, one in self._messages.items() if route.source not in changed}
+            waiting, changed = [one for one in routes if one[0].source in changed], set()
+            for route, target in waiting:
+                for _, name, key in self.of(route).arrivals:
+                    if key is not None and (name, key) not in self.constants.setdefault(target, set()):
+                        self.constants[target].add((name, key))
+                        changed.add(target)
+
+    def of(self, route: Route) -> Messages:
+        """Return the messages that take a route. Links from one upstream share the result."""
+        if route not in self._messages:
+            entries = self.entries(route.source, route.what, route.name)
+            steps: list[tuple[Entry, Entry]] = []
+            filters: list[Pass] = []
+            for entry, flows in entries.items():
+                taken = flows
+                if route.keys is not None:
+                    taken = [flow for words in route.keys for flow in self.narrowed(route.source, flows, words)]
+                targets = [(flow, self.arrival(route, entry, flow)) for flow in taken]
+                if len(targets) > 1 and self._forks(route.source, targets):
+                    self.forked.setdefault(route.source, route.name)
+                steps += [(entry, target) for _, target in targets]
+                filters += passes(self.labels.of(entry), [(flow, self.labels.of(one)) for flow, one in targets], TOP)
+            arrivals = tuple(dict.fromkeys(target for _, target in steps))
+            self._messages[route] = Messages(frozenset(entries), arrivals, filters, steps)
+        return self._messages[route]
+
+    def _forks(self, spot: VhostId, targets: Sequence[tuple[Flow, Entry]]) -> bool:
+        """Return whether dead-lettering gives one message two targets. A link's filters can express only one."""
+        return any(
+            target != second
+            and (target[:2] != second[:2] or other.key is not None or other.pattern != literal(target[2] or ""))
+            and self.narrowed(spot, [Flow(flow.pattern)], other.pattern)
+            for flow, target in targets
+            if flow.exchange is not None
+            for other, second in targets
+        )
+
+    def arrival(self, route: Route, entry: Entry, flow: Flow) -> Entry:
+        """Return the target that a route publishes a message to, given where it entered the source."""
+        kind, name, _ = entry
+        key = flow.key if route.key is None else route.key
+        if key is None and kind == "queue" and (route.source, name) in self.fed:
+            key = name
+        if route.publish_to is not None:
+            kind, name = route.publish_to
+        elif flow.exchange:
+            kind, name = "exchange", flow.exchange
+        elif flow.exchange is not None or kind == "queue":
+            kind, name = "queue", key or name  # The default exchange routes by queue name.
+        return kind, name, key if kind == "exchange" else None
+
+    def routing(self, spot: VhostId) -> Routing | None:
+        """Return the routing graph of a virtual host, or None if nothing is known about it."""
+        found = self.routings.get(spot)
+        if found is None:
+            vhost = self.peers.known_objects(spot)
+            if vhost is None:
+                return None
+            found = self.routings[spot] = Routing(vhost, self.tapped.get(spot, ()))
+        return found
+
+    def entries(self, spot: VhostId, what: str, name: str) -> dict[Entry, list[Flow]]:
+        """Return the publishing targets and routing keys from which messages reach an exchange or queue."""
+        routing = self.routing(spot)
+        if routing is None:
+            return {(what, name, None): [Flow(EVERYTHING)]}
+        found = routing.entries((what, name), self.constants.get(spot, ()))
+        for kind, source, _ in found:
+            exchange = routing.vhost.exchanges.get(source) if kind == "exchange" else None
+            if exchange and exchange.kind not in ("topic", "direct", "fanout") and routing.bound(source):
+                self.approximated.add((spot, source))
+        return found
+
+    def narrowed(self, spot: VhostId, flows: list[Flow], pattern: Words) -> list[Flow]:
+        """Restrict sets of routing keys to those that match a binding pattern."""
+        routing = self.routing(spot)
+        if routing is None:
+            return [Flow(pattern)]
+        return [flow for one in flows for flow in routing.narrowed(one, pattern)]
+
+    def report_approximations(self) -> None:
+        """Report the exchanges and size limits that make the result inexact."""
+        for spot, routing in self.routings.items():
+            native = self.peers.external[spot][0] if spot.file is None else self.peers.by_file[spot.file]
+            if spot in self.forked:
+                message = f"a message can reach `{self.forked[spot]}` again by dead-lettering; only one copy is checked"
+                native.incomplete(routing.vhost.at, message, "make sure that the dead-lettered copy cannot loop")
+            if routing.cut:
+                message = f"the bindings in `{spot.vhost}` have too many key patterns, so some paths are not checked"
+                native.incomplete(routing.vhost.at, message, "check an export that omits per-client bindings")
+            for name, exchange in routing.vhost.exchanges.items():
+                if (spot, name) in self.approximated:
+                    message = f"momlint assumes that every binding of the {exchange.kind} exchange `{name}` matches"
+                    native.incomplete(exchange.at, message, "check the exchange's binding arguments yourself")
+
+
+def _labels(peers: Peers) -> Labels:
+    files = peers.files
+    vhosts = [vhost for native in files for vhost in rabbit(native).definitions.vhosts.values()]
+    vhosts += [vhost for _, vhost in peers.external.values()]
+    exchanges = [name for vhost in vhosts for name in vhost.exchanges]
+    queues = [name for vhost in vhosts for name in vhost.queues]
+    for native in files:
+        for federation in rabbit(native).federations:
+            names = (name for pair in federation.pairs for name in pair)
+            (exchanges if federation.what == "exchange" else queues).extend(names)
+        for shovel in rabbit(native).shovels:
+            for end in (shovel.source, shovel.target):
+                (exchanges if end.what == "exchange" else queues).append(end.name.text)
+    return Labels(exchanges, queues)

@@ -1,0 +1,71 @@
+"""Parses the AMQP URIs of upstreams and shovels."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Sequence
+from typing import Final
+from urllib.parse import unquote
+
+from momlint.products.addresses import read_address
+from momlint.products.form import Address, NativeFile, Token
+from momlint.products.placeholders import unknown_names
+from momlint.products.rabbitmq.model import rabbit
+from momlint.products.refused_links import report_refused
+
+_PORTS: Final = {"amqp": 5672, "amqps": 5671}
+#: AMQP 1.0 names the virtual host in the query.
+_VHOST_QUERY: Final = re.compile(r"[?&]hostname=vhost(?::|%3[Aa])([^&]+)")
+
+
+def first_address(native: NativeFile, uris: Sequence[Token]) -> Address | None:
+    """Return the first of alternative URIs as an address, or None if it is invalid or has an unknown path.
+
+    An address without a host means the local broker. The addresses are added to `native.peers`.
+    """
+    addresses = [_address(native, uri) for uri in uris]
+    remote = [one for one in addresses if one is not None and one.host]
+    if addresses[0] is not None:
+        native.peers += remote
+        if len(remote) > 1:
+            rabbit(native).alternatives.append(remote)
+    return addresses[0]
+
+
+def check_vhost_path(native: NativeFile, address: Address) -> None:
+    """Report an AMQP 0-9-1 URI with a stray slash. A path of one slash names the empty virtual host, not ``/``."""
+    if address.host and not address.path and address.text.endswith("/"):
+        message = f"`{address.text}` ends with a slash, so it names an empty virtual host and the link cannot connect"
+        report_refused(native, address.at, message, "add the virtual host after the slash; write `%2f` for `/`")
+    elif address.text.count("/") > 3 and not address.unknown:
+        message = "the virtual host in this URI has an unescaped slash; the broker refuses it"
+        native.report("MOM813", address.at, message, "write each slash in its name as `%2f`")
+
+
+def _address(native: NativeFile, uri: Token) -> Address | None:
+    found = read_address(uri.text, uri.at)
+    login = re.search(r"://([^:@/]*)[^@]*@", uri.text)
+    rabbit(native).users[uri.at] = unquote(login[1]) if login else "guest"
+    query = _VHOST_QUERY.search(uri.text)
+    if query is not None:
+        found = found._replace(path=unquote(query[1]))
+    scheme, separator, _ = uri.text.partition("://")
+    # The path is checked in its decoded form, because percent escapes can look like a placeholder.
+    origin = "/".join(found.text.split("/")[:3]) if separator else uri.text
+    if _report_cause(native, uri) or native.is_unknown(f"{origin} {found.path}", uri.at, "URI"):
+        return found if found.unknown and found.host else None
+    port = _PORTS.get(scheme.lower())
+    if not separator or port is None:
+        if uri.text.strip() or not rabbit(native).definitions.partial:
+            message = "this is not an AMQP URI; the broker refuses it"
+            native.report("MOM813", uri.at, message, 'write `"uri": "amqp://<host>:5672"`')
+        return None
+    return found._replace(port=(found.port or port) if found.host else None)
+
+
+def _report_cause(native: NativeFile, uri: Token) -> bool:
+    """Report why a URI is unknown, if the packaging gives a reason. Return whether it does."""
+    if cause := rabbit(native).causes.get(uri.text):
+        help_ = f"pass the URI with `--var {unknown_names(uri.text)[0]}=VALUE`"
+        native.incomplete(uri.at, f"the URI is unknown, because {cause}", help_)
+    return bool(cause)

@@ -1,0 +1,63 @@
+"""Reports a link that a broker's settings keep from connecting."""
+
+from __future__ import annotations
+
+import re
+
+from momlint.findings import Problem, Related, Severity
+from momlint.products.addresses import is_loopback
+from momlint.products.form import Address, At, NativeFile
+from momlint.products.network import Network
+from momlint.products.placeholders import PLACEHOLDER
+
+
+def report_refused(native: NativeFile, at: At, message: str, help_: str, *related: Related) -> None:
+    """Report MOM808 as a warning, because a proxy or a later change may let the link connect.
+
+    The link stays in the topology, so that a loop through it is still found.
+    """
+    file = native.texts[at.text][0]
+    native.problems.append(
+        Problem("MOM808", at.span, message, help_, related, file, "connection fails", severity=Severity.WARNING)
+    )
+
+
+def is_fully_read(native: NativeFile) -> bool:
+    """Return whether no unread input can add settings to a broker."""
+    return not any(one.code in ("MOM101", "MOM813", "MOM816") for one in native.problems)
+
+
+def direct_peer(native: NativeFile, address: Address, network: Network) -> NativeFile | None:
+    """Return the broker at an address, if both ends are fully read and the host does not look like a proxy."""
+    peer = network.file_at(native, address)
+    if peer is None or not (peer.ports_known and is_fully_read(native) and is_fully_read(peer)):
+        return None
+    if not is_internal(address) and network.port_at(native, address) != address.port:
+        return None
+    are_containers = native.has_own_network and peer.has_own_network and is_internal(address)
+    is_own_name = address.host.partition(".")[0] == network.name_of(peer).lower()
+    is_own_host = is_loopback(address.host) or any(address.host in broker.hosts for broker in peer.brokers)
+    return peer if are_containers or is_own_name or is_own_host else None
+
+
+def is_internal(address: Address) -> bool:
+    """Return whether a host is local to a machine or cluster. A load balancer may terminate TLS for other hosts."""
+    host = address.host
+    return is_loopback(host) or host.endswith((".svc", ".svc.cluster.local")) or not re.search("[.:]", host)
+
+
+def is_literal(native: NativeFile, at: At, text: str = "") -> bool:
+    """Return whether the source lines at a location contain `text` and no variable, even one that has a value."""
+    source = native.texts[at.text][1]
+    lines = "\n".join(source.line(number) for number in range(at.line, at.end_line + 1))
+    has_placeholder = any(not one["angled"] for one in PLACEHOLDER.finditer(lines))  # `<name>` may be an XML tag.
+    return text in lines and "$" not in lines and not has_placeholder
+
+
+def tls_fault(address: Address, *, uses: bool | None, expects: bool | None) -> str | None:
+    """Describe how a listener's use of TLS contradicts a link's. None stands for an unknown setting."""
+    if expects and uses is False:
+        return "expects TLS on this port, but the link does not use it"
+    if uses and expects is False and is_internal(address):
+        return "has no TLS on this port, but the link uses it"
+    return None

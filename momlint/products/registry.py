@@ -1,0 +1,74 @@
+"""Lists the supported broker products and detects which one a file belongs to."""
+
+from __future__ import annotations
+
+from typing import Final
+
+from momlint.products.activemq import ACTIVEMQ
+from momlint.products.artemis import ARTEMIS
+from momlint.products.kafka import MIRRORMAKER
+from momlint.products.mqtt import EMQX, MOSQUITTO, NANOMQ, RSMB, VERNEMQ
+from momlint.products.nats import NATS
+from momlint.products.product import Product, has, has_line
+from momlint.products.qpid import QPID
+from momlint.products.rabbitmq import RABBITMQ
+
+#: The products by kind. Detection tries them in this order.
+PRODUCTS: Final[dict[str, Product]] = {
+    one.kind: one
+    for one in (QPID, RABBITMQ, VERNEMQ, RSMB, MOSQUITTO, NANOMQ, EMQX, NATS, ARTEMIS, ACTIVEMQ, MIRRORMAKER)
+}
+#: The file name suffixes of all products.
+SUFFIXES: Final = tuple(dict.fromkeys(suffix for one in PRODUCTS.values() for suffix in one.suffixes))
+
+_BY_NAME: Final = {name: one.kind for one in PRODUCTS.values() for name in one.names}
+_TEMPLATE_SUFFIXES: Final = (".template", ".tpl", ".tmpl", ".j2", ".jinja", ".jinja2")
+
+
+def without_template_suffix(name: str) -> str:
+    """Return the name of the file that a template produces, or the name itself for any other file."""
+    if not name.endswith(_TEMPLATE_SUFFIXES):
+        return name
+    plain = name.rpartition(".")[0]
+    return f"{plain}.conf" if f"{plain.rpartition('/')[2]}.conf" in _BY_NAME else plain
+
+
+def may_be_native(name: str) -> bool:
+    """Return whether a file with this name could be a broker's configuration."""
+    return without_template_suffix(name).lower().endswith(SUFFIXES)
+
+
+def kind_of(name: str, data: bytes) -> str | None:
+    """Return the product that a file configures, or None. A name without a suffix counts as a ``.conf`` file."""
+    base = name.replace("\\", "/").rpartition("/")[2].lower()
+    # `mosquitto.j2` may also produce a start script, so only its content counts.
+    is_whole_name = base.count(".") > 1 or not base.endswith(_TEMPLATE_SUFFIXES)
+    base = without_template_suffix(base) if may_be_native(base) else base
+    if base in _BY_NAME and is_whole_name:
+        return _BY_NAME[base]
+    if "." not in base:
+        base += ".conf"
+    if not base.endswith(SUFFIXES):
+        return None
+    data = as_utf8(data)
+    if b"momlint" in data and (has_line(data, rb"[\"']?momlint[\"']?[ \t]*:") or has(data, rb'"momlint"\s*:')):
+        return None
+    kind = next((one.kind for one in PRODUCTS.values() if base.endswith(one.suffixes) and one.detect(data)), None)
+    if kind is None and base.endswith(".vernemq.conf") and has_line(data, rb"listener\."):
+        return VERNEMQ.kind  # EMQX 4 has the same listener settings, so only the name identifies the product.
+    return RABBITMQ.kind if kind is None and _is_truncated_export(base, data) else kind
+
+
+def _is_truncated_export(name: str, data: bytes) -> bool:
+    """Return whether a file is named like a RabbitMQ export but ends before its content can identify it."""
+    is_named = name == "definitions.json" or (name.endswith(".json") and "rabbit" in name)
+    return is_named and (not data.strip() or data.count(b"{") > data.count(b"}"))
+
+
+def as_utf8(data: bytes) -> bytes:
+    """Convert UTF-16 or UTF-32 content to UTF-8, and remove a byte order mark."""
+    if b"\0" not in data[:4]:
+        return data.removeprefix(b"\xef\xbb\xbf")
+    from momlint.source.decoding import decode
+
+    return decode(data)[0].text.encode("utf-8", "replace")

@@ -1,0 +1,191 @@
+"""Finds the configuration of a container that starts RabbitMQ, ActiveMQ, Artemis or MirrorMaker.
+
+These products start through scripts and folders that differ between images, so patterns recognise them.
+"""
+
+from __future__ import annotations
+
+import posixpath
+import re
+from collections.abc import Iterable
+from typing import Final, NamedTuple
+
+from momlint.products.commands import commands_of
+from momlint.products.context import Container, Context
+from momlint.products.form import Broker, NativeFile
+from momlint.products.product import Product
+from momlint.source.decoding import decode
+from momlint.source.files import File
+from momlint.source.origin import Sourced
+
+MOUNT_CONFIG: Final = "mount the finished configuration file from the repository"
+
+#: Words in the names of images that accompany a broker and are not one.
+_TOOL: Final = re.compile(
+    r"(?:^|[-_])(?:exporter|client|cli|operator|console|ui|admin|perf|consumer|producer|publisher|subscriber|worker"
+    r"|init|setup|monitor|proxy|connector|app|api)(?:$|[-_])|admin$"
+)
+#: Images that are known to run something else, whatever files they mount.
+_OTHER_IMAGE: Final = re.compile(
+    r"mosquitto|emqx|nats|nanomq|vernemq|hivemq|rabbit|activemq|artemis|kafka|zookeeper|curl|nginx|haproxy|postgres"
+    r"|mysql|redis|^(?:node|python|golang|ruby|php|maven|gradle|alpine|busybox|ubuntu|debian|sdk|aspnet)$"
+)
+#: Images whose built-in configuration has no links, on any registry.
+_STOCK_IMAGE: Final = re.compile(
+    r"(?:[^/]*[.:][^/]*)?/?rabbitmq|(?:.*/)?(?:(?:library|bitnami|bitnamilegacy|amd64|arm\d+v\d)/rabbitmq"
+    r"|(?:amq7|amq-broker-7)/amq-broker(?:(?:-lts)?-rhel\d+)?|amq-broker-7\d-openshift"
+    r"|(?:apache|rmohr|webcenter|symptoma|vromero|artemiscloud|arkmq-org)/(?:activemq|artemis|arkmq)[\w-]*)"
+)
+#: Start-up scripts that ship with the images.
+_STOCK_SCRIPT: Final = re.compile(
+    r"docker-(?:entrypoint|run)\.sh$|^/opt/bitnami/scripts/|(?:(?:connect|kafka)-mirror-maker|kafka-run-class)\.sh$"
+)
+
+
+class Signature(NamedTuple):
+    """Regular expressions that recognise a product in a container.
+
+    `image` matches the last part of an image name. `server` and `client` match command lines. `config` matches the
+    names of configuration files. `folder` matches the folders where the usual images keep them.
+    """
+
+    image: str
+    server: str
+    client: str
+    config: str
+    folder: str
+
+
+class ScriptLaunch:
+    """A container's command line and start-up scripts, as one product sees them."""
+
+    def __init__(self, product: Product, signature: Signature, container: Container, context: Context) -> None:
+        self.product = product
+        self.signature = signature
+        self.container = container
+        self.image = container.image_name
+        self._files = context.files
+        self._gaps: list[tuple[Sourced, str, str]] = []
+        self._required: set[str] = set()
+        commands = commands_of(container)
+        #: The commands that the container runs, including those in its start-up scripts.
+        self.commands = [words[-1]._replace(value=" ".join(one.value for one in words)) for words in commands]
+        for program, *_ in commands:
+            if program.value.endswith((".sh", ".bash", "entrypoint")) and not _STOCK_SCRIPT.search(program.value):
+                message = f"the start-up script `{program.value}` is not read and may change the configuration"
+                self.gap(program, message, "mount the script from the repository")
+        options = [one for key, one in container.environment.items() if re.search("_(?:OPTS|OPTIONS|ARGS)", key)]
+        #: The ``-Dname=value`` Java system properties.
+        self.properties = {
+            found[1]: one._replace(value=found[2] or found[3] or found[4] or "")
+            for one in (*options, *self.commands)
+            for found in re.finditer(r"""(?<![\w-])-D([\w.-]+)=(?:"([^"]*)"|'([^']*)'|([^\s"']*))""", one.value)
+        }
+        values = {key: one.value for key, one in self.properties.items()}
+        self.context = context._replace(variables={**values, **context.variables})
+
+    def search(self, pattern: str) -> Sourced | None:
+        """Return the first match in the commands, or its last group if the pattern has groups."""
+        for command in self.commands:
+            found = re.search(pattern, command.value)
+            if found is not None:
+                return command._replace(value=found[found.lastindex or 0])
+        return None
+
+    def variable(self, *names: str) -> Sourced | None:
+        """Return the first of these environment variables that is set and not empty."""
+        values = (self.container.environment.get(name) for name in names)
+        return next((one for one in values if one is not None and one.value), None)
+
+    def runs_product(self) -> bool:
+        """Return whether the command, the image or a mounted configuration shows that this is a broker."""
+        if self.container.product or self.search(self.signature.server):
+            return True
+        if self.search(self.signature.client) or _TOOL.search(self.image):
+            return False
+        if re.search(self.signature.image, self.image):
+            return True
+        is_idle = len(self.commands) == 1 and self.search(r"^(?:tail -[fF] /dev/null|sleep )")
+        if is_idle or _OTHER_IMAGE.search(self.image):
+            return False
+        return bool(self.standard_paths()) or (not self.commands and len(self.candidates()) == 1)
+
+    def standard_paths(self) -> list[str]:
+        """Return the configuration files that the repository provides in the product's usual folders."""
+        pattern = re.compile(f"(?:{self.signature.folder})/(?:{self.signature.config})")
+        return [path for path in self.container.paths if pattern.fullmatch(path)]
+
+    def candidates(self) -> list[File]:
+        """Return the container's files whose content belongs to the product. Templates are included."""
+        suffixes = self.product.suffixes
+        paths = (path for path in self.container.paths if any(one in posixpath.basename(path) for one in suffixes))
+        files = {file.name: file for path in paths if (file := self.optional(path)) is not None}
+        return [file for file in files.values() if self.product.detect(decode(file.data)[0].text.encode())]
+
+    def optional(self, path: str) -> File | None:
+        """Return the file at a container path, or None if the repository does not provide it."""
+        try:
+            return self._files.read("", path)
+        except (OSError, ValueError):
+            return None
+
+    def required(self, path: Sourced) -> File | None:
+        """Return the file at a container path. Record why if it cannot be read."""
+        self._required.add(path.value)
+        try:
+            return self._files.read("", path.value)
+        except (OSError, ValueError) as error:
+            reason = error.strerror if isinstance(error, OSError) and error.strerror else str(error)
+            self.gap(path, f"the configuration `{path.value}` is not read: {reason}")
+            return None
+
+    def config(self, named: Sourced | None, standard: Iterable[str] = ()) -> File | None:
+        """Return the `named` file, else the first `standard` one, else the product's only file in the container."""
+        if named is not None:
+            # A relative path starts at a folder of the image, which is unknown.
+            tail = "/" + re.sub(r"^(?:\.\.?/|\$\{?[\w.]+\}?/)+", "", named.value)
+            matching = [path for path in self.container.paths if path.endswith(tail)]
+            if len(matching) == 1 and self.optional(named.value) is None:
+                named = named._replace(value=matching[0])
+            file = self.required(named)
+            if file is not None or named.value not in self.container.edited:
+                return file
+        for path in standard:
+            return self.required(self.container.service._replace(value=path))
+        found = self.candidates()
+        if len(found) > 1:
+            message = f"this container has {len(found)} {self.product.title} files, and it is unclear which one is used"
+            self.gap(self.container.service, message, "mount only one, or name it in the command or configuration")
+        return found[0] if len(found) == 1 else None
+
+    def gap(self, at: Sourced, message: str, help_: str = MOUNT_CONFIG) -> None:
+        """Record unread input, which `finish` reports as MOM816."""
+        self._gaps.append((at, message, help_))
+
+    def stock(self) -> NativeFile:
+        """Return a broker that runs the image's default configuration."""
+        native = NativeFile(self.product.kind, [], id=self.context.id, ports_known=False)
+        native.brokers.append(Broker("", native.at(self.container.service)))
+        return native
+
+    def finish(self, native: NativeFile, *, has_config: bool, has_gap: bool = False) -> NativeFile:
+        """Report the scripts and mounts that could change the broker's configuration, and return the broker.
+
+        `has_gap` says that the caller has already reported the missing configuration.
+        """
+        for path, writer in self.container.edited.items():
+            folder, name = posixpath.split(path)
+            is_many = re.fullmatch(self.signature.folder, folder if "*" in name or folder.endswith(".d") else path)
+            if is_many or path in self._required or re.fullmatch(self.signature.config, name):
+                self.gap(writer, "the start-up command writes the broker's configuration")
+        for mount in self.container.opaque:
+            if any(at.value == mount.value for at, _, _ in self._gaps):
+                continue
+            is_file = re.fullmatch(self.signature.config, posixpath.basename(mount.value))
+            if is_file or (not has_config and re.fullmatch(self.signature.folder, mount.value.rstrip("/"))):
+                self.gap(mount, f"the content of the mount at `{mount.value}` is unknown")
+        if not (has_config or has_gap or self._gaps or _STOCK_IMAGE.fullmatch(self.container.repository)):
+            self.gap(self.container.service, "the broker's configuration is inside a custom image")
+        for at, message, help_ in self._gaps:
+            native.incomplete(native.at(at), message, help_)
+        return native

@@ -1,0 +1,198 @@
+"""Parses XML into elements and attributes with source locations, using Expat.
+
+Document type definitions are rejected, because their entities can expand without limit or refer to other files.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator
+from dataclasses import dataclass, field
+from xml.parsers import expat
+
+from momlint.products.form import At, NativeFile, Token
+from momlint.products.placeholders import PLACEHOLDER
+from momlint.products.template_masking import RENDER, mask_template
+
+_ATTRIBUTE = re.compile(r"""[\s]([^\s=<>"'/]+)\s*=\s*(?:"([^"]*)"|'([^']*)')""")
+_NAME = re.compile(r"<[^\s/>]*")
+#: Marks an unclosed element as a placeholder, such as ``<HOST>`` or ``<broker_ip>``. No broker has such elements.
+_PLACEHOLDER_NAME = re.compile(r"_|^[A-Z0-9-]+$|^your|(?:^|-)(?:ip|hostname)$")
+#: The deepest nesting of elements. Real files have about a dozen levels.
+_MAX_DEPTH = 200
+
+
+@dataclass(slots=True)
+class Element:
+    """An XML element. Element and attribute names have no namespace prefix.
+
+    `at` locates the name. `closed` says whether the end tag was read. `text` is the stripped text content, if any.
+    """
+
+    name: str
+    at: At
+    attributes: dict[str, Token]
+    children: list[Element] = field(default_factory=list)
+    closed: bool = False
+    text: Token | None = None
+
+    def child(self, name: str) -> Element | None:
+        """Return the first direct child with this name."""
+        return next((one for one in self.children if one.name == name), None)
+
+    def value(self, name: str) -> Token | None:
+        """Return the text of the first direct child with this name."""
+        child = self.child(name)
+        return None if child is None else child.text
+
+    def walk(self) -> Iterator[Element]:
+        """Yield this element and all its descendants in document order."""
+        waiting = [self]
+        while waiting:
+            one = waiting.pop()
+            yield one
+            waiting += reversed(one.children)
+
+    def all(self, *names: str) -> Iterator[Element]:
+        """Yield the outermost descendants that have one of these names, in document order."""
+        waiting = [self]
+        while waiting:
+            one = waiting.pop()
+            if one is not self and one.name in names:
+                yield one
+            else:
+                waiting += reversed(one.children)
+
+
+class _Refused(Exception):
+    """The file contains an unsupported construct that starts with `opening`."""
+
+    def __init__(self, why: str, opening: str = "<") -> None:
+        super().__init__(why)
+        self.why = why
+        self.opening = opening
+
+
+def read_xml(native: NativeFile, number: int = 0) -> Element:
+    """Parse one of a broker's XML files, and return a nameless element that holds the root.
+
+    The first syntax error is reported, and the elements before it are kept. The result is `closed` if all was read.
+    """
+    return _Reader(native, number).run()
+
+
+class _Reader:
+    def __init__(self, native: NativeFile, number: int) -> None:
+        self.native = native
+        self.number = number
+        self.text = native.texts[number][1]
+        self.source, self.has_statements = mask_template(native, number)
+        self.data = self.source.encode("utf-8", "replace")
+        self.is_plain = len(self.data) == len(self.source)
+        #: The last byte offset that `index` converted, and its result.
+        self.latest = 0, 0
+        self.root = Element("", At(0, 0, 0, 0), {})
+        self.open = [self.root]
+        #: For each open element, the pieces of its text content and the index where they start.
+        self.contents: list[tuple[list[str], int]] = [([], 0)]
+        self.parser = expat.ParserCreate("utf-8")
+        self.parser.StartElementHandler = self.start
+        self.parser.EndElementHandler = self.end
+        self.parser.CharacterDataHandler = self.characters
+        self.parser.StartDoctypeDeclHandler = self.refuse_doctype
+
+    def run(self) -> Element:
+        try:
+            self.parser.Parse(self.data, True)
+        except expat.ExpatError as error:
+            why = expat.ErrorString(error.code) or "it ends early"
+            self.report(self.index(max(self.parser.ErrorByteIndex, 0)), f"invalid XML: {why}")
+        except _Refused as error:
+            index = self.index(max(self.parser.CurrentByteIndex, 0))
+            self.report(max(self.source.rfind(error.opening, 0, index + 1), 0), error.why)
+        else:
+            self.root.closed = not self.has_statements
+        return self.root
+
+    def report(self, index: int, message: str) -> None:
+        index = min(index, len(self.source))
+        at = self.place(index, min(index + 1, len(self.source)))
+        in_attribute = self.source.count('"', index - at.column, index) % 2 == 1
+        is_tag = self.source.startswith("<", index) and not in_attribute
+        is_open_placeholder = not self.open[-1].attributes and _PLACEHOLDER_NAME.search(self.open[-1].name)
+        if self.has_statements or is_open_placeholder or (not is_tag and PLACEHOLDER.match(self.source, index)):
+            self.native.incomplete(at, "the rest of this XML template cannot be read until it is rendered", RENDER)
+        else:
+            self.native.report("MOM101", at, message, "fix this error; the rest of the file is not read")
+
+    def start(self, name: str, attributes: dict[str, str]) -> None:
+        if len(self.open) > _MAX_DEPTH:
+            raise _Refused(f"elements are nested more than {_MAX_DEPTH} levels deep")
+        index = self.index(self.parser.CurrentByteIndex)
+        found = _NAME.match(self.source, index)
+        end = found.end() if found else index + 1
+        at = self.place(index, end)
+        element = Element(_local(name), at, self.attributes(end, attributes, at))
+        self.open[-1].children.append(element)
+        self.open.append(element)
+        self.contents.append(([], 0))
+
+    def characters(self, text: str) -> None:
+        pieces, begun = self.contents[-1]
+        if not pieces:
+            bare = text.lstrip()
+            if not bare:
+                return
+            begun = self.index(self.parser.CurrentByteIndex) + len(text) - len(bare)
+            self.contents[-1] = pieces, begun
+        pieces.append(text)
+
+    def attributes(self, index: int, given: dict[str, str], at: At) -> dict[str, Token]:
+        """Add source locations to the attributes that Expat found."""
+        places: dict[str, At] = {}
+        for _ in given:
+            found = _ATTRIBUTE.match(self.source, self.blank(index))
+            if found is None:
+                break
+            group = 2 if found[2] is not None else 3
+            places[found[1]] = self.place(found.start(group), found.end(group))
+            index = found.end()
+        return {_local(name): Token(value, places.get(name, at)) for name, value in given.items()}
+
+    def blank(self, index: int) -> int:
+        """Return the index of the last character in the run of white space that starts at `index`."""
+        end = index
+        while end < len(self.source) and self.source[end].isspace():
+            end += 1
+        return max(index, end - 1)
+
+    def end(self, name: str) -> None:
+        del name
+        element = self.open.pop()
+        element.closed = True
+        pieces, begun = self.contents.pop()
+        if pieces:
+            ends = self.index(self.parser.CurrentByteIndex)
+            written = self.source[begun:ends].rstrip()
+            element.text = Token("".join(pieces).strip(), self.place(begun, begun + len(written)))
+
+    def refuse_doctype(self, *_: object) -> None:
+        raise _Refused("this file has a document type definition, which momlint does not read", "<!DOCTYPE")
+
+    def index(self, byte: int) -> int:
+        """Convert a byte offset to a character index. This is fastest when offsets increase."""
+        if self.is_plain:
+            return byte
+        last, index = self.latest
+        if byte < last:
+            last, index = 0, 0
+        index += len(self.data[last:byte].decode("utf-8", "replace"))
+        self.latest = byte, index
+        return index
+
+    def place(self, start: int, end: int) -> At:
+        return At(*self.text.place(start), *self.text.place(end), self.number)
+
+
+def _local(name: str) -> str:
+    return name.rpartition(":")[2]

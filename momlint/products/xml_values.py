@@ -1,0 +1,151 @@
+"""Loads an XML broker configuration with its includes, and converts its values. ActiveMQ and Artemis share this."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Mapping
+from typing import ClassVar, Final
+
+from momlint.products.context import Context
+from momlint.products.form import At, NativeFile, Token
+from momlint.products.java_placeholders import fill
+from momlint.products.placeholders import unknown_names
+from momlint.products.template_masking import RENDER
+from momlint.products.text import read_text
+from momlint.products.xml_syntax import Element, read_xml
+from momlint.source.files import File
+
+DECLARE_LINKS: Final = "to check the messages that it forwards, declare equivalent `links` in a manifest"
+#: The largest numbers of unknown setting names to report, and of files to load, for one broker.
+_MAX_NOTES, _MAX_FILES = 20, 100
+_SINGLE_BYTE: Final = re.compile(
+    rb"""(?i)\s*<\?xml[^>]{0,200}encoding\s*=\s*["'](iso-8859-15?|latin-?1|windows-1252|cp1252)["']"""
+)
+#: The start of a resource path that names the broker's configuration folder.
+_CONFIG_FOLDER: Final = re.compile(
+    r"^(?:file:(?://)?)?(?:classpath\*?:/?|\$\{(?:activemq\.conf|artemis\.instance\.etc)\}/"
+    r"|\$\{(?:activemq\.(?:base|home)|artemis\.(?:URI\.)?instance)\}/(?:conf|etc)/)?"
+)
+
+
+class XmlConfig:
+    """The XML files of one broker. Subclasses set the words that the product accepts for `true` and `false`."""
+
+    true: ClassVar[frozenset[str]]
+    false: ClassVar[frozenset[str]]
+
+    def __init__(self, native: NativeFile, context: Context) -> None:
+        self.native = native
+        self.context = context
+        #: Whether unread input may declare more elements, so that a missing name is not an error.
+        self.partial = False
+        self._unknown_settings: set[str] = set()
+        self._reported: set[tuple[At, str]] = set()
+        self._ids: set[str] = set()
+
+    def load(self, file: File) -> Element:
+        """Add a file to the broker's texts and parse it."""
+        declared = _SINGLE_BYTE.match(file.data)
+        data = file.data.decode(declared[1].decode(), "replace").encode() if declared else file.data
+        text, problems, is_text = read_text(data, file.name)
+        number = len(self.native.texts)
+        self.native.texts.append((file.name, text))
+        self.native.problems += problems
+        root = read_xml(self.native, number) if is_text else Element("", At(0, 0, 0, 0, number), {})
+        self.partial |= not root.closed
+        return root
+
+    def resource(self, path: Token) -> File | None:
+        """Return the file that a Spring resource or an XInclude names, or None if the repository lacks it."""
+        written = fill(_CONFIG_FOLDER.sub("", path.text.strip()), self.context.variables)
+        # Artemis resolves a relative path against its working folder, which is above the configuration folder.
+        for name in dict.fromkeys((written, re.sub(r"^(?:\.\.?/)?etc/", "", written))):
+            try:
+                return self.context.files.read(self.native.texts[path.at.text][0], name)
+            except (OSError, ValueError):
+                continue
+        return None
+
+    def include(self, element: Element, path: Token) -> None:
+        """Replace `element` with the root of the file at `path`. Report MOM816 if that is not possible."""
+        file = self.resource(path) if len(self.native.texts) < _MAX_FILES else None
+        if file is None or "xpointer" in element.attributes or any(file.name == name for name, _ in self.native.texts):
+            self.partial = True
+            help_ = "put the file next to this one or mount it, and include the whole file only once"
+            self.incomplete(element.at, "the included file is not read", help_)
+            return
+        for root in self.load(file).children:
+            element.name, element.at, element.attributes = root.name, root.at, root.attributes
+            element.children, element.closed, element.text = root.children, root.closed, root.text
+            if root.name == "include" and "href" in root.attributes:
+                self.include(element, root.attributes["href"])
+
+    def fill(self, root: Element, variables: Mapping[str, str], sections: frozenset[str]) -> None:
+        """Fill every placeholder below `root`. Report one that stands for the child elements of one of `sections`."""
+        for element in root.walk():
+            for key, value in element.attributes.items():
+                element.attributes[key] = Token(fill(value.text, variables), value.at)
+            if element.text is not None:
+                element.text = Token(fill(element.text.text, variables), element.text.at)
+                if element.name in sections and ("<" in element.text.text or unknown_names(element.text.text)):
+                    self.partial = True
+                    self.incomplete(element.text.at, f"a template generates the content of `{element.name}`", RENDER)
+
+    def truth(self, key: str, value: Token | None, *, default: bool, unknown: bool | None = None) -> bool:
+        """Convert a boolean. A placeholder gives `unknown` if that is set, else `default`."""
+        if value is None:
+            return default
+        text = value.text.strip().lower()
+        if text in self.true or text in self.false:
+            return text in self.true
+        self.invalid(key, value, "true or false")
+        return unknown if unknown is not None and unknown_names(value.text) else default
+
+    def whole(self, key: str, value: Token | None, default: int) -> int:
+        """Convert a hop limit. A placeholder gives 1, the smallest limit that forwards anything."""
+        if value is None:
+            return default
+        if re.fullmatch(r"[+-]?[0-9]{1,9}", value.text.strip(), re.ASCII):
+            return int(value.text)
+        self.invalid(key, value, "a whole number")
+        return 1 if unknown_names(value.text) else default
+
+    def invalid(self, key: str, value: Token, expected: str) -> None:
+        """Report a value that is not what the broker expects: MOM816 for a placeholder, else MOM813."""
+        if self.native.is_unknown(value.text, value.at, f"`{key}` setting") or (
+            self.partial and not value.text.strip()
+        ):
+            return
+        message = f"`{value.text[:80]}` is not {expected}; the broker refuses this file"
+        self.native.report("MOM813", value.at, message, f"`{key}` takes {expected}", label=f"not {expected}")
+
+    def uri_of(self, element: Element, what: str, example: str) -> Token | None:
+        """Return the element's `uri` attribute. Report MOM813 if it is missing."""
+        uri = element.attributes.get("uri")
+        if uri is not None and uri.text.strip():
+            return uri
+        if not self.partial:
+            message = f"this {what} has no `uri`; the broker refuses this file"
+            self.native.report("MOM813", element.at, message, f'add `uri="{example}"`', label="no address")
+        return None
+
+    def unknown_setting(self, name: str, at: At, where: str) -> None:
+        """Report an unknown attribute or element (MOM814), once for each name."""
+        if name not in self._unknown_settings and len(self._unknown_settings) < _MAX_NOTES:
+            self._unknown_settings.add(name)
+            help_ = "check the spelling; momlint ignores this setting"
+            self.native.report("MOM814", at, f"unknown attribute or element `{name[:80]}` in {where}", help_)
+
+    def incomplete(self, at: At, message: str, help_: str = DECLARE_LINKS, *, is_filter: bool = False) -> None:
+        """Report MOM816 once for a location, even if several links use it."""
+        if (at, message) not in self._reported:
+            self._reported.add((at, message))
+            self.native.incomplete(at, message, help_, is_filter=is_filter)
+
+    def unique_id(self, preferred: str) -> str:
+        """Return an unused link id, adding a number to `preferred` if necessary."""
+        name, number = preferred, 2
+        while name in self._ids:
+            name, number = f"{preferred} #{number}", number + 1
+        self._ids.add(name)
+        return name

@@ -1,0 +1,133 @@
+"""Read and write baselines: lists of existing findings that do not fail a check.
+
+A finding's key is its file, its code and its ``data``. A finding without data uses its message instead, in the released
+wording (see `momlint.compat`) and without line numbers. A key therefore survives moved lines and reworded messages.
+A finding that gets worse, such as a wrong route that gains a destination, has a new key and is reported.
+"""
+
+from __future__ import annotations
+
+import os
+from collections import Counter
+from collections.abc import Iterable, Mapping
+from dataclasses import field
+from typing import Any, TypeAlias
+
+from momlint.base.access import MAX_MEGABYTES, MEGABYTE, Access, read_regular, reason
+from momlint.base.errors import UsageError
+from momlint.base.phrasing import without_lines
+from momlint.base.records import dataclass
+from momlint.compat import released_code, released_message
+from momlint.findings import Draft, Finding
+
+#: The version of the file format.
+VERSION = 1
+#: A key with more characters than this is stored as a digest. One finding can list thousands of failures.
+LONGEST = 400
+#: A baseline never hides these codes: an undecided check or an internal error can conceal any fault.
+NEVER = frozenset({"MOM901", "MOM902"})
+#: The file (relative to the baseline's folder), the code, and the data or message as JSON.
+Key: TypeAlias = tuple[str, str, str]
+
+
+@dataclass(frozen=True, slots=True)
+class Baseline:
+    """Accepted findings. `known` counts them by key. File names are relative to `folder`."""
+
+    folder: str = os.curdir
+    known: Mapping[Key, int] = field(default_factory=dict)
+
+    def key(self, file: str, one: Draft | Finding) -> Key:
+        """Return the key of a draft or finding located in `file`. A finding's anchor overrides `file`."""
+        if isinstance(one, Finding) and one.anchor is not None:
+            file = one.anchor[0]
+        return _relative_path(self.folder, file), released_code(one.code, one.message), _about(one)
+
+    def named(self, files: Iterable[str]) -> set[str]:
+        """Return the paths of `files` relative to the baseline's folder."""
+        return {_relative_path(self.folder, file) for file in files}
+
+    def knows(self, file: str, one: Draft | Finding) -> bool:
+        """Return whether the baseline lists a finding with the same key."""
+        return bool(self.known) and one.code not in NEVER and self.key(file, one) in self.known
+
+
+def read(path: str, access: Access | None = None, where: str = "--baseline") -> Baseline:
+    """Read the baseline at `path`. Raise `UsageError` if it is unreadable or invalid.
+
+    Pass `access` to restrict a path that comes from a config file. `where` names the option in error messages.
+    """
+    try:
+        data = read_regular(path, MAX_MEGABYTES * MEGABYTE) if access is None else access.read(path)
+    except OSError as error:
+        raise UsageError(f"{where}: {path}: {reason(error)}") from error
+    import json
+
+    try:
+        found = json.loads(data)
+    except (ValueError, RecursionError) as error:
+        raise UsageError(f"{where}: {path} is not JSON; create it with `momlint baseline write`") from error
+    if not isinstance(found, dict) or not isinstance(found.get("findings"), list):
+        raise UsageError(f"{where}: {path} is not a baseline; create it with `momlint baseline write`")
+    if found.get("version") != VERSION:
+        raise UsageError(f"{where}: {path} has an unsupported version; recreate it with `momlint baseline write`")
+    known: Counter[Key] = Counter()
+    for number, entry in enumerate(found["findings"], 1):
+        match entry:
+            case {"file": str(file), "code": str(code), "about": dict() | str() as about, **rest} if not rest or (
+                set(rest) == {"count"} and type(rest["count"]) is int and rest["count"] > 0
+            ):
+                number_of = rest.get("count", 1)
+                of = without_lines(about) if isinstance(about, str) else about
+                known[file, code, _key_text(of)] += number_of if isinstance(number_of, int) else 1
+            case _:
+                raise UsageError(f"{where}: {path}: entry {number} is invalid; run `momlint baseline write` again")
+    return Baseline(os.path.dirname(path) or os.curdir, known)
+
+
+def of_findings(findings: Iterable[Finding], folder: str) -> Baseline:
+    """Build a baseline in `folder` that lists `findings`."""
+    empty = Baseline(folder)
+    return Baseline(folder, Counter(empty.key(one.file, one) for one in findings if one.code not in NEVER))
+
+
+def written(baseline: Baseline) -> str:
+    """Return the baseline as JSON text, sorted and with one entry per line for readable diffs."""
+    import json
+
+    entries = []
+    for (file, code, about), count in sorted(baseline.known.items()):
+        entry: dict[str, Any] = {"file": file, "code": code, "about": json.loads(about)}
+        entries.append("    " + json.dumps(entry if count == 1 else {**entry, "count": count}, ensure_ascii=False))
+    listed = "\n" + ",\n".join(entries) + "\n  " if entries else ""
+    return f'{{\n  "version": {VERSION},\n  "findings": [{listed}]\n}}\n'
+
+
+def _about(one: Draft | Finding) -> str:
+    about = dict(one.data) if one.data else without_lines(released_message(one.code, one.message))
+    text = _text(about)
+    if len(text) <= LONGEST:
+        return _key_text(about)
+    import hashlib
+
+    return _text({"sha256": hashlib.sha256(text.encode("utf-8", "surrogatepass")).hexdigest()})
+
+
+def _key_text(about: str | Mapping[str, Any]) -> str:
+    from momlint.compat.addresses import normalise_addresses
+
+    return _text(normalise_addresses(about))
+
+
+def _text(about: Any) -> str:
+    import json  # imported late to keep start-up fast
+
+    return json.dumps(about, sort_keys=True, ensure_ascii=False)
+
+
+def _relative_path(folder: str, file: str) -> str:
+    try:
+        named = os.path.relpath(file, folder)
+    except ValueError:  # on another drive
+        named = os.path.abspath(file)
+    return named.replace(os.sep, "/")

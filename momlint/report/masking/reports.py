@@ -1,0 +1,106 @@
+"""Mask the findings, source lines and error messages of a report."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Callable, Mapping, Sequence
+from dataclasses import fields, replace
+from functools import cache
+from typing import Any
+
+from momlint.findings import Finding, Problem, Report
+from momlint.report.masking.text import MASK, MaskedLines, map_strings, mask, mask_data, mask_lines
+
+#: The rules for syntax errors. Their messages can quote any text near the error.
+_SYNTAX_ERRORS = frozenset({"MOM101", "MOM813"})
+#: The number of characters on each side of a finding that are searched for the text that it quotes.
+_NEARBY = 2000
+
+
+def mask_report(report: Report) -> None:
+    """Mask the secrets in `report` in place. A source file is scanned only if it has a finding or is read later."""
+    report.sources = {file: mask_lines(lines) for file, lines in report.sources.items()}
+    cached = cache(mask)
+    report.findings = [mask_finding(finding, report.sources, cached) for finding in report.findings]
+    report.known = [mask_finding(finding, report.sources, cached) for finding in report.known]
+    report.failures = mask_data(report.failures)
+    report.proof.external = mask_data(report.proof.external)
+    report.uncertified = mask_data(report.uncertified)
+    report.sections = [
+        replace(section, title=mask(section.title), lines=mask_data(section.lines), data=mask_data(section.data))
+        for section in report.sections
+    ]
+
+
+def mask_finding(
+    finding: Finding, sources: Mapping[str, Sequence[str]], mask_text: Callable[[str], str] = mask
+) -> Finding:
+    """Return `finding` without secrets. Pass results of `mask_lines` as `sources` to scan each file only once."""
+    clean = _cleaner(finding, sources.get(finding.file, ()), mask_text)
+    witness = finding.witness
+    if witness is not None:
+        witness = replace(
+            witness, **{one.name: map_strings(getattr(witness, one.name), clean) for one in fields(witness)}
+        )
+    steps = tuple(replace(one, message=clean(one.message)) for one in finding.steps)
+    return replace(finding, witness=witness, steps=steps, **_common_fields(finding, clean))
+
+
+def mask_problem(problem: Problem, lines: Sequence[str]) -> Problem:
+    """Return `problem` without secrets. `lines` are the lines of its file."""
+    return replace(problem, **_common_fields(problem, _cleaner(problem, lines, mask)))
+
+
+def _common_fields(finding: Finding | Problem, clean: Callable[[str], str]) -> dict[str, Any]:
+    """Return the masked values of the fields that findings and problems share."""
+    return {
+        "message": clean(finding.message),
+        "help": clean(finding.help),
+        "label": clean(finding.label),
+        "data": map_strings(finding.data, clean),
+        "related": tuple(replace(one, message=clean(one.message)) for one in finding.related),
+    }
+
+
+def _cleaner(finding: Finding | Problem, lines: Sequence[str], mask_text: Callable[[str], str]) -> Callable[[str], str]:
+    """Return a function that masks any text of `finding`, including its quotations from `lines`."""
+    quotes = _secret_quotes(finding, mask_lines(lines))
+    if not quotes:
+        return mask_text
+    return lambda text: mask_text("`".join(quotes.get(part, part) for part in text.split("`")))
+
+
+def _secret_quotes(finding: Finding | Problem, lines: MaskedLines) -> dict[str, str]:
+    """Map each piece of source text that `finding` quotes from a secret to its masked form.
+
+    A message can quote a value without its setting name, or cut a URL before the ``@``. Only the position in the file
+    shows that such text is secret. Comparing values alone would also mask a broker whose name equals a password.
+    """
+    line, column = finding.span.start
+    if not 1 <= line <= len(lines) or lines.text is lines.original_text:
+        return {}
+    at = lines.starts[line - 1] + column - 1
+    window = slice(max(0, at - _NEARBY), at + _NEARBY)
+    original, masked = lines.original_text[window], lines.text[window]
+    if original == masked:
+        return {}
+    at -= window.start
+    inside_secret = original[at : at + 2] != masked[at : at + 2]
+    texts = [finding.message, finding.help, finding.label, *(one.message for one in finding.related)]
+    quotes = {quote for text in texts for quote in text.split("`")[1::2]}
+    quotes.update(value for value in finding.data.values() if isinstance(value, str))
+    found = {}
+    for quote in quotes:
+        if not any(map(str.isalnum, quote)):
+            continue
+        # Excerpts have their white space collapsed, and may end in an ellipsis.
+        pattern = r"\s+".join(map(re.escape, quote.removesuffix("…").split()))
+        nearest = min(re.finditer(pattern, original), key=lambda match: abs(match.start() - at), default=None)
+        if nearest is None and inside_secret and finding.code in _SYNTAX_ERRORS:
+            found[quote] = MASK  # The quoted text was decoded from Base64.
+        if nearest is None or (shown := masked[nearest.start() : nearest.end()]) == nearest[0]:
+            continue
+        is_syntax_error = finding.code in _SYNTAX_ERRORS and quote not in masked
+        if inside_secret or is_syntax_error or shown.strip("*"):
+            found[quote] = re.sub(r"\*+", MASK, " ".join(shown.split()))
+    return found

@@ -1,0 +1,78 @@
+"""Locate the secrets in a text: values of secret settings, URL credentials, private keys and password hashes.
+
+Scanning takes linear time: each pattern either consumes the text that it inspects or has a bounded length.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterable, Iterator
+
+from momlint.report.masking.manifests import manifest_secrets
+from momlint.report.masking.settings import SECRET_NAME, Range, Settings
+
+_URL = re.compile(r"""(?::(?:\\?/){2})((?:(?!:\\?/\\?/)[^\s"`])*+)""")
+_HOST_THEN_PATH = re.compile(r"(?:[\w.-]*+|\[[^\]]*+\]|\$\{[^}]*+\})(?::(?:\d{1,5}|\$\{[^}]*+\}))?(?:\\?/|[?<',)])")
+_USER_INFO = re.compile(r"[^@]*+(?:@[^@/?<]*+(?=@))*+(?=@)")
+_ARGUMENT = r"""("[^"\n]*+"|'[^'\n]*+'|[^\s"'`;]++)"""
+_NEXT = r"""(?:["']?,[ \t]*+|[ \t]++)"""
+_COMMAND = r"(?:[^\n|;&]|(?<=\\)\n){0,400}?"
+#: Pairs of a literal that the text must contain and a pattern whose first group is a secret.
+_PATTERNS = (
+    # A URL whose password contains spaces or quotes, and credentials in an address without a scheme.
+    ("@", r"://([\w.%-]++:(?!\d{1,5}\b|\$\{)(?:[^\n@/`]|`(?![\s,;:])){1,200}+)@"),
+    ("@", r"""(?<![^\s"'`=,(\[])([\w.%-]++:(?!\\?/)[^\s"'`,]{1,200})@(?!sha256:)[\w\[$]"""),
+    # A URL that was cut off inside its password: the text after the colon is not a port or a placeholder for one.
+    ("://", r"""://[\w.%-]++:(?!\d{1,6}\b|[A-Z_]++\b|(?i:\w{0,30}port))([^\W_][^\s"'`,)@/<]*+)"""),
+    ("PRIVATE KEY", r"-----BEGIN [A-Z ]{0,30}PRIVATE KEY[A-Z ]{0,10}-----((?:[^-`]|-(?!----))*+)"),
+    ("-BEGIN ", r"---BEGIN [A-Z ]{0,30}(?:SEED|JWT)-++((?:[^-`]|-(?!--))*+)"),
+    ("eyJ", r"(?<![\w-])(eyJ[\w-]{8,}+\.[\w-]{8,}+\.[\w-]*+)"),
+    # Hashes in the crypt format, as in Mosquitto password files and NATS user lists.
+    ("$", r"(\$(?:2[abxy]|[567]|argon2id?)\$[\w$./+=,]{16,}+)"),
+    ("Bearer ", r"(?i:authorization)\W{1,6}Bearer ([\w.~+/=-]++)"),
+    ("Basic ", r"(?i:authorization)\W{1,6}Basic ([\w+/=]++)"),
+    # Commands that take a password as a positional argument or after a one-letter flag.
+    ("rabbitmqctl", rf"\b(?:add_user|change_password|authenticate_user)[ \t]++\S{{1,200}}+[ \t]++{_ARGUMENT}"),
+    ("mosquitto_passwd", rf"mosquitto_passwd(?: ++-\w++){{1,4}}+(?: ++[^\s;&|]{{1,200}}+){{2}} ++{_ARGUMENT}"),
+    ("mosquitto_", rf"""mosquitto_(?:pub|sub|rr|ctrl){_COMMAND}[\s"']-P{_NEXT}{_ARGUMENT}"""),
+    ("rabbitmqadmin", rf"""rabbitmqadmin{_COMMAND}[\s"']-p{_NEXT}{_ARGUMENT}"""),
+    ("curl", rf"""curl{_COMMAND}[\s"'](?:-[a-zA-Z]{{0,4}}u|--user){_NEXT}{_ARGUMENT}"""),
+    ("--user=", rf"curl{_COMMAND}--user={_ARGUMENT}"),
+    ("sshpass", rf"sshpass ++-p *+{_ARGUMENT}"),
+)
+_PLACEHOLDERS = re.compile(r"\$\{[\w.]++\}(?::\$\{[\w.]++\})?")
+_VARIABLE = re.compile(r"\$\{?([A-Za-z_][\w.]*+)")
+_NAME = re.compile(r"[\w.-]++")
+_LINE_CONTENT = re.compile(r"\S(?:[^\n]*\S)?")
+
+
+def scan(text: str, *, prose: bool) -> list[Range]:
+    """Return the offsets of the secrets in `text`: sorted, disjoint and each within one line."""
+    settings = Settings(text, prose=prose)
+    found = [*settings.values(SECRET_NAME.finditer(settings.lower)), *_url_credentials(text), *manifest_secrets(text)]
+    for literal, pattern in _PATTERNS:
+        if literal in text:
+            found += [match.span(1) for match in re.finditer(pattern, text)]
+    # `password: $BRIDGE` makes the definition of BRIDGE in the same file a secret too.
+    variables = {name for start, end in found for name in _VARIABLE.findall(text, start, end)}
+    if variables:
+        found += settings.values(match for match in _NAME.finditer(text) if match[0] in variables)
+    literal_values = (one for one in found if not _PLACEHOLDERS.fullmatch(text, *one))
+    return [line.span() for one in _merged(literal_values) for line in _LINE_CONTENT.finditer(text, *one)]
+
+
+def _url_credentials(text: str) -> Iterator[Range]:
+    """Yield the user information of each URL, even if the password has an unescaped ``/``, ``#`` or ``@``."""
+    for url in _URL.finditer(text):
+        if not _HOST_THEN_PATH.match(url[1]) and (user := _USER_INFO.match(text, *url.span(1))):
+            yield user.span()
+
+
+def _merged(ranges: Iterable[Range]) -> list[Range]:
+    merged: list[Range] = []
+    for start, end in sorted(ranges):
+        if merged and start <= merged[-1][1]:
+            merged[-1] = (merged[-1][0], max(end, merged[-1][1]))
+        else:
+            merged.append((start, end))
+    return merged

@@ -1,7 +1,0 @@
-"""The graph engine, which answers queries exactly with numpy on the condensed routing tables."""
-
-from __future__ import annotations
-
-from momlint.routed.graph.engine import GraphEngine
-
-__all__ = ["GraphEngine"]

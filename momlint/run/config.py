@@ -1,0 +1,447 @@
+"""Finds and reads the configuration: ``momlint.toml``, or ``[tool.momlint]`` in ``pyproject.toml``.
+
+The search goes upwards from the first path and uses the nearest file. In one folder, ``momlint.toml`` comes first. A
+``pyproject.toml`` without the table is skipped. Command-line options override the file.
+"""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Collection, Iterable, Mapping, Sequence
+from typing import Any, Literal, NamedTuple, TypeAlias, get_args
+
+from momlint.base.access import CONFIGURATIONS, MAX_OF_CONFIGURATION, Access, Refused
+from momlint.base.errors import UsageError
+from momlint.base.jobs import parse_jobs
+from momlint.report.baseline import NEVER
+
+EngineName: TypeAlias = Literal["auto", "graph", "smt", "nusmv"]
+FormatName: TypeAlias = Literal["text", "concise", "json", "sarif", "github", "gitlab", "junit", "markdown"]
+FailOnName: TypeAlias = Literal["error", "warning", "note", "never"]
+
+ENGINES: tuple[str, ...] = get_args(EngineName)
+FORMATS: tuple[str, ...] = get_args(FormatName)
+FAIL_ON: tuple[str, ...] = get_args(FailOnName)
+
+#: The keys that a configuration file may contain.
+KEYS = (
+    "version",
+    "select",
+    "extend-select",
+    "ignore",
+    "extend-ignore",
+    "severity",
+    "exclude",
+    "respect-gitignore",
+    "fail-on",
+    "format",
+    "engine",
+    "solver",
+    "timeout",
+    "bound",
+    "protocol",
+    "jobs",
+    "baseline",
+    "per-file-ignores",
+    "rules",
+    "strict",
+    "vars",
+)
+#: The version of the configuration format. The ``version`` key is optional.
+VERSION = 1
+#: The values allowed in the ``severity`` table.
+SEVERITIES = ("error", "warning", "note")
+
+#: Upper limits for a configuration: timeout in seconds, processes, number of patterns and pattern length.
+LONGEST = 3600
+MAX_JOBS = 1000
+MAX_PATTERNS = 1000
+LONGEST_PATTERN = 1000
+#: The maximum number of characters quoted from an invalid value.
+_SHOWN = 100
+
+
+class Config(NamedTuple):
+    """The settings of a configuration file. `None` means that a setting is absent.
+
+    `file` is the path shown in messages. `exclude`, `baseline`, `rules` and the patterns of `per_file_ignores` are
+    relative to `base`. `severity` holds (code or prefix, severity) pairs. `timeout` is in seconds. `given` lists the
+    keys that the file sets.
+    """
+
+    file: str | None = None
+    base: str = "."
+    select: tuple[str, ...] | None = None
+    ignore: tuple[str, ...] | None = None
+    exclude: tuple[str, ...] = ()
+    fail_on: FailOnName | None = None
+    format: FormatName | None = None
+    engine: EngineName | None = None
+    solver: str | None = None
+    timeout: float | None = None
+    bound: str | None = None
+    protocol: bool | None = None
+    jobs: int | None = None
+    per_file_ignores: tuple[tuple[str, tuple[str, ...]], ...] = ()
+    extend_select: tuple[str, ...] = ()
+    extend_ignore: tuple[str, ...] = ()
+    severity: tuple[tuple[str, str], ...] = ()
+    baseline: str | None = None
+    rules: tuple[str, ...] = ()
+    given: tuple[str, ...] = ()
+    strict: bool | None = None
+    vars: tuple[tuple[str, str], ...] = ()
+    respect_gitignore: bool = True
+
+
+def json_schema() -> dict[str, Any]:
+    """Return the JSON Schema (draft 2020-12) of ``momlint.toml`` and ``[tool.momlint]``."""
+    code = {"type": "string", "description": "Codes or prefixes, separated by commas: MOM3,MOM602."}
+    codes = {"type": "array", "items": code, "maxItems": MAX_PATTERNS}
+    patterns = {"type": "array", "items": {"type": "string", "maxLength": LONGEST_PATTERN}, "maxItems": MAX_PATTERNS}
+    properties: dict[str, Any] = {
+        "version": {"const": VERSION, "description": "The version of these settings."},
+        "select": {**codes, "description": "Enable only these rules."},
+        "extend-select": {**codes, "description": "Enable these rules in addition to the selected ones."},
+        "ignore": {**codes, "description": "Disable these rules."},
+        "extend-ignore": {**codes, "description": "Disable these rules in addition to the ignored ones."},
+        "severity": {
+            "type": "object",
+            "description": "Overrides the severity by rule code or prefix. The longest prefix wins.",
+            "propertyNames": {"not": {"enum": sorted(NEVER)}},
+            "additionalProperties": {"enum": list(SEVERITIES)},
+        },
+        "exclude": {**patterns, "description": "Paths to skip when searching folders, relative to this file."},
+        "respect-gitignore": {"type": "boolean", "description": "Skip files that Git ignores when searching folders."},
+        "fail-on": {"enum": list(FAIL_ON), "description": "The lowest severity that gives exit code 1."},
+        "format": {"enum": list(FORMATS), "description": "The output format."},
+        "engine": {"enum": list(ENGINES), "description": "The engine. auto runs graph and cross-checks it with smt."},
+        "solver": {"type": "string", "minLength": 1, "description": "The solver for the smt engine."},
+        "timeout": {
+            "type": "number",
+            "exclusiveMinimum": 0,
+            "maximum": LONGEST,
+            "description": "The time limit in seconds for each query and for reading each input.",
+        },
+        "bound": {
+            "type": "string",
+            "minLength": 1,
+            "description": "The limits of bounded checks, as in events=3,publishers=2,failures=2.",
+        },
+        "protocol": {"type": "boolean", "description": "Also check the recovery protocol (MOM410)."},
+        "jobs": {
+            "description": "The number of processes, or auto for one per CPU.",
+            "oneOf": [{"type": "integer", "minimum": 1, "maximum": MAX_JOBS}, {"const": "auto"}],
+        },
+        "baseline": {"type": "string", "minLength": 1, "description": "Hide the findings recorded in this file."},
+        "per-file-ignores": {
+            "type": "object",
+            "description": "The rules to disable for each file pattern. Patterns are relative to this file.",
+            "additionalProperties": {"type": "array", "items": code},
+        },
+        "strict": {"type": "boolean", "description": "Exit with 3 if the input is incomplete."},
+        "vars": {
+            "type": "object",
+            "description": "Values for placeholders in broker configuration and deployment files.",
+            "additionalProperties": {"type": ["string", "integer"]},
+        },
+        "rules": {**patterns, "description": "Files and folders with custom rules, relative to this file."},
+    }
+    return {
+        "$schema": "https://json-schema.org/draft/2020-12/schema",
+        "$id": "urn:momlint:settings:1",
+        "title": "momlint settings",
+        "type": "object",
+        "additionalProperties": False,
+        "properties": {key: properties[key] for key in KEYS},
+    }
+
+
+def find(start: str) -> Config:
+    """Return the configuration nearest to the file or folder `start`, or an empty one if there is none.
+
+    Raise `UsageError` if the file is unreadable or invalid.
+    """
+    folder = os.path.abspath(start)
+    if not os.path.isdir(folder):
+        folder = os.path.dirname(folder)
+    while True:
+        for name in CONFIGURATIONS:
+            path = os.path.join(folder, name)
+            if os.path.lexists(path):
+                config = _read(path)
+                if config is not None:
+                    return config
+        parent = os.path.dirname(folder)
+        if parent == folder:
+            return Config()
+        folder = parent
+
+
+def load(path: str) -> Config:
+    """Load the configuration file `path`. Raise `UsageError` if it is unreadable, invalid or has no momlint table."""
+    config = _read(path, named=True)
+    if config is None:
+        raise UsageError(f"{path}: there is no table [tool.momlint] in this file")
+    return config
+
+
+def check_codes(patterns: Iterable[str], codes: Sequence[str], ids: Mapping[str, str], where: str) -> None:
+    """Raise `UsageError` unless each pattern is a rule code or a prefix of one.
+
+    `ids` maps rule names to codes, for suggestions. `where` names the option or setting in the error.
+    """
+    for pattern in patterns:
+        if pattern and any(code.startswith(pattern) for code in codes):
+            continue
+        if pattern in ids:
+            hint = f"; the code of this rule is `{ids[pattern]}`"
+        else:
+            hint = did_you_mean(pattern, [*codes, *dict.fromkeys(code[:4] for code in codes)])
+        raise UsageError(f"{where}: there is no rule with the code or prefix `{pattern}`{hint}")
+
+
+def selected(select: tuple[str, ...], extend: tuple[str, ...], codes: Iterable[str]) -> tuple[str, ...]:
+    """Combine ``select`` and ``extend-select``. An empty selection means all rules."""
+    return (*(select or sorted({code[0] for code in codes})), *extend) if extend else select
+
+
+def did_you_mean(word: str, words: Collection[str]) -> str:
+    """Return a "did you mean" suffix with the closest of `words`, or an empty string."""
+    # This import is slow and only needed after a typo.
+    from momlint.topology.nearest import did_you_mean as hint
+
+    return hint(word, words)
+
+
+def choice(where: str, value: str, choices: tuple[str, ...]) -> Any:
+    """Return `value` if it is one of `choices`. Otherwise raise `UsageError` with a suggestion."""
+    if value in choices:
+        return value
+    hint = did_you_mean(value, choices)
+    raise UsageError(f"{where} must be one of {', '.join(choices)}, not {value!r}{hint}")
+
+
+def split_codes(words: Iterable[str]) -> tuple[str, ...]:
+    """Split comma-separated lists of rule codes into one flat tuple."""
+    return tuple(code for word in words for part in word.split(",") if (code := part.strip()))
+
+
+def _read(path: str, *, named: bool = False) -> Config | None:
+    """Read a configuration file. Unless the user `named` it, it must not be a link to a file outside its folder."""
+    shown = _shown(path)
+    try:
+        if os.path.isdir(path) and not os.path.islink(path):
+            return None
+        access = Access(None if named else os.path.dirname(path), MAX_OF_CONFIGURATION)
+        data = access.read(path)
+    except Refused as error:
+        raise UsageError(f"{shown}: the configuration cannot be read: {error.strerror}") from error
+    except (OSError, ValueError) as error:
+        words = error.strerror if isinstance(error, OSError) else error
+        raise UsageError(f"{shown}: the configuration cannot be read: {words or error}") from error
+    if os.path.basename(path) == "pyproject.toml" and b"momlint" not in data:
+        return None  # The file belongs to other tools, so it need not even be valid.
+
+    import tomllib
+
+    try:
+        document = tomllib.loads(data.decode())
+    except UnicodeDecodeError as error:
+        raise UsageError(f"{shown}: the configuration is not UTF-8 text") from error
+    except tomllib.TOMLDecodeError as error:
+        raise UsageError(f"{shown}: the configuration is not valid TOML: {error}") from error
+    except RecursionError as error:
+        raise UsageError(f"{shown}: the configuration is nested too deep") from error
+    except ValueError as error:
+        # Python refuses to convert numbers of more than 4,300 digits.
+        raise UsageError(f"{shown}: a number in the configuration has too many digits") from error
+    table: Any = document
+    if os.path.basename(path) == "pyproject.toml":
+        tool = document.get("tool")
+        table = tool.get("momlint") if isinstance(tool, dict) else None
+        if table is None:
+            return None
+        if not isinstance(table, dict):
+            raise UsageError(f"{shown}: tool.momlint must be a table")
+    return _Reader(shown, os.path.dirname(os.path.abspath(path)), table).config()
+
+
+def _shown(path: str) -> str:
+    try:
+        relative = os.path.relpath(path)
+    except ValueError:  # another drive on Windows
+        return path
+    return path if relative.startswith(os.pardir) else relative.replace(os.sep, "/")
+
+
+def _brief(value: object) -> str:
+    try:
+        written = repr(value)
+    except (RecursionError, ValueError):  # too deep, or a number of too many digits
+        return "this"
+    return written if len(written) <= _SHOWN else written[: _SHOWN - 3] + "..."
+
+
+class _Reader(NamedTuple):
+    """Validates a TOML table and converts it to a `Config`."""
+
+    file: str
+    base: str
+    table: Mapping[str, Any]
+
+    def config(self) -> Config:
+        """Return the validated settings."""
+        for key in self.table:
+            if key not in KEYS:
+                raise UsageError(f"{self.file}: unknown setting `{key}`{did_you_mean(key, KEYS)}")
+        self._version()
+        return Config(
+            file=self.file,
+            base=self.base,
+            select=self._codes("select"),
+            ignore=self._codes("ignore"),
+            exclude=self._strings("exclude", self.table.get("exclude")) or (),
+            fail_on=self._choice("fail-on", FAIL_ON),
+            format=self._choice("format", FORMATS),
+            engine=self._choice("engine", ENGINES),
+            solver=self._solver(),
+            timeout=self._timeout(),
+            bound=self._bound(),
+            protocol=self._flag("protocol"),
+            strict=self._flag("strict"),
+            respect_gitignore=self._flag("respect-gitignore") is not False,
+            vars=self._vars(),
+            jobs=self._jobs(),
+            per_file_ignores=self._per_file_ignores(),
+            extend_select=self._codes("extend-select") or (),
+            extend_ignore=self._codes("extend-ignore") or (),
+            severity=self._severity(),
+            baseline=self._baseline(),
+            rules=self._strings("rules", self.table.get("rules")) or (),
+            given=tuple(key for key in KEYS if key in self.table),
+        )
+
+    def _version(self) -> None:
+        value = self.table.get("version", VERSION)
+        if isinstance(value, bool) or not isinstance(value, int):
+            raise self._fault("version", f"the version of the settings, the number {VERSION}")
+        if value > VERSION:
+            raise UsageError(
+                f"{self.file}: this configuration has version {value}, and this momlint reads version {VERSION}; "
+                "upgrade momlint"
+            )
+        if value < VERSION:
+            raise self._fault("version", f"the number {VERSION}")
+
+    def _severity(self) -> tuple[tuple[str, str], ...]:
+        value = self.table.get("severity")
+        if value is None:
+            return ()
+        if not isinstance(value, dict):
+            raise self._fault("severity", "a table of codes and severities")
+        self._check_lengths("severity", value)
+        for code, severity in value.items():
+            if not isinstance(severity, str):
+                raise UsageError(f"{self.file}: severity: `{code}` must be one of {', '.join(SEVERITIES)}")
+            choice(f"{self.file}: severity: `{code}`", severity, SEVERITIES)
+            if code in NEVER:
+                raise UsageError(f"{self.file}: severity: `{code}` is always an error, because it means no verdict")
+        return tuple(value.items())
+
+    def _baseline(self) -> str | None:
+        value = self.table.get("baseline")
+        if value is None:
+            return None
+        if not isinstance(value, str) or not value:
+            raise self._fault("baseline", "the path of a baseline, relative to this file")
+        return value
+
+    def _solver(self) -> str | None:
+        value = self.table.get("solver")
+        if value is not None and (not isinstance(value, str) or not value):
+            raise self._fault("solver", "the name of a solver")
+        return value
+
+    def _fault(self, key: str, wanted: str) -> UsageError:
+        return UsageError(f"{self.file}: the setting `{key}` must be {wanted}, not {_brief(self.table.get(key))}")
+
+    def _strings(self, key: str, value: object) -> tuple[str, ...] | None:
+        if value is None:
+            return None
+        if not isinstance(value, list) or not all(isinstance(item, str) for item in value):
+            raise self._fault(key, "a list of strings")
+        self._check_lengths(key, value)
+        return tuple(value)
+
+    def _check_lengths(self, key: str, patterns: Collection[str]) -> None:
+        if len(patterns) > MAX_PATTERNS or any(len(pattern) > LONGEST_PATTERN for pattern in patterns):
+            raise UsageError(
+                f"{self.file}: the setting `{key}` takes at most {MAX_PATTERNS:,} entries of at most "
+                f"{LONGEST_PATTERN:,} characters"
+            )
+
+    def _codes(self, key: str) -> tuple[str, ...] | None:
+        found = self._strings(key, self.table.get(key))
+        return None if found is None else split_codes(found)
+
+    def _choice(self, key: str, choices: tuple[str, ...]) -> Any:
+        value = self.table.get(key)
+        if value is None:
+            return None
+        if not isinstance(value, str):
+            raise self._fault(key, f"one of {', '.join(choices)}")
+        return choice(f"{self.file}: the setting `{key}`", value, choices)
+
+    def _timeout(self) -> float | None:
+        value = self.table.get("timeout")
+        if value is None:
+            return None
+        if isinstance(value, bool) or not isinstance(value, (int, float)) or not value > 0:
+            raise self._fault("timeout", "a number of seconds above 0")
+        if value > LONGEST:
+            raise self._fault("timeout", f"a number of seconds up to {LONGEST:,}")
+        return float(value)
+
+    def _bound(self) -> str | None:
+        value = self.table.get("bound")
+        if value is not None and (not isinstance(value, str) or not value):
+            raise self._fault("bound", "names and numbers, such as events=3,failures=2")
+        return value
+
+    def _flag(self, key: str) -> bool | None:
+        value = self.table.get(key)
+        if value is not None and not isinstance(value, bool):
+            raise self._fault(key, "true or false")
+        return value
+
+    def _vars(self) -> tuple[tuple[str, str], ...]:
+        table = self.table.get("vars", {})
+        if not isinstance(table, dict) or any(type(value) not in (str, int) for value in table.values()):
+            # The values may be secrets, so the error does not quote them.
+            raise UsageError(f"{self.file}: vars must be a table of strings; put names with dots in quotes")
+        return tuple((name, str(value)) for name, value in table.items())
+
+    def _jobs(self) -> int | None:
+        value = self.table.get("jobs")
+        if value is None:
+            return None
+        if isinstance(value, bool) or not isinstance(value, (int, str)):
+            raise self._fault("jobs", "a whole number of at least 1, or auto")
+        if isinstance(value, int) and value > MAX_JOBS:
+            raise self._fault("jobs", f"a whole number of at most {MAX_JOBS:,}, or auto")
+        return parse_jobs(f"{self.file}: the setting `jobs`", str(value))
+
+    def _per_file_ignores(self) -> tuple[tuple[str, tuple[str, ...]], ...]:
+        value = self.table.get("per-file-ignores")
+        if value is None:
+            return ()
+        if not isinstance(value, dict):
+            raise self._fault("per-file-ignores", "a table of file patterns and lists of codes")
+        self._check_lengths("per-file-ignores", value)
+        result = []
+        for pattern, codes in value.items():
+            if not isinstance(codes, list) or not all(isinstance(code, str) for code in codes):
+                raise UsageError(f"{self.file}: per-file-ignores: `{pattern}` must have a list of codes")
+            result.append((pattern, split_codes(codes)))
+        return tuple(result)

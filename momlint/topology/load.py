@@ -1,0 +1,376 @@
+"""Loads the topologies in a file, follows their includes and locates places in them."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+from dataclasses import field, replace
+from typing import TYPE_CHECKING, Protocol, TypeAlias
+
+from momlint.base.access import Access, Refused
+from momlint.base.records import dataclass
+from momlint.findings import Draft, Place, Position, Problem, Related, RelatedDraft, Span
+from momlint.source import Document, ScalarNode, Source, inside
+from momlint.source.collector import collector_paused
+from momlint.topology.files import directory, is_address, is_pattern, join, read_file
+from momlint.topology.quick import is_null
+from momlint.topology.resolve import Resolver
+from momlint.topology.resolved import Topology
+from momlint.topology.validate import SECTIONS, Checked, check_document
+
+if TYPE_CHECKING:
+    from momlint.source.link_traits import LinkTraits
+
+#: Includes within includes go no deeper than this.
+_DEEPEST = 32
+_MAX_FILES = 10_000
+#: The largest number of related locations for one include error.
+_MAX_RELATED = 20
+
+_START = Span(Position(1, 1), Position(1, 1))
+
+
+@dataclass(slots=True)
+class LoadedTopology:
+    """One document of a topology file, with its includes.
+
+    `topology` is None if the document is unusable. `problems` excludes the main file's syntax errors, which are in
+    `Source.problems`. `sources` and `documents` start with the main one, and `Place.document` indexes `documents`.
+    `checked` holds the validated model of each document.
+    """
+
+    source: Source
+    index: int
+    access: Access
+    topology: Topology | None = None
+    problems: list[Problem] = field(default_factory=list)
+    sources: list[Source] = field(default_factory=list)
+    documents: list[tuple[Source, Document]] = field(default_factory=list)
+    checked: list[Checked] = field(default_factory=list)
+    #: The product or packaging format of each file that is not in the topology language.
+    kinds: dict[str, str] = field(default_factory=dict)
+    #: The broker configuration that the topology includes, if any.
+    configuration: Configuration | None = None
+
+    def source_of(self, place: Place) -> Source:
+        """Return the source file that contains a topology entry."""
+        return self.documents[place.document][0]
+
+    def locate(self, place: Place) -> tuple[str, Span, tuple[Span, ...]]:
+        """Return the file and span of a topology entry, and the spans of the aliases and merge keys that lead to it.
+
+        A missing key is located at its nearest ancestor.
+        """
+        source, document = self.documents[place.document]
+        located = document.locate(place.path, place.part)
+        span = located.span
+        node = document.find(place.path) if place.within is not None else None
+        if place.within is not None and isinstance(node, ScalarNode):
+            span = inside(node, source.lines, *place.within) or span
+        return source.file, span, tuple(located.via)
+
+    def problem(self, draft: Draft) -> Problem:
+        """Resolve a finding's location to a file, line and column."""
+        file, span, via = self.locate(draft.place)
+        related = [Related(file, place, "used through this alias or merge key") for place in via]
+        seen = {(file, span)}
+        for other in draft.related:
+            other_file, other_span, _ = self.locate(other.place)
+            # Two uses of one anchor have the same location.
+            if (other_file, other_span) not in seen:
+                seen.add((other_file, other_span))
+                related.append(Related(other_file, other_span, other.message))
+        return Problem(
+            draft.code,
+            span,
+            _printable(draft.message),
+            _printable(draft.help),
+            tuple(related),
+            file,
+            _printable(draft.label),
+            draft.data,
+        )
+
+
+class Configuration(Protocol):
+    """Broker configuration that was converted to the topology language."""
+
+    @property
+    def sources(self) -> Sequence[Source]:
+        """Return the converted files, each with one document."""
+
+    @property
+    def problems(self) -> Sequence[Problem]:
+        """Return the problems in the original files."""
+
+    @property
+    def kinds(self) -> dict[str, str]:
+        """Return the product of each file."""
+
+    @property
+    def routed(self) -> bool:
+        """Return whether the brokers are routers."""
+
+    @property
+    def has_unknown_links(self) -> bool:
+        """Return whether input that was not understood may add links or change their costs."""
+
+    def link_traits(self) -> dict[str, LinkTraits]:
+        """Return the traits of each link, by link id."""
+
+
+#: Reports a file that cannot be used, with the place that names it, a message and a help line.
+Reject: TypeAlias = Callable[[Place, str, str], None]
+#: Reads the configuration files that a manifest names. It returns None if it can read none.
+Configure: TypeAlias = Callable[[LoadedTopology, Reject], Configuration | None]
+
+
+def load_source(
+    source: Source,
+    read: Callable[[str], Source] | None = None,
+    find: Callable[[str], Sequence[str]] | None = None,
+    access: Access | None = None,
+    configure: Configure | None = None,
+) -> list[LoadedTopology]:
+    """Load each non-empty YAML document of a file. Mistakes become problems, never exceptions.
+
+    `access` limits includes, by default to the file's folder. `read` and `find` replace the reading and globbing of
+    included files. `configure` reads a manifest's configuration files. An empty file gives one result with a problem.
+    """
+    with collector_paused():
+        if access is None:
+            access = Access.of(source.file)
+        files = _Files(access, read, find)
+        loaded = [
+            _Load(source, number, document, files).run(configure) for number, document in enumerate(_filled(source))
+        ]
+    if not loaded and not source.problems:
+        empty = LoadedTopology(source, 0, access, sources=[source])
+        empty.problems.append(
+            Problem(
+                "MOM102",
+                _START,
+                "the file is empty: it contains no topology",
+                "begin it with `momlint: 1`; `momlint init` writes a starter file",
+                file=source.file,
+            )
+        )
+        return [empty]
+    return loaded
+
+
+def load_configuration(configuration: Configuration, access: Access, name: str, index: int = 0) -> LoadedTopology:
+    """Load the topology of broker configuration that has no manifest."""
+    first = configuration.sources[0]
+    load = _Load(first, index, first.documents[0], _Files(access, None, None))
+    load.add_configuration(configuration)
+    return load.resolve(name, None)
+
+
+def config_place(document: int, broker: str) -> Place:
+    """Return the location of a broker's ``config`` key in a manifest."""
+    return Place(document, ("brokers", broker, "config"))
+
+
+def version_place(document: int, broker: str) -> Place:
+    """Return the location of a broker's ``version`` value in a manifest."""
+    return Place(document, ("brokers", broker, "version"), "value")
+
+
+def _filled(source: Source) -> list[Document]:
+    return [document for document in source.documents if document.root is not None and not is_null(document.root)]
+
+
+class _Files:
+    """Reads included files and caches the matches of each pattern."""
+
+    def __init__(
+        self,
+        access: Access,
+        read: Callable[[str], Source] | None,
+        find: Callable[[str], Sequence[str]] | None,
+    ) -> None:
+        self.access = access
+        self.read = read or (lambda file: read_file(file, access))
+        self._find = find or access.find
+        self._found: dict[str, list[str]] = {}
+
+    def find(self, pattern: str) -> list[str]:
+        """Return the sorted matches of a pattern. Raise `OSError` or `ValueError`."""
+        found = self._found.get(pattern)
+        if found is None:
+            found = self._found[pattern] = sorted(self._find(pattern))
+        return found
+
+
+class _Alike:
+    """Combines includes with the same mistake into one finding."""
+
+    def __init__(self) -> None:
+        self.first: tuple[Place, str, str] | None = None
+        self.others: list[Place] = []
+
+    def add(self, place: Place, message: str, help_: str) -> None:
+        if self.first is None:
+            self.first = place, message, help_
+        else:
+            self.others.append(place)
+
+    def drafts(self) -> list[Draft]:
+        if self.first is None:
+            return []
+        place, message, help_ = self.first
+        others = list(dict.fromkeys(other for other in self.others if other != place))
+        if others:
+            message += f" (and the same in {len(others)} more place{'' if len(others) == 1 else 's'})"
+        related = tuple(RelatedDraft(other, "the same here") for other in others[:_MAX_RELATED])
+        return [Draft("MOM102", place, message, help_, related=related)]
+
+
+class _Load:
+    """Builds one `LoadedTopology`."""
+
+    def __init__(self, source: Source, index: int, document: Document, files: _Files) -> None:
+        self.loaded = LoadedTopology(source, index, files.access, sources=[source])
+        self.document = document
+        self.files = files
+        self.checked = self.loaded.checked
+        self.drafts: list[Draft] = []
+        self.circles = _Alike()
+        self.too_many = _Alike()
+        self.lost: set[str] = set()
+        self.done: set[str] = set()
+        # The real paths of the files in the current chain of includes.
+        self.chain: list[str] = [files.access.identity(source.file)]
+
+    def run(self, configure: Configure | None) -> LoadedTopology:
+        """Load the document, its includes and the configuration files that its brokers name."""
+        self.add(self.loaded.source, self.document)
+        own = len(self.checked)
+        brokers = (entry for one in self.checked if one.model for entry in (one.model.brokers or {}).values())
+        is_manifest = any(entry is not None and entry.config for entry in brokers)
+        configuration = configure(self.loaded, self.refuse) if is_manifest and configure is not None else None
+        if configuration is not None:
+            self.add_configuration(configuration)
+        return self.resolve(_stem(self.loaded.source.file), None if configuration is None else own)
+
+    def add_configuration(self, configuration: Configuration) -> None:
+        """Add the documents and problems of broker configuration."""
+        for source in configuration.sources:
+            if source is not self.loaded.source:
+                self.loaded.sources.append(source)
+            self.add(source, source.documents[0])
+        self.loaded.problems += configuration.problems
+        self.loaded.kinds = configuration.kinds
+        self.loaded.configuration = configuration
+        if configuration.routed and configuration.has_unknown_links:
+            self.lost.add("links")
+
+    def resolve(self, name: str, completing: int | None) -> LoadedTopology:
+        """Resolve all names. Documents from index `completing` on may add to brokers that a manifest declares."""
+        loaded = self.loaded
+        # An include cycle also explains any excess depth.
+        self.drafts += self.circles.drafts() or self.too_many.drafts()
+        directories = [directory(source.file) for source, _ in loaded.documents]
+        resolver = Resolver(self.checked, directories, name, self.lost, completing)
+        loaded.topology = resolver.run(has_routers=loaded.configuration is not None and loaded.configuration.routed)
+        for checked in self.checked:
+            self.drafts.extend(checked.drafts)
+        loaded.problems.extend(loaded.problem(draft) for draft in [*self.drafts, *resolver.drafts])
+        return loaded
+
+    def add(self, source: Source, document: Document) -> None:
+        """Validate a document, then read its includes."""
+        assert document.root is not None
+        number = len(self.loaded.documents)
+        self.loaded.documents.append((source, document))
+        checked = check_document(document.root, number, included=number > 0)
+        self.checked.append(checked)
+        if checked.model is None:
+            return
+        for position, entry in enumerate(checked.model.include or ()):
+            kept = checked.kept.get(("include",))
+            place = Place(number, ("include", position if kept is None else kept[position]))
+            self.include(entry, place, source)
+
+    def include(self, entry: str, place: Place, source: Source) -> None:
+        relative = "paths are relative to the file that includes them"
+        name = join(directory(source.file), entry)
+        if is_address(name):
+            self.refuse(place, f"`{entry}` is a URL; only files can be included", relative)
+            return
+        try:
+            files = self.files.find(name) if is_pattern(name) else [name]
+            keys = [self.files.access.identity(file) for file in files]
+        except Refused as error:
+            self.refuse(place, f"`{entry}` cannot be read: {error.strerror}", error.help)
+            return
+        except (OSError, ValueError):
+            # A null character, or a surrogate: no file can be called that.
+            self.refuse(place, f"`{entry}` is not a path", relative)
+            return
+        if not files:
+            self.refuse(place, f"no file matches `{entry}`", relative)
+        for file, key in zip(files, keys, strict=True):
+            self.include_file(file, key, entry, place)
+
+    def include_file(self, file: str, key: str, entry: str, place: Place) -> None:
+        if key in self.chain:
+            if len(self.chain) == 1:
+                message = f"`{entry}` includes the file itself"
+            else:
+                message = f"`{entry}` includes `{file}`, which this file is included from"
+            self.circles.add(place, message, "a file may not include itself, nor a file that includes it")
+            return
+        if key in self.done:
+            return  # A file is included only once.
+        if len(self.chain) > _DEEPEST or len(self.done) >= _MAX_FILES:
+            message = "too many nested includes"
+            self.too_many.add(place, message, f"at most {_DEEPEST} deep, {_MAX_FILES} in all")
+            self.lost.update(SECTIONS)
+            return
+        self.done.add(key)
+        try:
+            included = self.files.read(file)
+        except Refused as error:
+            self.refuse(place, f"`{file}` cannot be read: {error.strerror}", error.help)
+            return
+        except OSError as error:
+            reason = (error.strerror or type(error).__name__).lower()
+            self.refuse(
+                place,
+                f"`{file}` cannot be read: {reason}",
+                "paths are relative to the file that includes them",
+            )
+            return
+        self.loaded.sources.append(included)
+        for problem in included.problems:
+            self.loaded.problems.append(_in_file(problem, included.file))
+            if problem.code != "MOM103":
+                self.lost.update(SECTIONS)
+        self.chain.append(key)
+        for document in _filled(included):
+            self.add(included, document)
+        self.chain.pop()
+
+    def refuse(self, place: Place, message: str, help_: str) -> None:
+        """Report a file that cannot be used. Names that it might declare are then not reported as unknown."""
+        self.drafts.append(Draft("MOM102", place, message, help_))
+        self.lost.update(SECTIONS)
+
+
+def _printable(text: str) -> str:
+    """Escape control characters, so that they never reach a terminal."""
+    if text.isprintable():
+        return text
+    return "".join(letter if letter.isprintable() else repr(letter)[1:-1] for letter in text)
+
+
+def _in_file(problem: Problem, file: str) -> Problem:
+    return replace(problem, file=problem.file or file)
+
+
+def _stem(file: str) -> str:
+    name = file.replace("\\", "/").rpartition("/")[2]
+    for ending in (".yaml", ".yml", ".mom"):
+        name = name.removesuffix(ending)
+    return name or "estate"

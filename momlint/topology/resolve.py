@@ -1,0 +1,116 @@
+"""Merges the documents of a topology and resolves their names to indices.
+
+The steps are in the ``resolve_*`` modules. References are looked up even in entries that are dropped, so one run
+reports all unknown names. Each unknown name produces one finding, however often it is used.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Sequence
+
+from momlint.findings import Draft, Place
+from momlint.topology.resolve_bridged import resolve_bridged
+from momlint.topology.resolve_brokers import Brokers
+from momlint.topology.resolve_context import Context
+from momlint.topology.resolve_fields import reject_bridged_fields, reject_routed_fields
+from momlint.topology.resolve_links import Links
+from momlint.topology.resolve_recovery import Recovery
+from momlint.topology.resolve_requirements import resolve_specs, resolve_tolerate
+from momlint.topology.resolve_routing import resolve_reaction, resolve_routing, resolve_takeover
+from momlint.topology.resolve_scenarios import Scenarios
+from momlint.topology.resolve_topics import Topics
+from momlint.topology.resolve_unknown import UnknownNames
+from momlint.topology.resolved import Topology
+from momlint.topology.validate import WITHOUT_BROKERS, Checked
+
+
+class Resolver:
+    """Builds a `Topology` from validated documents. After `run`, `drafts` holds the findings."""
+
+    def __init__(
+        self,
+        documents: Sequence[Checked],
+        directories: Sequence[str],
+        default_name: str,
+        lost: Iterable[str],
+        completing: int | None = None,
+    ) -> None:
+        """Prepare to resolve `documents`, whose files are in the corresponding `directories`.
+
+        `lost` lists the sections that an unreadable include may have contained. From document number `completing` on,
+        a repeated broker adds to the earlier declaration and is not reported as a duplicate.
+        """
+        self._context = Context(documents, lost)
+        self._directories = directories
+        self._default_name = default_name
+        self._completing = len(documents) if completing is None else completing
+        self.drafts = self._context.drafts
+
+    def run(self, *, has_routers: bool = False) -> Topology | None:
+        """Return the topology, or None if it has neither brokers nor a section that can be checked without them.
+
+        `has_routers` says that the configuration files of a manifest describe routers.
+        """
+        context = self._context
+        brokers = Brokers(context)
+        brokers.resolve(self._completing)
+        if not brokers.declared and not any(section in context.section_places for section in WITHOUT_BROKERS):
+            if "brokers" not in context.lost:
+                brokers.report_none_declared()
+            return None
+        links = Links(context, brokers)
+        links.resolve()
+        scenarios = Scenarios(context, brokers, links)
+        scenarios.resolve_groups()
+        topics = Topics(context, brokers)
+        declared_topics = topics.resolve()
+        protocol, table_rows = resolve_routing(context, brokers)
+        after_failure, static_rows = resolve_reaction(context)
+        colours, colours_declared = scenarios.resolve_colours()
+        recovery = Recovery(context, brokers, scenarios)
+        recovery_rows, recovery_file = recovery.resolve(self._directories)
+        takeover, takeover_places = resolve_takeover(context, brokers)
+        topology = Topology(
+            name=next((model.name for _, model in context.models if model.name), self._default_name),
+            brokers=brokers.declared,
+            links=links.declared,
+            topics=declared_topics,
+            protocol=protocol,
+            table_rows=table_rows,
+            colours=colours,
+            colours_declared=colours_declared,
+            recovery_rows=recovery_rows,
+            recovery_file=recovery_file,
+            tolerate=resolve_tolerate(context),
+            takeover=takeover,
+            takeover_places=takeover_places,
+            specs=resolve_specs(context),
+            groups=scenarios.groups,
+            after_failure=after_failure,
+            withdraws_rows=static_rows == "withdraw",
+            section_places=context.section_places,
+        )
+        topics.check_simulation(declared_topics, relays=protocol == "relay")
+        resolve_bridged(context, brokers, topology)
+        if protocol == "relay":
+            reject_routed_fields(context)
+        elif not context.is_routing_unread():
+            reject_bridged_fields(context, has_routers=has_routers)
+        _report_imported_findings(context)
+        if protocol != "relay" and any(one.code in ("MOM813", "MOM815", "MOM816") for one in context.drafts):
+            context.incomplete.add("links")  # The imported routers may have more links.
+        unknown = UnknownNames(context, brokers, links, topics, scenarios)
+        unknown.report(rows_without_colours=recovery.rows_without_colours)
+        topology.incomplete = frozenset(context.incomplete)
+        return topology
+
+
+def _report_imported_findings(context: Context) -> None:
+    """Report the findings that `momlint import` recorded in the `findings` section."""
+    for number, model in context.models:
+        for position, one in enumerate(model.findings or ()):
+            place = Place(number, ("findings", context.source_index(number, ("findings",), position)))
+            help_ = one.help or "fix the config file and import it again, or remove this entry"
+            context.drafts.append(
+                Draft(one.code, place, f"{one.at}: {one.message}", help_, label="recorded during import")
+            )

@@ -1,0 +1,84 @@
+"""Resolves the settings, subscriptions and publications of a bridged topology."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import replace
+from typing import TYPE_CHECKING, TypeVar
+
+from momlint.base.regex import expression_in
+from momlint.findings import Draft, Place
+from momlint.topology.resolve_brokers import Brokers, guard_of
+from momlint.topology.resolve_context import Context
+from momlint.topology.resolved import Interest, Pass, Topology
+from momlint.topology.validate import Path
+
+if TYPE_CHECKING:
+    from momlint.topology.model import InterestEntry
+
+Filter = TypeVar("Filter", Pass, Interest)
+
+
+def resolve_bridged(context: Context, brokers: Brokers, topology: Topology) -> None:
+    """Add ``routing.syntax``, ``routing.guard``, subscriptions and publications to the topology."""
+    first: dict[str, Place] = {}
+    for number, model in context.models:
+        for name in ("syntax", "guard"):
+            if model.routing is None or f"routing.{name}" not in context.documents[number].order:
+                continue
+            place = Place(number, ("routing", name), "key")
+            if first.setdefault(name, place) is not place:
+                context.report_duplicate(f"`routing.{name}`", place, first[name])
+            elif name == "syntax":
+                topology.syntax = model.routing.syntax
+            else:
+                topology.guard = guard_of(model.routing.guard)
+        if model.subscriptions is not None:
+            found = _interests(context, brokers, number, "subscriptions", model.subscriptions)
+            topology.subscriptions = [*(topology.subscriptions or ()), *found]
+        if model.publications is not None:
+            found = _interests(context, brokers, number, "publications", model.publications)
+            topology.publications = [*(topology.publications or ()), *found]
+        for name, queue in (model.queues or {}).items():
+            for role, clients in (("producers", queue.producers), ("consumers", queue.consumers)):
+                brokers.look_up_list(clients or (), number, ("queues", name, role))
+    topology.links = [
+        replace(link, passes=tuple(valid))
+        if link.passes and len(valid := _valid(context, topology, link.passes)) < len(link.passes)
+        else link
+        for link in topology.links
+    ]
+    topology.subscriptions = topology.subscriptions and _valid(context, topology, topology.subscriptions)
+    topology.publications = topology.publications and _valid(context, topology, topology.publications)
+
+
+def _valid(context: Context, topology: Topology, filters: Sequence[Filter]) -> list[Filter]:
+    """Return the filters without the Kafka regular expressions that cannot be compiled, and report those."""
+    valid = []
+    for one in filters:
+        if (one.syntax or topology.syntax) == "kafka" and (expression := expression_in(one.filter)) is not None:
+            from momlint.base.regex.automata import automaton_of
+            from momlint.base.regex.syntax import Malformed, Unsupported
+
+            try:
+                automaton_of(expression)
+            except (Malformed, Unsupported) as error:
+                message = f"this regular expression cannot be used: {error}"
+                context.drafts.append(Draft("MOM102", one.place, message, "correct or simplify the expression"))
+                continue
+        valid.append(one)
+    return valid
+
+
+def _interests(
+    context: Context, brokers: Brokers, number: int, section: str, entries: Sequence[InterestEntry]
+) -> list[Interest]:
+    found = []
+    for position, entry in enumerate(entries):
+        path: Path = (section, context.source_index(number, (section,), position))
+        broker = brokers.look_up(entry.at, number, (*path, "at"), "value")
+        if broker is None:
+            context.incomplete.add(section)
+        else:
+            found.append(Interest(Place(number, path), broker, entry.filter, entry.syntax, entry.local))
+    return found

@@ -1,0 +1,111 @@
+"""Assigns an index to each declared broker and resolves references to brokers."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import replace
+from typing import TYPE_CHECKING
+
+from momlint.findings import Draft, Part, Place
+from momlint.topology.resolve_context import Context
+from momlint.topology.resolved import Broker, Guard
+from momlint.topology.validate import SECTIONS, Path
+
+if TYPE_CHECKING:
+    from momlint.topology.model import BrokerEntry, GuardEntry
+
+
+def guard_of(entry: GuardEntry | None) -> Guard | None:
+    """Convert a validated `guard` entry to its record."""
+    return None if entry is None else Guard(entry.split_horizon, entry.hops, entry.visited, entry.once)
+
+
+class Brokers:
+    """The declared brokers, their indices by name, and the references to undeclared names."""
+
+    def __init__(self, context: Context) -> None:
+        self._context = context
+        self.declared: list[Broker] = []
+        self.index: dict[str, int] = {}
+        self.unknown: dict[str, list[Place]] = {}
+
+    def resolve(self, completing: int) -> None:
+        """Read the brokers of all documents. From document `completing` on, repeated brokers are merged."""
+        for number, model in self._context.models:
+            for name, entry in (model.brokers or {}).items():
+                place = Place(number, ("brokers", name))
+                if name in self.index and number >= completing and entry is not None:
+                    self._merge(self.index[name], entry, place)
+                    continue
+                if name in self.index:
+                    first = self.declared[self.index[name]].place
+                    self._context.report_duplicate(
+                        f"broker `{name}`", place._replace(part="key"), first._replace(part="key")
+                    )
+                    continue
+                self.index[name] = len(self.declared)
+                if entry is None:
+                    self.declared.append(Broker(name, place))
+                    continue
+                self.declared.append(
+                    Broker(
+                        name,
+                        place,
+                        address=entry.address,
+                        site=entry.site,
+                        tags=tuple(entry.tags or ()),
+                        processing_ms=entry.processing_ms or 0.0,
+                        availability=entry.availability,
+                        transit=entry.transit,
+                        external=entry.external,
+                        guard=guard_of(entry.guard),
+                        prefix=entry.prefix or "",
+                    )
+                )
+
+    def _merge(self, index: int, entry: BrokerEntry, place: Place) -> None:
+        """Merge settings from a broker's config file into its manifest entry. The manifest takes precedence."""
+        broker = self.declared[index]
+        mine, theirs = broker.guard or Guard(), guard_of(entry.guard) or Guard()
+        guard = Guard(
+            mine.split_horizon if mine.split_horizon is not None else theirs.split_horizon,
+            mine.hops if mine.hops is not None else theirs.hops,
+            mine.visited if mine.visited is not None else theirs.visited,
+            mine.once if mine.once is not None else theirs.once,
+        )
+        self.declared[index] = replace(
+            broker,
+            guard=guard,
+            prefix=broker.prefix or entry.prefix or "",
+            transit=broker.transit and entry.transit,
+            config_place=place,
+        )
+
+    def look_up(self, name: str, number: int, path: Path, part: Part = "entry") -> int | None:
+        """Return the index of a broker. For an unknown name, record the reference and return None."""
+        found = self.index.get(name)
+        if found is None:
+            self.unknown.setdefault(name, []).append(Place(number, path, part))
+        return found
+
+    def look_up_list(self, names: Sequence[str], number: int, path: Path) -> tuple[tuple[int, ...], tuple[int, ...]]:
+        """Return the known brokers of a list without repeats, and their source indices."""
+        found: dict[int, int] = {}
+        for position, name in enumerate(names):
+            original = self._context.source_index(number, path, position)
+            broker = self.look_up(name, number, (*path, original))
+            if broker is not None:
+                found.setdefault(broker, original)
+        return tuple(found), tuple(found.values())
+
+    def report_none_declared(self) -> None:
+        """Report that the topology declares no brokers, and mark every section as incomplete."""
+        if "brokers" in self._context.section_places:
+            place = self._context.section_places["brokers"]
+        else:
+            first = next(iter(self._context.documents[0].order), None) if self._context.documents else None
+            place = Place(0, (first,), "key") if first is not None else Place(0, ())
+        self._context.drafts.append(
+            Draft("MOM102", place, "the topology declares no brokers", "list them under `brokers:`, one key for each")
+        )
+        self._context.incomplete.update(SECTIONS)

@@ -1,0 +1,64 @@
+"""Holds the documents of a topology and the findings that all resolution steps share."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Sequence
+from typing import TYPE_CHECKING
+
+from momlint.findings import Draft, Place, RelatedDraft
+from momlint.topology.validate import SECTIONS, WITHOUT_BROKERS, Checked, Path
+
+if TYPE_CHECKING:
+    from momlint.topology.model import TopologyFile
+
+#: The maximum number of related locations in a finding.
+MAX_RELATED = 20
+
+
+class Context:
+    """The validated documents of one topology, with the findings and incomplete sections collected so far."""
+
+    def __init__(self, documents: Sequence[Checked], lost: Iterable[str]) -> None:
+        self.documents = documents
+        self.models: list[tuple[int, TopologyFile]] = [
+            (number, checked.model) for number, checked in enumerate(documents) if checked.model is not None
+        ]
+        self.lost = set(lost).union(*(checked.lost for checked in documents))
+        self.incomplete = set(self.lost).union(*(checked.incomplete for checked in documents))
+        self.drafts: list[Draft] = []
+        self.section_places: dict[str, Place] = {}
+        self._locate_sections()
+
+    def _locate_sections(self) -> None:
+        for number, checked in enumerate(self.documents):
+            for section in checked.order:
+                if section in SECTIONS or section in WITHOUT_BROKERS:
+                    path = tuple(section.split("."))
+                    self.section_places.setdefault(section, Place(number, path, "key"))
+
+    def report_duplicate(self, what: str, place: Place, first: Place) -> None:
+        """Report a declaration that occurs in two files. The YAML reader reports duplicates within a file."""
+        self.drafts.append(
+            Draft(
+                "MOM103",
+                place,
+                f"{what} is declared twice; the first declaration counts",
+                "remove one of the two",
+                related=(RelatedDraft(first, "first declared here"),),
+            )
+        )
+
+    def source_index(self, number: int, path: Path, index: int) -> int:
+        """Return the source index of a list item, given its index after invalid items were dropped."""
+        kept = self.documents[number].kept.get(path)
+        return index if kept is None else kept[index]
+
+    def is_routing_unread(self) -> bool:
+        """Return whether the routing protocol is unknown, because it is invalid or depends on an unread config file."""
+        unread = (("routing",), ("routing", "protocol"))
+        if any(draft.place.path in unread for checked in self.documents for draft in checked.drafts):
+            return True
+        has_protocol = any("routing.protocol" in checked.order for checked in self.documents)
+        return not has_protocol and any(
+            one and one.config for _, model in self.models for one in (model.brokers or {}).values()
+        )

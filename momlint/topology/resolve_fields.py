@@ -1,0 +1,105 @@
+"""Reports fields that do not apply to the topology's routing protocol."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+from momlint.findings import Draft, Place, RelatedDraft
+from momlint.topology.resolve_context import MAX_RELATED, Context
+from momlint.topology.validate import Path
+
+#: The (section, key) pairs that are invalid in a bridged topology.
+_ROUTED_ONLY = (
+    ("routing", "tables"),
+    ("routing", "after_failure"),
+    ("routing", "static_rows"),
+    ("failures", "recovery"),
+    ("failures", "takeover"),
+)
+#: The keys that are invalid in a routed topology.
+_BRIDGED_ONLY_OF_ROUTING = ("syntax", "guard")
+_BRIDGED_ONLY_OF_BROKERS = ("guard", "config", "prefix")
+_BRIDGED_ONLY_OF_LINKS = (
+    "connection",
+    "topics",
+    "max_hops",
+    "counter",
+    "demand_hops",
+    "per_subscription",
+    "echo",
+    "alternatives",
+    "unguarded",
+    "forgets",
+    "syntax",
+)
+
+
+def reject_routed_fields(context: Context) -> None:
+    """Report routed-only fields in a bridged topology, where they would be silently ignored."""
+    found: dict[str, list[Place]] = {}
+    for number, model in context.models:
+        order = context.documents[number].order
+        for section, key in _ROUTED_ONLY:
+            if f"{section}.{key}" in order:
+                found.setdefault(f"{section}.{key}", []).append(Place(number, (section, key), "key"))
+        for position, link in enumerate(model.links or ()):
+            path: Path = ("links", context.source_index(number, ("links",), position))
+            for key, is_given in (("cost", link.cost != 1.0), ("latency_ms", link.latency_ms != 0.0)):
+                if is_given:
+                    found.setdefault(key, []).append(Place(number, (*path, key), "key"))
+        for name, topic in (model.topics or {}).items():
+            for key in ("max_hops", "max_latency_ms") if topic is not None else ():
+                if getattr(topic, key) is not None:
+                    place = Place(number, ("topics", name, key), "key")
+                    found.setdefault(f"{key} of topics", []).append(place)
+    for called, places in found.items():
+        what = "applies only to routed topologies, but this topology is bridged"
+        _reject_field(context, called, what, "remove the field, or set `routing: {protocol: shortest-path}`", places)
+
+
+def reject_bridged_fields(context: Context, *, has_routers: bool) -> None:
+    """Report bridged-only fields in a routed topology, where they would be silently ignored."""
+    found: dict[str, list[Place]] = {}
+    # Without an explicit protocol, `config` is allowed, because the config files determine the protocol.
+    has_protocol = any("routing.protocol" in checked.order for checked in context.documents)
+    of_brokers = [key for key in _BRIDGED_ONLY_OF_BROKERS if (has_protocol and not has_routers) or key != "config"]
+    for number, model in context.models:
+        for key in _BRIDGED_ONLY_OF_ROUTING:
+            if f"routing.{key}" in context.documents[number].order:
+                found.setdefault(f"routing.{key}", []).append(Place(number, ("routing", key), "key"))
+        for section in ("subscriptions", "publications", "queues"):
+            if getattr(model, section) is not None:
+                found.setdefault(section, []).append(Place(number, (section,), "key"))
+        for name, broker in (model.brokers or {}).items():
+            for key in of_brokers if broker is not None else ():
+                if getattr(broker, key):
+                    place = Place(number, ("brokers", name, key), "key")
+                    found.setdefault(f"{key} of brokers", []).append(place)
+        for position, link in enumerate(model.links or ()):
+            path: Path = ("links", context.source_index(number, ("links",), position))
+            for key in _BRIDGED_ONLY_OF_LINKS:
+                if getattr(link, key) not in (None, False):
+                    found.setdefault(f"{key} of links", []).append(Place(number, (*path, key), "key"))
+    if "config of brokers" in found:
+        # The other fields were generated from the config files, so the user cannot remove them.
+        found = {"config of brokers": found["config of brokers"]}
+    for called, places in found.items():
+        what = "applies only to bridged topologies, but this topology is routed"
+        instead = (
+            "and declare the routers' clients under `topics`" if has_routers else "or set `routing: {protocol: relay}`"
+        )
+        _reject_field(context, called, what, f"remove the field, {instead}", places)
+
+
+def _reject_field(context: Context, called: str, what: str, help_: str, places: Sequence[Place]) -> None:
+    """Report all uses of an inapplicable field in one finding. `called` is a phrase such as "echo of links"."""
+    key, _, of = called.partition(" ")
+    context.drafts.append(
+        Draft(
+            "MOM102",
+            places[0],
+            f"`{key}`{' ' + of if of else ''} {what}",
+            help_,
+            related=[RelatedDraft(place, "also used here") for place in places[1 : MAX_RELATED + 1]],
+        )
+    )

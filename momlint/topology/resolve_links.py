@@ -1,0 +1,304 @@
+"""Resolves links, reports duplicates and self-links, and finds links by name."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from dataclasses import field
+from typing import TYPE_CHECKING
+
+from momlint.base.records import dataclass
+from momlint.findings import Draft, Place, RelatedDraft
+from momlint.topology.resolve_brokers import Brokers
+from momlint.topology.resolve_context import Context
+from momlint.topology.resolved import Link, Pass, Syntax
+from momlint.topology.validate import Path
+
+if TYPE_CHECKING:
+    from momlint.topology.model import LinkEntry, PassEntry
+
+
+@dataclass(slots=True)
+class LinkNames:
+    """Indexes links by name and by endpoints. Keys of `both_ways` have the smaller broker index first."""
+
+    #: The first link with each explicit or generated name.
+    by_id: dict[str, int] = field(default_factory=dict)
+    by_given_id: dict[str, list[int]] = field(default_factory=dict)
+    both_ways: dict[tuple[int, int], list[int]] = field(default_factory=dict)
+    one_way: dict[tuple[int, int], list[int]] = field(default_factory=dict)
+    #: The first link, and the first link without an id, for each (tail, head, one_way).
+    first: dict[tuple[int, int, bool], int] = field(default_factory=dict)
+    first_unnamed: dict[tuple[int, int, bool], int] = field(default_factory=dict)
+    #: Links with an explicit id.
+    given: set[int] = field(default_factory=set)
+    #: Links already reported as duplicates.
+    reported: set[int] = field(default_factory=set)
+    #: The ids and endpoints of links that were declared but dropped because of an error.
+    dropped_ids: set[str] = field(default_factory=set)
+    dropped_ends: set[frozenset[str]] = field(default_factory=set)
+
+
+def endpoint_splits(text: str, separator: str) -> list[tuple[str, str]]:
+    """Return every split of `text` at `separator` into two non-empty names."""
+    splits: list[tuple[str, str]] = []
+    start = text.find(separator, 1)
+    while start != -1:
+        left, right = text[:start], text[start + len(separator) :]
+        if right:
+            splits.append((left, right))
+        start = text.find(separator, start + 1)
+    return splits
+
+
+class Links:
+    """The valid links, an index of their names, and the references to undeclared links."""
+
+    def __init__(self, context: Context, brokers: Brokers) -> None:
+        self._context = context
+        self._brokers = brokers
+        self.declared: list[Link] = []
+        self.names = LinkNames()
+        self.unknown: dict[str, list[Place]] = {}
+
+    def resolve(self) -> None:
+        """Read the links of all documents, dropping those with invalid endpoints."""
+        for number, model in self._context.models:
+            for position, entry in enumerate(model.links or ()):
+                self._resolve_link(number, self._context.source_index(number, ("links",), position), entry)
+
+    def find_by_endpoints(self, item: str) -> list[int]:
+        """Return the links that match `a--b` or `a->b`, trying every split of the name into two broker ids."""
+        names = self.names
+        found: set[int] = set()
+        for left, right in endpoint_splits(item, "--"):
+            if left in self._brokers.index and right in self._brokers.index:
+                tail, head = self._brokers.index[left], self._brokers.index[right]
+                found.update(names.both_ways.get((min(tail, head), max(tail, head)), ()))
+                found.update(names.one_way.get((tail, head), ()))
+                found.update(names.one_way.get((head, tail), ()))
+        for left, right in endpoint_splits(item, "->"):
+            if left in self._brokers.index and right in self._brokers.index:
+                found.update(names.one_way.get((self._brokers.index[left], self._brokers.index[right]), ()))
+        return sorted(found)
+
+    def is_ambiguous(self, found: Sequence[int]) -> bool:
+        """Return whether the links are separate connections. Two opposite one-way links count as one."""
+        links = [self.declared[index] for index in found]
+        directions = {(link.tail, link.head) for link in links}
+        pairs = {frozenset(direction) for direction in directions}
+        one_connection = len(pairs) == 1 and len(directions) == len(links) and all(link.one_way for link in links)
+        return len(links) > 1 and not one_connection
+
+    def name_place(self, dense: int) -> Place:
+        """Return the location of a link's id, or of its endpoints if it has no id."""
+        link = self.declared[dense]
+        if dense in self.names.given:
+            return Place(link.place.document, (*link.place.path, "id"), "value")
+        return self._endpoints_place(link)
+
+    def _resolve_link(self, number: int, index: int, entry: LinkEntry) -> None:
+        names = self.names
+        path: Path = ("links", index)
+        one_way = not entry.between
+        if one_way:
+            ends = (entry.source, entry.target)
+            routes: tuple[Path, Path] = ((*path, "from"), (*path, "to"))
+        else:
+            ends = (entry.between[0], entry.between[1])
+            routes = ((*path, "between", 0), (*path, "between", 1))
+        tail, head = (
+            self._brokers.look_up(end, number, route, "value") for end, route in zip(ends, routes, strict=True)
+        )
+        if tail is None or head is None or tail == head:
+            names.dropped_ends.add(frozenset(ends))
+            if entry.id:
+                names.dropped_ids.add(entry.id)
+            if tail is None or head is None:
+                self._context.incomplete.add("links")
+                return
+            called = f"link `{entry.id}`" if entry.id else "this link"
+            self._context.drafts.append(
+                Draft(
+                    "MOM106",
+                    Place(number, (*path, "to" if one_way else "between"), "value"),
+                    f"{called} joins broker `{ends[0]}` to itself",
+                    "name two different brokers, or remove the link",
+                )
+            )
+            return
+        dense = len(self.declared)
+        cost, latency = entry.cost, entry.latency_ms
+        cost_back = latency_back = None
+        if isinstance(cost, dict):
+            cost, cost_back = self._by_direction(cost, ends, one_way, Place(number, (*path, "cost")), 1.0)
+        if isinstance(latency, dict):
+            place = Place(number, (*path, "latency_ms"))
+            latency, latency_back = self._by_direction(latency, ends, one_way, place, 0.0)
+        link = Link(
+            entry.id or ("->" if one_way else "--").join(ends),
+            Place(number, path),
+            tail,
+            head,
+            one_way=one_way,
+            cost=cost,
+            latency_ms=latency,
+            availability=entry.availability,
+            cost_back=cost_back,
+            latency_ms_back=latency_back,
+            connection=entry.connection,
+            passes=None if entry.topics is None else self._filters(number, path, entry.topics, entry.syntax),
+            max_hops=entry.max_hops,
+            counter=entry.counter,
+            demand_hops=entry.demand_hops,
+            per_subscription=entry.per_subscription,
+            echo=entry.echo,
+            unguarded=entry.unguarded or entry.forgets,
+            forgets=entry.forgets,
+            alternatives=self._alternatives(number, path, ends, entry.alternatives or {}),
+        )
+        if not self._check_unique(dense, link, given=bool(entry.id), ends=ends):
+            return
+        self.declared.append(link)
+        names.by_id.setdefault(link.id, dense)
+        key = (tail, head) if one_way or tail < head else (head, tail)
+        (names.one_way if one_way else names.both_ways).setdefault(key, []).append(dense)
+        names.first.setdefault((*key, one_way), dense)
+        if entry.id:
+            names.by_given_id.setdefault(entry.id, []).append(dense)
+            names.given.add(dense)
+        else:
+            names.first_unnamed.setdefault((*key, one_way), dense)
+
+    def _alternatives(
+        self, number: int, link: Path, ends: tuple[str, str], given: Mapping[str, Sequence[str]]
+    ) -> tuple[tuple[int, tuple[int, ...]], ...]:
+        """Resolve the failover brokers for each endpoint of a link."""
+        found = []
+        for end, names in given.items():
+            path = (*link, "alternatives", end)
+            if end not in ends:
+                help_ = f"write {' or '.join(f'`{one}`' for one in ends)}"
+                place = Place(number, path, "key")
+                self._context.drafts.append(Draft("MOM102", place, f"`{end}` is not an endpoint of this link", help_))
+                continue
+            brokers = [
+                self._brokers.look_up(name, number, (*path, self._context.source_index(number, path, position)))
+                for position, name in enumerate(names)
+            ]
+            found.append((self._brokers.index[end], tuple(one for one in brokers if one is not None)))
+        return tuple(found)
+
+    def _filters(
+        self, number: int, link: Path, entries: Sequence[PassEntry], syntax: Syntax | None
+    ) -> tuple[Pass, ...]:
+        path = (*link, "topics")
+        return tuple(
+            Pass(
+                Place(number, (*path, self._context.source_index(number, path, position))),
+                one.filter,
+                one.strip,
+                one.add,
+                one.deny,
+                syntax,
+            )
+            for position, one in enumerate(entries)
+        )
+
+    def _by_direction(
+        self, given: dict[str, float], ends: tuple[str, str], one_way: bool, place: Place, default: float
+    ) -> tuple[float, float | None]:
+        """Return the forward and reverse values of a link attribute. A one-way link has no reverse value."""
+        forth, back = "->".join(ends), "->".join(reversed(ends))
+        known = (forth,) if one_way else (forth, back)
+        for name in given:
+            if name not in known:
+                self._context.incomplete.add("links")
+                self._context.drafts.append(
+                    Draft(
+                        "MOM102",
+                        Place(place.document, (*place.path, name), "key"),
+                        f"`{name}` is not a direction of this link",
+                        f"write {' or '.join(f'`{one}`' for one in known)}",
+                    )
+                )
+        return given.get(forth, default), None if one_way else given.get(back, default)
+
+    def _check_unique(self, dense: int, link: Link, *, given: bool, ends: tuple[str, str]) -> bool:
+        """Report a link that repeats an earlier id, or repeats earlier endpoints without an id.
+
+        Return False if the link must be dropped because another file already declares it.
+        """
+        names = self.names
+        same_id = names.by_id.get(link.id)
+        parallel = self._first_parallel(link, given=given)
+        if given and same_id is not None:
+            id_place = Place(link.place.document, (*link.place.path, "id"), "value")
+            first = self.name_place(same_id)
+            if self.declared[same_id].place.document != link.place.document:
+                self._context.report_duplicate(f"link `{link.id}`", id_place, first)
+                names.dropped_ends.add(frozenset(ends))
+                self._context.incomplete.add("links")
+                return False
+            if same_id in names.given:
+                message = f"another link already has the id `{link.id}`"
+                if {self.declared[same_id].tail, self.declared[same_id].head} == {link.tail, link.head}:
+                    self._report_duplicate(id_place, message, first)
+                else:
+                    self._report_duplicate(id_place, message, first, "give each link a unique `id`")
+            else:
+                self._report_name_collision(id_place, link.id, "this one by its id, another by its brokers", first)
+        elif parallel is not None:
+            names.reported.update((dense, parallel))
+            self._report_duplicate(
+                self._endpoints_place(link),
+                f"parallel links between brokers `{ends[0]}` and `{ends[1]}` each need an `id`",
+                self._endpoints_place(self.declared[parallel]),
+            )
+        elif same_id is not None:
+            self._report_name_collision(
+                self._endpoints_place(link),
+                link.id,
+                "this one by its brokers, another by its id",
+                self.name_place(same_id),
+            )
+        return True
+
+    def _first_parallel(self, link: Link, *, given: bool) -> int | None:
+        """Return the first earlier link with the same endpoints and an overlapping direction.
+
+        If this link has an explicit id (`given`), only links without one are considered.
+        """
+        names = self.names
+        tail, head = link.tail, link.head
+        ways = [(min(tail, head), max(tail, head), False), (tail, head, True)]
+        if not link.one_way:
+            ways.append((head, tail, True))
+        firsts = names.first_unnamed if given else names.first
+        found = [firsts[way] for way in ways if way in firsts]
+        return min(found, default=None)
+
+    def _report_name_collision(self, place: Place, name: str, how: str, first: Place) -> None:
+        """Report an explicit link id that collides with the generated name of another link."""
+        advice = "rename the id: avoid ids that look like `a--b`"
+        self._report_duplicate(place, f"`{name}` can mean two links: {how}", first, advice)
+
+    def _report_duplicate(
+        self,
+        place: Place,
+        message: str,
+        first: Place,
+        help_: str = "remove one link, or give each parallel link a unique `id`",
+    ) -> None:
+        self._context.drafts.append(
+            Draft(
+                "MOM105",
+                place,
+                message,
+                help_,
+                related=(RelatedDraft(first, "the other link is declared here"),),
+            )
+        )
+
+    @staticmethod
+    def _endpoints_place(link: Link) -> Place:
+        return Place(link.place.document, (*link.place.path, "to" if link.one_way else "between"), "value")

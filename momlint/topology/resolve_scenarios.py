@@ -1,0 +1,188 @@
+"""Resolves shared-risk groups and colours (failure scenarios) to the links and brokers that fail."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from typing import TypeAlias
+
+from momlint.findings import Draft, Place, RelatedDraft
+from momlint.topology.nearest import looks_like
+from momlint.topology.resolve_brokers import Brokers
+from momlint.topology.resolve_context import MAX_RELATED, Context
+from momlint.topology.resolve_links import Links, endpoint_splits
+from momlint.topology.resolved import Colour, Group
+from momlint.topology.validate import Path
+
+#: The link and broker indices that a name in a colour or group refers to, or None for an unknown name.
+_Failing: TypeAlias = "tuple[tuple[int, ...], tuple[int, ...]] | None"
+
+
+class Scenarios:
+    """The groups and colours of a topology, and the references to undeclared colours."""
+
+    def __init__(self, context: Context, brokers: Brokers, links: Links) -> None:
+        self._context = context
+        self._brokers = brokers
+        self._links = links
+        self.groups: list[Group] = []
+        self.group_index: dict[str, int] = {}
+        self.colour_index: dict[str, int] = {}
+        self.unknown_colours: dict[str, list[Place]] = {}
+        #: Groups with an unresolved member.
+        self._partial_groups: set[str] = set()
+        #: Names that refer to both a link and a broker.
+        self._ambiguous_names: set[str] = set()
+
+    def resolve_groups(self) -> None:
+        """Read the shared-risk groups of all documents."""
+        known: dict[str, _Failing] = {}
+        places: dict[str, Place] = {}
+        for number, model in self._context.models:
+            for name, items in (model.groups or {}).items():
+                path = ("groups", name)
+                place = Place(number, path)
+                first = places.setdefault(name, place)
+                if first is not place:
+                    self._context.report_duplicate(
+                        f"group `{name}`", place._replace(part="key"), first._replace(part="key")
+                    )
+                    continue
+                links, brokers = self._resolve_members(items or (), number, path, known)
+                if self._is_partial(items or (), number, path, known):
+                    self._partial_groups.add(name)
+                self._check_group_name(name, place)
+                self.groups.append(Group(name, place, links, brokers))
+        # Build the index last, so that a group cannot contain another group.
+        self.group_index = {group.name: index for index, group in enumerate(self.groups)}
+
+    def resolve_colours(self) -> tuple[list[Colour], bool]:
+        """Return the colours and whether the topology declares any. Call `resolve_groups` first."""
+        colours: list[Colour] = []
+        places: dict[str, Place] = {}
+        declared = False
+        known: dict[str, _Failing] = {}
+        for number, model in self._context.models:
+            if model.failures is None or model.failures.colours is None:
+                continue
+            # An empty section counts as absent, unless it is empty because its entries were invalid.
+            declared = declared or bool(model.failures.colours) or "failures.colours" in self._context.incomplete
+            for name, items in model.failures.colours.items():
+                path = ("failures", "colours", name)
+                place = Place(number, path)
+                first = places.setdefault(name, place)
+                if first is not place:
+                    self._context.report_duplicate(
+                        f"colour `{name}`", place._replace(part="key"), first._replace(part="key")
+                    )
+                    continue
+                links, brokers = self._resolve_members(items or (), number, path, known)
+                partial = self._is_partial(items or (), number, path, known)
+                self.colour_index[name] = len(colours)
+                colours.append(Colour(name, place, links, brokers, partial))
+        return colours, declared
+
+    def _is_partial(self, items: Sequence[str], number: int, path: Path, known: Mapping[str, _Failing]) -> bool:
+        """Return whether a colour or group has a member that is invalid, unknown or ambiguous."""
+        lost = path in self._context.documents[number].partial_failures
+        unsure = self._partial_groups | self._ambiguous_names
+        return lost or any(known.get(item) is None or item in unsure for item in items)
+
+    def _check_group_name(self, name: str, place: Place) -> None:
+        """Report a group that has the name of a broker or link, because colours could not refer to it."""
+        if name in self._brokers.index:
+            what, first = "a broker", self._brokers.declared[self._brokers.index[name]].place._replace(part="key")
+        elif name in self._links.names.by_id:
+            what, first = "a link", self._links.name_place(self._links.names.by_id[name])
+        else:
+            return
+        self._context.drafts.append(
+            Draft(
+                "MOM102",
+                place._replace(part="key"),
+                f"group `{name}` has the name of {what}; a colour that fails `{name}` means the {what[2:]}",
+                "give the group another name",
+                related=[RelatedDraft(first, f"the {what[2:]} is declared here")],
+            )
+        )
+
+    def _resolve_members(
+        self, items: Sequence[str], number: int, path: Path, known: dict[str, _Failing]
+    ) -> tuple[tuple[int, ...], tuple[int, ...]]:
+        """Resolve a list of names to sorted link and broker indices. `known` caches the look-ups."""
+        links: set[int] = set()
+        brokers: set[int] = set()
+        for position, item in enumerate(items):
+            if item not in known:
+                known[item] = self._resolve_member(
+                    item, Place(number, (*path, self._context.source_index(number, path, position)))
+                )
+            found = known[item]
+            if found is None:
+                self._context.incomplete.add("failures.colours" if path[0] == "failures" else "groups")
+                self._record_unknown(item, Place(number, (*path, self._context.source_index(number, path, position))))
+                continue
+            links.update(found[0])
+            brokers.update(found[1])
+        return tuple(sorted(links)), tuple(sorted(brokers))
+
+    def _resolve_member(self, item: str, place: Place) -> _Failing:
+        """Resolve a name by trying link ids, link endpoints, brokers and groups, in that order."""
+        names = self._links.names
+        found = names.by_given_id.get(item) or self._links.find_by_endpoints(item)
+        if found and item in self._brokers.index:
+            self._ambiguous_names.add(item)
+            link, broker = self._links.declared[found[0]], self._brokers.declared[self._brokers.index[item]]
+            self._context.drafts.append(
+                Draft(
+                    "MOM102",
+                    place,
+                    f"`{item}` is both a link and a broker, so it is unclear which of them fails",
+                    "give the link another id",
+                    related=[
+                        RelatedDraft(link.place, f"the link `{link.id}`"),
+                        RelatedDraft(broker.place._replace(part="key"), f"the broker `{broker.id}`"),
+                    ],
+                )
+            )
+        if item in names.by_given_id:
+            return tuple(names.by_given_id[item]), ()
+        if not found:
+            if item in self._brokers.index:
+                return (), (self._brokers.index[item],)
+            if item in self.group_index:
+                group = self.groups[self.group_index[item]]
+                return group.links, group.brokers
+            return None
+        if self._links.is_ambiguous(found) and not names.reported.intersection(found):
+            called = ", ".join(f"`{self._links.declared[link].id}`" for link in found[:MAX_RELATED])
+            self._context.drafts.append(
+                Draft(
+                    "MOM108",
+                    place,
+                    f"`{item}` can mean {len(found)} links ({called}); all of them are taken to fail",
+                    "name the links by their ids",
+                    related=[
+                        RelatedDraft(self._links.declared[link].place, f"link `{self._links.declared[link].id}`")
+                        for link in found[:MAX_RELATED]
+                    ],
+                )
+            )
+        return tuple(found), ()
+
+    def _record_unknown(self, item: str, place: Place) -> None:
+        """Record a name that is not a link, broker or group."""
+        names = self._links.names
+        if place.path[0] == "failures" and "groups" in self._context.lost:
+            return  # it may be a group that could not be read
+        splits = [*endpoint_splits(item, "--"), *endpoint_splits(item, "->")]
+        if item in names.dropped_ids or any(frozenset(split) in names.dropped_ends for split in splits):
+            return  # the link was dropped because of an error that is already reported
+        if splits or self._resembles_link(item):
+            self._links.unknown.setdefault(item, []).append(place)
+        else:
+            self._brokers.unknown.setdefault(item, []).append(place)
+
+    def _resembles_link(self, item: str) -> bool:
+        """Return whether an unknown name resembles the link ids more than the broker and group names."""
+        given = self._links.names.by_given_id
+        return bool(given) and looks_like(item, given) > looks_like(item, [*self._brokers.index, *self.group_index])

@@ -1,0 +1,122 @@
+"""Reports references to undeclared brokers, links, topics and colours, with one finding per name."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Mapping
+from itertools import islice
+
+from momlint.findings import Draft, Place, RelatedDraft
+from momlint.topology.nearest import did_you_mean
+from momlint.topology.resolve_brokers import Brokers
+from momlint.topology.resolve_context import MAX_RELATED, Context
+from momlint.topology.resolve_links import Links, endpoint_splits
+from momlint.topology.resolve_scenarios import Scenarios
+from momlint.topology.resolve_topics import Topics
+
+#: The maximum number of unknown names of one kind that are reported individually.
+_MAX_UNKNOWN = 100
+#: Only this many unknown names get a hint, because finding the nearest name is slow in large topologies.
+_MAX_HINTS = 50
+
+
+class UnknownNames:
+    """Turns the unresolved references from the other steps into findings with hints."""
+
+    def __init__(self, context: Context, brokers: Brokers, links: Links, topics: Topics, scenarios: Scenarios) -> None:
+        self._context = context
+        self._brokers = brokers
+        self._links = links
+        self._topics = topics
+        self._scenarios = scenarios
+
+    def report(self, *, rows_without_colours: bool) -> None:
+        """Report all unknown names, except those that an unreadable section may declare."""
+        if "brokers" not in self._context.lost:
+            for number, (name, places) in enumerate(self._limited("MOM104", "broker", self._brokers.unknown)):
+                known = (
+                    [*self._brokers.index, *self._scenarios.group_index]
+                    if self._may_be_group(places)
+                    else self._brokers.index
+                )
+                hint = did_you_mean(name, known) if number < _MAX_HINTS else ""
+                self._report_name(
+                    "MOM104", f"broker `{name}` is not declared{hint}", places, "declare it under `brokers:`"
+                )
+        if not {"brokers", "links"} & self._context.lost:
+            for number, (item, places) in enumerate(self._limited("MOM108", "link", self._links.unknown)):
+                self._report_name(
+                    "MOM108",
+                    f"there is no link `{item}`{self._link_hint(item, number)}",
+                    places,
+                    "refer to a link by its `id`, or by its brokers as `a--b` (`a->b` for a one-way link)",
+                )
+        for number, (name, places) in enumerate(self._limited("MOM102", "topic", self._topics.unknown)):
+            hint = did_you_mean(name, self._topics.names) if number < _MAX_HINTS else ""
+            self._report_name("MOM102", f"topic `{name}` is not declared{hint}", places, "declare it under `topics:`")
+        if "failures.colours" in self._context.lost or not (self._scenarios.unknown_colours or rows_without_colours):
+            return
+        if not self._scenarios.colour_index:
+            self._context.drafts.append(
+                Draft(
+                    "MOM102",
+                    self._context.section_places["failures.recovery"],
+                    "`recovery` refers to colours, but the topology declares none",
+                    "declare each colour and its failed elements under `failures.colours`",
+                )
+            )
+            return
+        for number, (name, places) in enumerate(self._limited("MOM102", "colour", self._scenarios.unknown_colours)):
+            hint = did_you_mean(name, self._scenarios.colour_index) if number < _MAX_HINTS else ""
+            self._report_name(
+                "MOM102",
+                f"colour `{name}` is not declared{hint}",
+                places,
+                "declare it under `failures.colours`",
+            )
+
+    def _limited(self, code: str, what: str, unknown: Mapping[str, list[Place]]) -> Iterator[tuple[str, list[Place]]]:
+        """Yield the first unknown names, and report all remaining names in one finding."""
+        yield from islice(unknown.items(), _MAX_UNKNOWN)
+        rest = list(islice(unknown.items(), _MAX_UNKNOWN, None))
+        if rest:
+            more = f"and {len(rest) - 1} more are" if len(rest) > 1 else "is"
+            self._context.drafts.append(
+                Draft(
+                    code,
+                    rest[0][1][0],
+                    f"{what} `{rest[0][0]}` {more} not declared, besides the {_MAX_UNKNOWN} reported one by one",
+                    "check for a missing section, or a file missing from `include`",
+                )
+            )
+
+    @staticmethod
+    def _may_be_group(places: Iterable[Place]) -> bool:
+        """Return whether an unknown name is used only in colours, where it could also be a group."""
+        return all(place.path[:2] == ("failures", "colours") for place in places)
+
+    def _link_hint(self, item: str, number: int) -> str:
+        if number >= _MAX_HINTS:
+            return ""
+        for left, right in endpoint_splits(item, "->"):
+            ends = (self._brokers.index.get(left, -1), self._brokers.index.get(right, -1))
+            both = self._links.names.both_ways.get((min(ends), max(ends)))
+            if both:
+                name = self._links.declared[both[0]].id
+                return f"; the link between `{left}` and `{right}` goes both ways: write `{name}`"
+        return did_you_mean(item, self._links.names.by_id)
+
+    def _report_name(self, code: str, message: str, places: list[Place], help_: str) -> None:
+        """Report an unknown name at its first use, with the other uses as related locations."""
+        ordered = sorted(places, key=self._source_order)
+        if len(ordered) > 1:
+            message += f" (used in {len(ordered)} places)"
+        related = [RelatedDraft(place, "used here too") for place in ordered[1 : 1 + MAX_RELATED]]
+        self._context.drafts.append(Draft(code, ordered[0], message, help_, related=related))
+
+    def _source_order(self, place: Place) -> tuple[int, int]:
+        # Uses within a section were recorded in source order, and the sort is stable.
+        order = self._context.documents[place.document].order
+        section = str(place.path[0])
+        if section in ("failures", "routing"):
+            section = f"{section}.{place.path[1]}"
+        return place.document, order.get(section, 0)

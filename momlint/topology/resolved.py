@@ -1,0 +1,305 @@
+"""Defines the records of a resolved topology, which all analyses read.
+
+Brokers and links are referred to by their index in ``brokers`` and ``links``. Entries from included files follow in
+reading order. Each record carries the `Place` where it was declared.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from dataclasses import field
+from typing import Literal, TypeAlias
+
+from momlint.base.records import dataclass
+from momlint.findings import Place
+
+#: Replaces the place of an entity, so that entities from different files can be compared.
+NOWHERE = Place(0, ())
+
+#: How topics and filters are written.
+Syntax: TypeAlias = Literal["mqtt", "amqp", "nats", "jms", "kafka"]
+
+
+@dataclass(frozen=True, slots=True)
+class Guard:
+    """Loop prevention settings for a bridged topology. None means that a setting is not specified.
+
+    `hops` is the default `max_hops` of links. `visited` is none, broker, or the broker attribute that loop detection
+    records. With `once`, parallel links send only one copy to a broker.
+    """
+
+    split_horizon: Literal["none", "connection", "link"] | None = None
+    hops: int | None = None
+    visited: str | None = None
+    once: bool | None = None
+
+
+@dataclass(frozen=True, slots=True)
+class Pass:
+    """A link's filter entry: forward topics that match `filter`, remove the prefix `strip`, and prepend `add`.
+
+    With `deny`, matching topics are blocked. A `syntax` of None means the topology's syntax.
+    """
+
+    place: Place
+    filter: str
+    strip: str = ""
+    add: str = ""
+    deny: bool = False
+    syntax: Syntax | None = None
+
+
+@dataclass(frozen=True, slots=True)
+class Interest:
+    """A subscription or publication at a broker.
+
+    If `syntax` is set, the broker's prefix is not added. With `local`, local publishers satisfy the subscription if no
+    publications are declared.
+    """
+
+    place: Place
+    broker: int
+    filter: str
+    syntax: Syntax | None = None
+    local: bool = False
+
+
+@dataclass(frozen=True, slots=True)
+class Broker:
+    """A broker. `availability` is a probability, or None if unspecified.
+
+    Without `transit`, the broker serves only its own clients. An `external` broker belongs to a third party. In bridged
+    topologies, `guard` overrides the loop prevention and `prefix` is added to publications and subscriptions.
+    """
+
+    id: str
+    place: Place
+    address: str | None = None
+    site: str | None = None
+    tags: tuple[str, ...] = ()
+    processing_ms: float = 0.0
+    availability: float | None = None
+    transit: bool = True
+    external: bool = False
+    guard: Guard | None = None
+    prefix: str = ""
+    #: Where the configuration file of a manifest's broker declares it.
+    config_place: Place | None = None
+
+
+@dataclass(frozen=True, slots=True)
+class Link:
+    """A link from broker index `tail` to broker index `head`. It is two-way unless `one_way` is set.
+
+    `id` defaults to ``a--b``, or ``a->b`` for a one-way link. `cost_back` and `latency_ms_back` apply from head to
+    tail, and None means the same as the forward value.
+
+    `connection` and the fields after it apply to bridged topologies; `momlint.topology.model.LinkEntry` documents them.
+    `passes` holds the topic filters, or None to forward everything. A `max_hops` of None uses the guard's default.
+    """
+
+    id: str
+    place: Place
+    tail: int
+    head: int
+    one_way: bool = False
+    cost: float = 1.0
+    latency_ms: float = 0.0
+    availability: float | None = None
+    cost_back: float | None = None
+    latency_ms_back: float | None = None
+    connection: str | None = None
+    passes: tuple[Pass, ...] | None = None
+    max_hops: int | None = None
+    echo: bool = False
+    unguarded: bool = False
+    forgets: bool = False
+    demand_hops: int | None = None
+    per_subscription: bool = False
+    counter: str | None = None
+    alternatives: tuple[tuple[int, tuple[int, ...]], ...] = ()
+
+
+@dataclass(frozen=True, slots=True)
+class Group:
+    """A shared-risk group: sorted indices of links and brokers that fail together and count as one failure."""
+
+    name: str
+    place: Place
+    links: tuple[int, ...] = ()
+    brokers: tuple[int, ...] = ()
+
+
+@dataclass(frozen=True, slots=True)
+class Topic:
+    """A topic. `publishers` and `subscribers` are unique broker indices in file order.
+
+    `incomplete` means that an unresolved publisher or subscriber was dropped, so their absence must not be reported.
+    `publisher_index` and `subscriber_index` give each broker's first position in the source list.
+    """
+
+    name: str
+    place: Place
+    publishers: tuple[int, ...]
+    subscribers: tuple[int, ...]
+    max_latency_ms: float | None = None
+    max_hops: int | None = None
+    incomplete: bool = False
+    subscriber_index: Sequence[int] = ()
+    publisher_index: Sequence[int] = ()
+    tags: tuple[str, ...] = ()
+
+    def subscriber_place(self, broker: int) -> Place:
+        """Return the location of `broker` in ``subscribers``. Raises `ValueError` if it is not listed."""
+        return _below(self.place, "subscribers", self.subscriber_index[self.subscribers.index(broker)])
+
+    def publisher_place(self, broker: int) -> Place:
+        """Return the location of `broker` in ``publishers``. Raises `ValueError` if it is not listed."""
+        return _below(self.place, "publishers", self.publisher_index[self.publishers.index(broker)])
+
+    @property
+    def hops_place(self) -> Place:
+        """Return the location of ``max_hops``."""
+        return _below(self.place, "max_hops")
+
+    @property
+    def latency_place(self) -> Place:
+        """Return the location of ``max_latency_ms``."""
+        return _below(self.place, "max_latency_ms")
+
+
+@dataclass(frozen=True, slots=True)
+class TableRow:
+    """An entry of ``routing.tables``: broker `location` sends messages for `destinations` to `via`.
+
+    `destination_index` gives each destination's position in the source list. Unknown brokers are dropped, so it may
+    have gaps.
+    """
+
+    place: Place
+    location: int
+    via: int
+    destinations: tuple[int, ...]
+    destination_index: tuple[int, ...]
+
+    def destination_place(self, broker: int) -> Place:
+        """Return the location of a destination in the entry. Raises `ValueError` if it is not listed."""
+        return _below(self.place, self.destination_index[self.destinations.index(broker)])
+
+    @property
+    def table_place(self) -> Place:
+        """Return the location of the key of the routing table that contains this entry."""
+        return Place(self.place.document, self.place.path[:-1], "key")
+
+
+@dataclass(frozen=True, slots=True)
+class Colour:
+    """A failure scenario, with the sorted indices of its failed links and brokers.
+
+    `incomplete` means that the colour also lists an undeclared name, so its failures are not fully known.
+    """
+
+    name: str
+    place: Place
+    failed_links: tuple[int, ...] = ()
+    failed_brokers: tuple[int, ...] = ()
+    incomplete: bool = False
+
+
+@dataclass(frozen=True, slots=True)
+class RecoveryRow:
+    """A recovery route: in each of `colours`, broker `location` sends messages for `destination` to `via`.
+
+    With `inverted` (``except`` in YAML), the route applies in all other colours instead.
+    """
+
+    place: Place
+    location: int
+    destination: int
+    via: int
+    colours: tuple[int, ...]
+    inverted: bool = False
+
+    @property
+    def table_place(self) -> Place:
+        """Return the location of the table that contains this route: its broker key, or the start of its file."""
+        return Place(self.place.document, self.place.path[:-1], "key")
+
+
+@dataclass(frozen=True, slots=True)
+class Tolerate:
+    """A fault-tolerance requirement: the numbers of links, brokers and groups that may fail at once.
+
+    `place` is None if the requirement does not come from a file.
+    """
+
+    links: int = 0
+    brokers: int = 0
+    groups: int = 0
+    place: Place | None = field(default=None, compare=False)
+
+
+@dataclass(frozen=True, slots=True)
+class Spec:
+    """An unparsed CTL or LTL specification."""
+
+    name: str | None
+    place: Place
+    logic: Literal["ctl", "ltl"]
+    text: str
+
+    def formula_place(self, within: tuple[int, int] | None = None) -> Place:
+        """Return the location of the formula, or of its character range `within` (end exclusive)."""
+        return Place(self.place.document, (*self.place.path, self.logic), "value", within)
+
+
+@dataclass(slots=True)
+class Topology:
+    """A topology with its names resolved. Unresolved entries are dropped and reported as problems."""
+
+    name: str
+    brokers: Sequence[Broker]
+    links: Sequence[Link]
+    topics: Sequence[Topic]
+    protocol: Literal["shortest-path", "tables", "relay"]
+    table_rows: Sequence[TableRow] = ()
+    colours: Sequence[Colour] = ()
+    colours_declared: bool = False
+    recovery_rows: Sequence[RecoveryRow] | None = None
+    recovery_file: str | None = None
+    tolerate: Tolerate | None = None
+    #: Maps a broker index to its unique failover targets. The first live target takes over its clients.
+    takeover: Mapping[int, tuple[int, ...]] = field(default_factory=dict)
+    specs: Sequence[Spec] = ()
+    groups: Sequence[Group] = ()
+    #: How routes react to a failure, if specified (see `heals`).
+    after_failure: Literal["heal", "keep"] | None = None
+    #: Whether a static route is withdrawn while its link or next hop is down.
+    withdraws_rows: bool = False
+    #: Maps a broker index to the location of its entry in ``failures.takeover``.
+    takeover_places: Mapping[int, Place] = field(default_factory=dict)
+    #: Maps each section name, such as ``routing.tables``, to its key in the first document that has it.
+    section_places: Mapping[str, Place] = field(default_factory=dict)
+    #: Sections with dropped entries. Checks must not report results that those entries could change.
+    incomplete: frozenset[str] = frozenset()
+    #: Settings of bridged topologies. None means that no file declares the setting.
+    syntax: Syntax = "mqtt"
+    guard: Guard | None = None
+    subscriptions: Sequence[Interest] | None = None
+    publications: Sequence[Interest] | None = None
+
+    @property
+    def place(self) -> Place:
+        """Return the location of the topology's ``momlint:`` key."""
+        return Place(0, ("momlint",), "key")
+
+    @property
+    def heals(self) -> bool:
+        """Return whether routes are recomputed after a failure when there are no recovery tables."""
+        if self.after_failure is not None:
+            return self.after_failure == "heal"
+        return self.protocol == "shortest-path"
+
+
+def _below(place: Place, *route: str | int) -> Place:
+    return Place(place.document, (*place.path, *route))

@@ -1,0 +1,293 @@
+"""Draw a bridged topology, with the message paths that the graph engine finds for each topic pattern."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from momlint.analysers.bridged.classes import Passed, Rewritten
+from momlint.analysers.bridged.form import relay_of
+from momlint.analysers.bridged.outcomes import AnalysedClass, Outcomes
+from momlint.analysers.bridged.patterns import Constrained, Tokens, TooLarge
+from momlint.analysers.bridged.resilience import Element, failing, taken, without
+from momlint.base.clock import limited
+from momlint.base.errors import ReplayError
+from momlint.base.phrasing import counted, joined
+from momlint.view.drawing import MAX_TOPICS, drawn
+from momlint.view.flows import flows_of
+from momlint.view.form import Delivery, DrawnTopic, DrawOptions, Pair, Picture, Places, State, Status, Way
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+    from momlint.findings import Finding
+    from momlint.topology.load import LoadedTopology
+
+#: The maximum number of (topic pattern, receiving broker) pairs in a page.
+MAX_PAIRS = 4_000
+
+
+def draw(
+    loaded: LoadedTopology,
+    findings: Sequence[Finding],
+    seconds: float,
+    places: Places,
+    sight: DrawOptions = DrawOptions(),  # noqa: B008 - it is a tuple
+) -> Picture:
+    """Build the diagram of a bridged topology. `findings` supplies the undelivered messages.
+
+    The failure in `sight` gets a scenario if it can be analysed within the limits.
+    """
+    topology = loaded.topology
+    assert topology is not None
+    picture = drawn(loaded, "relayed", places)
+    picture.states = [State("", "supposed", (), ())]
+    picture.needed = False
+    outcomes = Outcomes(relay_of(topology), "graph")
+    try:
+        done = limited(seconds, lambda: _work_out(outcomes))
+    except (TooLarge, ReplayError):
+        done = None
+    # After a timeout, the classes that were analysed in time are still valid.
+    picture.flows = flows_of(outcomes) if sight.before is None else sight.before.flows
+    if done is None:
+        picture.notes.append("Message paths are not shown: the search space is too large.")
+        return picture
+    copies = _Copies(loaded, picture, outcomes, places)
+    copies.run(findings)
+    if sight.failure is not None and any(sight.failure):
+        copies.fail(*sight.failure, seconds)
+    return picture
+
+
+def _work_out(outcomes: Outcomes) -> bool:
+    outcomes.compute()
+    return True
+
+
+class _Copies:
+    def __init__(self, loaded: LoadedTopology, picture: Picture, outcomes: Outcomes, places: Places) -> None:
+        self.loaded = loaded
+        self.picture = picture
+        self.outcomes = outcomes
+        self.places = places
+        #: For each pair, the topic pattern and its rewritten name at the receiving broker.
+        self.analysed: list[tuple[AnalysedClass, Rewritten]] = []
+
+    def run(self, findings: Sequence[Finding]) -> None:
+        """Add each topic pattern and its deliveries to the diagram, then the missing deliveries from `findings`."""
+        picture, names = self.picture, self.outcomes.relay.names
+        analysed = self.outcomes.analysed
+        for one in analysed[:MAX_TOPICS]:
+            self._class(one)
+        if len(analysed) > MAX_TOPICS or len(picture.pairs) > MAX_PAIRS:
+            picture.notes.append(f"Only some paths of the {counted(len(analysed), 'topic pattern')} are shown.")
+            del picture.pairs[MAX_PAIRS:]
+        index = {name: number for number, name in enumerate(names)}
+        topics = {(subject.name, subject.publishers): number for number, subject in enumerate(picture.topics)}
+        for finding in findings:
+            witness = finding.witness
+            if (
+                finding.code != "MOM803"
+                or witness is None
+                or witness.source not in index
+                or witness.destination not in index
+            ):
+                continue
+            tail, head = index[witness.source], index[witness.destination]
+            topic = topics.get((witness.topic or "", (tail,)), -1)
+            way = picture.way(Way((tail,), (), (), finding.message, False))
+            picture.pairs.append(
+                Pair(tail, head, witness.topic or "", (topic,) if topic >= 0 else (), Delivery("lost", (way,)))
+            )
+
+    def _class(self, one: AnalysedClass) -> None:
+        picture, outcomes, origin = self.picture, self.outcomes, one.found.origin
+        number = len(picture.topics)
+        name = outcomes.name(one.found)
+        reached = []
+        for broker, topic in sorted({*one.class_outcome.arrivals, *one.class_outcome.endless}):
+            if broker == origin or not self._is_wanted(outcomes, one, broker, topic):
+                continue
+            reached.append(broker)
+            if len(picture.pairs) > MAX_PAIRS:
+                continue
+            called = outcomes.name(one.found, topic)
+            label = name if called == name else f"{name} as {called}"
+            delivery = self._delivery(self.outcomes, one, broker, topic)
+            picture.pairs.append(Pair(origin, broker, label, (number,), delivery))
+            self.analysed.append((one, topic))
+        picture.topics.append(DrawnTopic(name, (origin,), tuple(dict.fromkeys(reached)), -1))
+
+    def _is_wanted(self, outcomes: Outcomes, one: AnalysedClass, broker: int, topic: Rewritten) -> bool:
+        if not outcomes.relay.wanted:
+            return True
+        return any(
+            need.broker == broker and (need.pattern is None or outcomes.classes.meets(one.found, topic, need))
+            for need in outcomes.relay.wanted
+        )
+
+    def _delivery(self, outcomes: Outcomes, one: AnalysedClass, broker: int, topic: Rewritten) -> Delivery:
+        names = outcomes.relay.names
+        copies = one.class_outcome.arrivals.get((broker, topic), 0)
+        if (broker, topic) in one.class_outcome.endless:
+            status: Status = "endless"
+            says = f"loops and reaches {names[broker]} repeatedly"
+            arcs = outcomes.relay.arcs
+            steps = [
+                cycle for cycle in one.class_outcome.cycles if any(arcs[step.arc].head == broker for step in cycle)
+            ][:1]
+            ways = [self._way(outcomes, arcs[cycle[0].arc].tail, cycle, says) for cycle in steps]
+        else:
+            status = "many" if copies > 1 else "ok"
+            says = f"arrives at {names[broker]}" + (f", {counted(copies, 'copy', 'copies')}" if copies > 1 else "")
+            ways = [
+                self._way(outcomes, one.found.origin, steps, says)
+                for steps in one.class_outcome.ways.get((broker, topic), ())
+            ]
+        return Delivery(status, tuple(self.picture.way(way) for way in ways))
+
+    def _way(self, outcomes: Outcomes, origin: int, steps: Sequence[Passed], says: str) -> Way:
+        arcs = [outcomes.relay.arcs[step.arc] for step in steps]
+        stops = (origin, *(arc.head for arc in arcs))
+        lines = tuple(
+            self.places.of(self.loaded, arc.entries[step.entry].place) for arc, step in zip(arcs, steps, strict=True)
+        )
+        return Way(stops, tuple(arc.link for arc in arcs), lines, says, True)
+
+    # -- failures ------------------------------------------------------------------------------------------------------
+
+    def fail(self, links: tuple[int, ...], brokers: tuple[int, ...], seconds: float) -> None:
+        """Add a scenario in which these brokers and the connections of these links fail, unless it is too large."""
+        relay = self.outcomes.relay
+        failed = failing(relay, links, brokers)
+        try:
+            found = limited(seconds, lambda: self._failed(failed, set(brokers))) if self.outcomes.whole else None
+        except (TooLarge, ReplayError):
+            found = None
+        if found is None:
+            return
+        lost, deliveries = found
+        analysed = tuple((source, relay.wanted[number].broker, relay.wanted[number].name) for source, number in lost)
+        state = len(self.picture.states)
+        # Without declared subscriptions, the page shows losses per broker pair.
+        name = " + ".join(one.name for one in failed)
+        self.picture.states.append(State(name, "supposed", links, brokers, -1, analysed if relay.wanted else None))
+        for pair, delivery in zip(self.picture.pairs, deliveries, strict=False):
+            if delivery != pair.usual:
+                pair.others[state] = delivery
+
+    def _failed(self, failed: Sequence[Element], down: set[int]) -> tuple[list[tuple[int, int]], list[Delivery]]:
+        """Return the lost subscriptions and the outcome for each pair after a failure."""
+        left = Outcomes(without(self.outcomes.relay, failed), "graph")
+        left.compute()
+        parts = _Parts(self.outcomes, left)
+        deliveries = [
+            self._left(left, parts.of(one), pair, topic, down)
+            for pair, (one, topic) in zip(self.picture.pairs, self.analysed, strict=False)
+        ]
+        return taken(self.outcomes, left, failed), deliveries
+
+    def _left(
+        self,
+        left: Outcomes,
+        parts: Sequence[tuple[AnalysedClass, Tokens]] | None,
+        pair: Pair,
+        topic: Rewritten,
+        down: set[int],
+    ) -> Delivery:
+        """Return the worst outcome among the `parts` of a topic pattern after a failure. None means unaffected."""
+        names = left.relay.names
+        failed = [names[broker] for broker in (pair.tail, pair.head) if broker in down]
+        if failed:
+            says = f"no path: {joined(failed)} {'has' if len(failed) == 1 else 'have'} failed"
+            return Delivery("cut", (self.picture.way(Way((), (), (), says, False)),))
+        if parts is None:
+            return pair.usual
+        deliveries = [
+            self._part(left, other, pair, (*topic.add, *example[topic.cut :]), example) for other, example in parts
+        ]
+        return max(deliveries, key=lambda one: _RANKS.index(one.status), default=pair.usual)
+
+    def _part(self, left: Outcomes, other: AnalysedClass, pair: Pair, called: Tokens, example: Tokens) -> Delivery:
+        """Return the outcome for the topic `example` after a failure. `called` is its normal name at the receiver."""
+        for broker, topic in sorted({*other.class_outcome.arrivals, *other.class_outcome.endless}):
+            if broker != pair.head:
+                continue
+            same = (*topic.add, *example[topic.cut :]) == called
+            if same or (left.relay.wanted and self._is_wanted(left, other, broker, topic)):
+                delivery = self._delivery(left, other, broker, topic)
+                return (
+                    delivery._replace(status="moved")
+                    if delivery.status == "ok" and delivery != pair.usual
+                    else delivery
+                )
+        names = left.relay.names
+        is_cut = pair.head not in _reached(left, pair.tail)
+        says = f"no links lead to {names[pair.head]} any more" if is_cut else f"does not reach {names[pair.head]}"
+        way = Way((pair.tail,), (), (), says, False)
+        return Delivery("cut" if is_cut else "lost", (self.picture.way(way),))
+
+
+class _Parts:
+    """Map each topic pattern of normal operation to the patterns that overlap it after a failure."""
+
+    def __init__(self, outcomes: Outcomes, left: Outcomes) -> None:
+        self.left = left
+        self._known: dict[int, list[tuple[AnalysedClass, Tokens]] | None] = {}
+        self._classes: dict[int, list[AnalysedClass]] = {}
+        for one in left.analysed:
+            self._classes.setdefault(one.found.origin, []).append(one)
+        before, after = outcomes.relay, left.relay
+        alive = {number for several in after.outs for number in several}
+        # The link directions that are down or now connect different brokers.
+        self._other = {
+            number for number, arc in enumerate(before.arcs) if number not in alive or after.arcs[number] != arc
+        }
+        self._tails = {after.arcs[number].tail for number in self._other & alive}
+
+    def of(self, one: AnalysedClass) -> list[tuple[AnalysedClass, Tokens]] | None:
+        """Return the topic patterns after a failure that overlap a pattern of normal operation.
+
+        Each comes with an example topic. The result is None if the failure does not affect `one`.
+        """
+        if id(one) not in self._known:
+            self._known[id(one)] = self._found(one) if self._is_touched(one) else None
+        return self._known[id(one)]
+
+    def _is_touched(self, one: AnalysedClass) -> bool:
+        if self.left.relay.asks:
+            return True  # forwarding also depends on subscriptions at other brokers
+        steps = one.found.steps
+        return any(broker in self._tails for broker, _ in steps) or any(
+            passed.arc in self._other for several in steps.values() for passed in several
+        )
+
+    def _found(self, one: AnalysedClass) -> list[tuple[AnalysedClass, Tokens]]:
+        found = []
+        mine = one.found.topics
+        for other in self._classes.get(one.found.origin, ()):
+            theirs = other.found.topics
+            if any(left != right for left, right in zip(mine.beginning, theirs.beginning, strict=False)):
+                continue
+            both = Constrained((*mine.inside, *theirs.inside), (*mine.outside, *theirs.outside))
+            example = self.left.classes.sets.example(both)
+            if example is not None:
+                found.append((other, example))
+        return found
+
+
+#: Outcomes from best to worst.
+_RANKS: tuple[Status, ...] = ("ok", "moved", "many", "endless", "lost", "cut")
+
+
+def _reached(outcomes: Outcomes, source: int) -> set[int]:
+    """Return the brokers that are reachable from `source`, ignoring topic filters."""
+    found, waiting = {source}, [source]
+    while waiting:
+        broker = waiting.pop()
+        for number in outcomes.relay.outs[broker]:
+            head = outcomes.relay.arcs[number].head
+            if head not in found:
+                found.add(head)
+                waiting.append(head)
+    return found

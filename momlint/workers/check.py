@@ -1,0 +1,109 @@
+"""Check many files, or one large file, with a runner."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Callable, Iterable, Sequence
+from functools import cache
+from typing import TYPE_CHECKING
+
+from momlint.inputs.model import Unit, first_file
+from momlint.inputs.units import units_of
+from momlint.lint import FileResult, FleetServices, Options, Tables, lint_stdin, merge
+from momlint.workers.expected import expected_seconds, size_of_unit
+from momlint.workers.files import CheckBytes, CheckFiles, CheckLargeFile, without_unused_sources
+from momlint.workers.guard import Guard, ShardLimits
+from momlint.workers.serial import Serial
+from momlint.workers.spread import FROM
+
+if TYPE_CHECKING:
+    from momlint.findings import Report
+    from momlint.workers.work import Fetch, Runner
+
+#: A file is split into parts if it needs this many CPU seconds and more than all other files together.
+LARGE = 5.0
+#: A bridged unit may also be split if it has this share of all input bytes. Size does not reveal its topic classes.
+_DOMINANT = 0.8
+
+
+def check_files(
+    paths: Sequence[str],
+    options: Options,
+    runner: Runner,
+    read_stdin: Callable[[], bytes] | None = None,
+    limits: ShardLimits | None = None,
+    large: float = LARGE,
+    least: float = FROM,
+    fetch: Fetch | None = None,
+    seconds: Sequence[float] | None = None,
+) -> Report:
+    """Group the files at `paths` and check them with `check_units`. `seconds` has the expected time of each file."""
+    units = units_of(paths, options.workspace())
+    if seconds is not None:
+        by_file = dict(zip(paths, seconds, strict=True))
+        seconds = [by_file.get(first_file(unit), 0.0) for unit in units]
+    return check_units(units, options, runner, read_stdin, limits, large, least, fetch, seconds)
+
+
+def check_units(
+    paths: Sequence[Unit],
+    options: Options,
+    runner: Runner,
+    read_stdin: Callable[[], bytes] | None = None,
+    limits: ShardLimits | None = None,
+    large: float = LARGE,
+    least: float = FROM,
+    fetch: Fetch | None = None,
+    seconds: Sequence[float] | None = None,
+) -> Report:
+    """Check work units with `runner` and return the same report as a serial check.
+
+    A file is split from `large` expected CPU seconds, and its queries are distributed from `least`. `limits` applies to
+    that file; other files use the runner's limits. `fetch` reads remote recovery tables. `seconds` holds the expected
+    time of each unit.
+    """
+    seconds = seconds or expected_seconds(paths, options.engine, limits)
+    read_once = None if read_stdin is None else cache(read_stdin)
+    dominant = None if isinstance(runner, Serial) else _dominant(paths, options)
+    results: dict[int, FileResult] = {}
+
+    def check(indices: Iterable[int], tables: Tables | None) -> None:
+        spread: list[int] = []
+        for index in indices:
+            path = paths[index]
+            if path == "-" and read_once is not None and not isinstance(runner, Serial):
+                with Guard(limits or ShardLimits(), os.getcwd()) as guard:
+                    ((_, results[index]),) = guard.run(CheckBytes(read_once(), options, tables), [0])
+            elif path == "-":
+                results[index] = without_unused_sources(lint_stdin(read_once, options, FleetServices(tables=tables)))
+            elif index == dominant or (seconds[index] >= large and seconds[index] > sum(seconds) / 2):
+                with Guard(limits or ShardLimits(), os.getcwd(), runner) as guard:
+                    ((_, results[index]),) = guard.run(CheckLargeFile(path, options, least, tables), [0])
+            else:
+                spread.append(index)
+        if spread:
+            work = CheckFiles(tuple(paths[index] for index in spread), options, tables)
+            results.update(zip(spread, runner.run(work, [seconds[index] for index in spread]), strict=True))
+
+    check(range(len(paths)), None if fetch is None else {})
+    # Workers discover the URLs of remote tables but cannot call Spark. Fetch the tables here and check again.
+    waiting = [index for index, result in results.items() if result.wanted]
+    if waiting and fetch is not None:
+        check(waiting, fetch(sorted({address for index in waiting for address in results[index].wanted})))
+    return merge([results[index] for index in range(len(paths))], options)
+
+
+def _dominant(units: Sequence[Unit], options: Options) -> int | None:
+    """Return the index of the unit that holds most of the input, if it may be bridged."""
+    sizes = [*map(size_of_unit, units)]
+    if not sizes or max(sizes) <= _DOMINANT * sum(sizes):
+        return None
+    index = sizes.index(max(sizes))
+    unit = units[index]
+    if not isinstance(unit, str):
+        return index
+    try:
+        data = options.access(unit).read(unit)
+    except OSError:
+        return None  # Checking the file reports the error.
+    return index if any(key in data for key in (b"relay", b"config", b"include")) else None

@@ -1,0 +1,119 @@
+"""Estimate the time needed to check files from their size and, for a few small files, their content."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Sequence
+from dataclasses import dataclass
+from typing import Any, ClassVar
+
+from momlint.analysers.interface import EngineChoice
+from momlint.base.access import Access
+from momlint.inputs.model import Unit, first_file
+from momlint.workers.guard import Guard, ShardLimits
+from momlint.workers.work import Fault, Work
+
+#: CPU seconds per file, mostly for the z3 cross-check (bench/bench_fleet.py).
+A_FILE = 0.055
+#: CPU seconds per byte, mostly for parsing.
+A_BYTE = 1.0e-6
+#: CPU seconds per byte with the SMT engine.
+A_BYTE_BY_SMT = 12.0e-6
+#: CPU seconds per broker and colour (bench/bench_colours.py).
+A_BROKER_AND_COLOUR = 6.0e-6
+#: CPU seconds per broker and colour with the SMT engine (bench/bench_engines.py).
+A_BROKER_AND_COLOUR_BY_SMT = 50.0e-6
+#: CPU seconds per byte of external recovery tables.
+A_BYTE_OF_TABLES = 0.5e-6
+#: Inspect file contents only in runs of at most this many files, each of at most `SMALL` bytes.
+FEW = 4
+#: The time limit for inspecting one file, in seconds.
+TIMEOUT = 10.0
+SMALL = 1 << 20
+
+
+def expected_seconds(
+    paths: Sequence[Unit], engine: EngineChoice = "auto", limits: ShardLimits | None = None
+) -> list[float]:
+    """Estimate the CPU seconds needed to check each work unit. Unreadable files count as empty.
+
+    Parsing a file could hang or exhaust memory, so a child process does it, within `limits` and `TIMEOUT`.
+    """
+    by_smt = engine == "smt"
+    sizes = [*map(size_of_unit, paths)]
+    seconds = [A_FILE + size * (A_BYTE_BY_SMT if by_smt else A_BYTE) for size in sizes]
+    topologies = [index for index, path in enumerate(paths) if isinstance(path, str)] if len(paths) <= FEW else []
+    small = [index for index in topologies if 0 < sizes[index] <= SMALL]
+    if small:
+        limits = limits or ShardLimits()
+        work = _EstimateFiles(tuple(first_file(paths[index]) for index in small), by_smt)
+        with Guard(ShardLimits(min(limits.seconds, TIMEOUT), limits.memory), os.getcwd()) as guard:
+            for unit, more in guard.run(work, range(len(small))):
+                seconds[small[unit]] += more
+    return seconds
+
+
+@dataclass(frozen=True, slots=True)
+class _EstimateFiles(Work[float]):
+    """Estimates the CPU seconds that small files need beyond the estimate from their size."""
+
+    paths: tuple[str, ...]
+    by_smt: bool
+    result_type: ClassVar[type[Any]] = float
+
+    @property
+    def units(self) -> int:
+        """Return the number of files."""
+        return len(self.paths)
+
+    def run(self, unit: int) -> float:
+        """Estimate the extra seconds for one file."""
+        return _of_colours(self.paths[unit], self.by_smt)
+
+    def undecided(self, unit: int, fault: Fault) -> float:
+        """Return no extra time. The check will hit the same fault and report it."""
+        return 0.0
+
+
+def size_of_unit(unit: Unit) -> int:
+    """Return the size of a topology file or deployment in bytes."""
+    return size_of(unit) if isinstance(unit, str) else sum(map(size_of, unit.files))
+
+
+def size_of(path: str) -> int:
+    """Return the size of a file in bytes, or 0 if it is missing."""
+    try:
+        return os.stat(path).st_size if os.path.isfile(path) else 0
+    except OSError:
+        return 0  # the check reports the error
+
+
+def _of_colours(path: str, by_smt: bool) -> float:
+    """Estimate the CPU seconds for the colours and recovery tables of a file."""
+    from momlint.topology import load_source
+    from momlint.topology.files import read_file
+
+    access = Access.of(path)
+    try:
+        source = read_file(path, access)
+    except OSError:
+        return 0.0
+    seconds = 0.0
+    for loaded in load_source(source, access=access):
+        topology = loaded.topology
+        if topology is None:
+            continue
+        each = A_BROKER_AND_COLOUR_BY_SMT if by_smt else A_BROKER_AND_COLOUR
+        seconds += len(topology.brokers) * len(topology.colours) * each
+        if topology.recovery_file is not None:
+            seconds += _size_of_tables(topology.recovery_file) * A_BYTE_OF_TABLES
+    return seconds
+
+
+def _size_of_tables(path: str) -> int:
+    if not os.path.isdir(path):
+        return size_of(path)
+    try:
+        return sum(entry.stat().st_size for entry in os.scandir(path) if entry.is_file())
+    except OSError:
+        return 0

@@ -1,0 +1,251 @@
+"""Exports deployments, topologies and findings as Parquet tables for SQL queries.
+
+Each unit yields one row with a list for each table. Spark expands and writes the lists, so no process holds a whole
+table.
+"""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Sequence
+from dataclasses import dataclass
+from functools import partial
+from typing import TYPE_CHECKING, Any, ClassVar
+
+from momlint.base.access import reason
+from momlint.base.errors import UsageError
+from momlint.findings import Place
+from momlint.inputs.model import Unit, first_file
+from momlint.inputs.opened import Opened
+from momlint.inputs.opening import open_unit
+from momlint.inputs.overview import broker_infos, overviews, real_location
+from momlint.lint import (
+    FileResult,
+    FleetServices,
+    Options,
+    Tables,
+    guarded,
+    lint_opened,
+    merge,
+    open_for,
+    undecided_file,
+)
+from momlint.report.masking import mask
+from momlint.topology import LoadedTopology, Topology
+from momlint.topology.files import is_address
+from momlint.topology.resolved import Pass
+from momlint.workers.expected import expected_seconds
+from momlint.workers.inventory_rows import (
+    TABLES,
+    BrokerRow,
+    ConfigRow,
+    FileTables,
+    FilterRow,
+    FindingRow,
+    InputRow,
+    LinkRow,
+    SubscriptionRow,
+    TopicRow,
+)
+from momlint.workers.shards import cut
+from momlint.workers.work import Fault, Work
+
+if TYPE_CHECKING:
+    from momlint.workers.spark import OnSpark
+
+
+@dataclass(frozen=True, slots=True)
+class TakeInventory(Work[FileTables]):
+    """Builds the inventory rows of topology files and deployments. `fetched` holds remote recovery tables."""
+
+    paths: tuple[Unit, ...]
+    options: Options
+    fetched: Tables | None = None
+    result_type: ClassVar[type[Any]] = FileTables
+
+    @property
+    def units(self) -> int:
+        """Return the number of topology files and deployments."""
+        return len(self.paths)
+
+    def run(self, unit: int) -> FileTables:
+        """Read and check one topology file or deployment."""
+        return tables_of(self.paths[unit], self.options, self.fetched)
+
+    def undecided(self, unit: int, fault: Fault) -> FileTables:
+        """Return tables that hold only a MOM901 finding for the fault."""
+        tables = FileTables()
+        _add_findings(
+            tables, undecided_file(first_file(self.paths[unit]), fault.reason, fault.help, self.options), self.options
+        )
+        return tables
+
+
+def tables_of(unit: Unit, options: Options, fetched: Tables | None = None) -> FileTables:
+    """Check one topology file or deployment and return its inventory rows."""
+    tables, file = FileTables(), first_file(unit)
+
+    def check() -> FileResult:
+        try:
+            opened = _open(unit, options, fetched)
+        except OSError as error:
+            return FileResult(failure=f"{file}: {reason(error)}")
+        tables.wanted = opened.wanted
+        if opened.wanted:
+            return FileResult()
+        result = lint_opened(opened, options)
+        _add_opened(tables, file, opened)
+        return result
+
+    result = guarded(check, file, options)
+    tables.failure = result.failure
+    _add_findings(tables, result, options)
+    return tables
+
+
+def _open(unit: Unit, options: Options, fetched: Tables | None) -> Opened:
+    if isinstance(unit, str):
+        return open_for(options.access(unit).read(unit), unit, options, FleetServices(tables=fetched))
+    workspace = options.workspace()
+    return workspace.in_time(partial(open_unit, unit, workspace))
+
+
+def _add_opened(tables: FileTables, file: str, opened: Opened) -> None:
+    tables.inputs += [
+        InputRow(file, overview.name, overview.grouped_by, one.file, one.status, mask(one.reason) or None)
+        for overview in overviews(opened)
+        for one in overview.inputs
+    ]
+    for loaded in opened.topologies:
+        if loaded.topology is None:
+            continue
+        _add_topology(tables, file, loaded.topology)
+        if loaded.topology.protocol == "relay" or loaded.configuration is not None:
+            tables.configs += [
+                ConfigRow(file, loaded.topology.name, mask(one.name), one.kind, one.external, one.files)
+                for one in broker_infos(opened, loaded)
+            ]
+        if loaded.topology.protocol == "relay":
+            _add_bridged(tables, file, opened, loaded, loaded.topology)
+        else:
+            from momlint.workers.inventory_pairs import pair_rows
+
+            tables.pairs += pair_rows(file, loaded.topology)
+
+
+def _add_findings(tables: FileTables, result: FileResult, options: Options) -> None:
+    for finding in merge([result], options).findings:
+        affected = finding.affected
+        tables.findings.append(
+            FindingRow(
+                finding.file,
+                finding.span.start.line,
+                finding.span.start.column,
+                finding.code,
+                finding.rule,
+                finding.severity.value,
+                finding.message,
+                tuple(affected.topics) if affected is not None else (),
+                affected.pairs if affected is not None else None,
+            )
+        )
+
+
+def _add_topology(tables: FileTables, file: str, topology: Topology) -> None:
+    names = [mask(broker.id) for broker in topology.brokers]
+    for broker in topology.brokers:
+        tables.brokers.append(
+            BrokerRow(
+                file,
+                topology.name,
+                mask(broker.id),
+                broker.site,
+                None if broker.address is None else mask(broker.address),
+                tuple(broker.tags),
+                broker.processing_ms,
+                broker.availability,
+            )
+        )
+    for link in topology.links:
+        ends = mask(link.id), names[link.tail], names[link.head]
+        tables.links.append(
+            LinkRow(file, topology.name, *ends, link.one_way, link.cost, link.latency_ms, link.availability)
+        )
+    for topic in topology.topics:
+        clients = tuple(names[one] for one in topic.publishers), tuple(names[one] for one in topic.subscribers)
+        tables.topics.append(TopicRow(file, topology.name, topic.name, *clients, topic.max_latency_ms, topic.max_hops))
+
+
+def _add_bridged(tables: FileTables, file: str, opened: Opened, loaded: LoadedTopology, topology: Topology) -> None:
+    def location(place: Place) -> tuple[str, int]:
+        source, span = real_location(opened, *loaded.locate(place)[:2])
+        return source, span.start.line
+
+    key = file, topology.name
+    for link in topology.links:
+        name, connection = mask(link.id), link.connection and mask(link.connection)
+        for one in [Pass(link.place, "")] if link.passes is None else link.passes:
+            syntax, filter_ = one.syntax or topology.syntax, mask(one.filter) or None
+            details = mask(one.strip), mask(one.add), one.deny, *location(one.place)
+            tables.filters.append(FilterRow(file, topology.name, name, connection, syntax, filter_, *details))
+    for need in topology.subscriptions or ():
+        values = mask(topology.brokers[need.broker].id), need.syntax or topology.syntax, mask(need.filter)
+        tables.subscriptions.append(SubscriptionRow(*key, *values, *location(need.place)))
+
+
+# Writing with Spark
+
+
+def check_output(output: str, force: bool) -> None:
+    """Raise `UsageError` if the output would overwrite local files. Spark checks remote folders itself."""
+    if is_address(output) or force or not os.path.exists(output):
+        return
+    if not os.path.isdir(output):
+        raise UsageError(f"--output: {output} is a file; specify a folder")
+    if os.listdir(output):
+        raise UsageError(f"--output: the folder {output} is not empty; choose another folder or use --force")
+
+
+def write_inventory(
+    runner: OnSpark, paths: Sequence[Unit], options: Options, output: str, force: bool = False
+) -> list[str]:
+    """Write each table to a subfolder of `output`, which is a path or URL.
+
+    Return the errors for unreadable files. Raise `UsageError` if Spark cannot write.
+    """
+    target = output if is_address(output) else os.path.abspath(output)
+    # Every call to Java must go through `watched`, even if it starts no job.
+    frame, shards = runner.watched(partial(_frame, runner, TakeInventory(tuple(paths), options, {})), 1)
+    frames = [frame]
+
+    def look() -> tuple[list[str], dict[Unit, list[str]]]:
+        failures = frame.where("failure is not null").orderBy("unit").select("failure").collect()
+        waiting = frame.where("size(wanted) > 0").orderBy("unit").select("unit", "wanted").collect()
+        return [row[0] for row in failures], {paths[row[0]]: list(row[1]) for row in waiting}
+
+    def write() -> None:
+        whole = frame if len(frames) == 1 else frame.union(frames[1])
+        for table in TABLES:
+            rows = whole.selectExpr(f"inline({table})")
+            # Two files that include the same file both report its findings.
+            rows = rows.distinct() if table == "findings" else rows
+            rows.write.mode("overwrite" if force else "errorifexists").parquet(f"{target}/{table}")
+        for one in frames:
+            one.unpersist()
+
+    failures, waiting = runner.watched(look, shards)
+    if waiting:
+        fetched = runner.fetch(sorted({address for addresses in waiting.values() for address in addresses}))
+        rest, more = runner.watched(partial(_frame, runner, TakeInventory(tuple(waiting), options, fetched)), 1)
+        frames.append(rest)
+        shards += more
+    runner.watched(write, shards)
+    return failures
+
+
+def _frame(runner: OnSpark, work: TakeInventory) -> tuple[Any, int]:
+    """Return the results as a DataFrame cached on the workers' disks, and the number of shards."""
+    from pyspark import StorageLevel
+
+    shards = cut([2 * seconds for seconds in expected_seconds(work.paths)], runner.workers)
+    return runner.frame(work, shards).persist(StorageLevel.DISK_ONLY), len(shards)

@@ -1,0 +1,401 @@
+"""Split the analysis of one routed topology into parts and merge their results.
+
+Queries split by destination, and also by colour if one destination exceeds a shard. Failure surveys split by element
+and latencies by broker pair. The merged result is the union of the parts, from which the caller derives root causes.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping, Sequence
+from dataclasses import dataclass, field
+from itertools import pairwise
+from typing import Any, ClassVar, TypeAlias, TypeVar
+
+import numpy as np
+from numpy.typing import NDArray
+
+from momlint.analysers.routed.graph import GraphEngine
+from momlint.analysers.routed.overlay.columns import Block, Network
+from momlint.analysers.routed.overlay.elements import Elements
+from momlint.analysers.routed.overlay.form import Overlay
+from momlint.analysers.routed.overlay.latency import Timings, timings
+from momlint.analysers.routed.overlay.sweeps import SweepKind, SweepResult, sweep, undecided_sweep
+from momlint.analysers.routed.overlay.tables import NEVER
+from momlint.analysers.routed.query_runner import QUESTION_SECONDS, in_time
+from momlint.analysers.routed.questions.failures import Cut, Survey
+from momlint.analysers.routed.questions.question import Kind, Proved, Question, Refuted, Undecided, Verdict
+from momlint.analysers.routed.recovery.parquet import Piece, PieceRows, lost_piece, read_piece
+from momlint.analysers.routed.smt import SmtEngine
+from momlint.workers.work import Common, Fault, Work
+
+T = TypeVar("T")
+
+Ids: TypeAlias = NDArray[np.int32]
+
+
+@dataclass(frozen=True, slots=True)
+class Answer:
+    """The result of part of a query: the sorted failed deliveries, or the reason why it is undecided."""
+
+    failing: NDArray[np.int64]
+    undecided: str | None = None
+
+
+@dataclass(frozen=True, slots=True)
+class Cuts:
+    """The single points of failure that one worker found."""
+
+    element: NDArray[np.int64]
+    pairs: NDArray[np.int64]
+    source: NDArray[np.int64]
+    dest: NDArray[np.int64]
+    undecided: str | None = None
+
+
+@dataclass(frozen=True, slots=True)
+class Times:
+    """The `Timings` arrays for a block of pairs, or the reason why they are undecided.
+
+    Latencies are multiples of `Timings.delays.unit`. `large` holds them as text if they exceed int64.
+    """
+
+    hops: NDArray[np.int32]
+    latency: NDArray[np.int64]
+    pair: NDArray[np.int64]
+    colour: NDArray[np.int32]
+    colour_source: NDArray[np.int32]
+    colour_dest: NDArray[np.int32]
+    colour_hops: NDArray[np.int32]
+    colour_latency: NDArray[np.int64]
+    large: tuple[str, ...] = ()
+    undecided: str | None = None
+
+
+@dataclass(slots=True)
+class OfOverlay:
+    """A routing model that several jobs share. Each worker receives it once, under `key`."""
+
+    key: str
+    overlay: Overlay | None
+    _network: Network | None = None
+
+    @property
+    def common(self) -> Common:
+        """Return the routing model, wrapped so that each worker receives it only once."""
+        return Common(self.key, self.overlay)
+
+    def bind(self, common: Any) -> None:
+        """Restore the routing model after unpickling."""
+        self.overlay = common
+
+    def __getstate__(self) -> tuple[str]:
+        return (self.key,)
+
+    def __setstate__(self, state: tuple[str]) -> None:
+        self.key, self.overlay, self._network = state[0], None, None
+
+    def given(self) -> Overlay:
+        """Return the routing model. A worker must call `bind` first."""
+        assert self.overlay is not None
+        return self.overlay
+
+    @property
+    def network(self) -> Network:
+        """Return the cached link data of the routing model."""
+        if self._network is None:
+            self._network = Network(self.given())
+        return self._network
+
+
+def _answer(name: str, timeout: float | None, ask: Callable[[GraphEngine | SmtEngine], T | Undecided]) -> T | Undecided:
+    """Run a query on the named engine within the time limit."""
+    engine = GraphEngine() if name == "graph" else SmtEngine.named(name, timeout)
+    return in_time(name, timeout or QUESTION_SECONDS, lambda: ask(engine))
+
+
+# -- recovery tables --------------------------------------------------------------------------------------------------
+
+
+@dataclass(frozen=True, slots=True)
+class ReadPieces(Work[PieceRows]):
+    """Reads the recovery tables at `path`. Unit i reads ``pieces[i]``."""
+
+    path: str
+    pieces: tuple[Piece, ...]
+    brokers: tuple[str, ...]
+    colours: tuple[str, ...]
+    result_type: ClassVar[type[Any]] = PieceRows
+
+    @property
+    def units(self) -> int:
+        """Return the number of recovery table parts to read."""
+        return len(self.pieces)
+
+    def run(self, unit: int) -> PieceRows:
+        """Read one piece of the tables."""
+        return read_piece(self.pieces[unit], self.path, self.brokers, self.colours)
+
+    def undecided(self, unit: int, fault: Fault) -> PieceRows:
+        """Return an empty part of a recovery table, with the reason why it could not be read."""
+        return lost_piece(self.pieces[unit], fault.reason)
+
+
+# Queries
+
+
+@dataclass(slots=True)
+class DecideParts(Work[Answer]):
+    """Runs a routing query in parallel, split by broker pair and failure scenario.
+
+    Unit i checks `pairs[i // len(colours)]` (indices) in `colours[i % len(colours)]`.
+    """
+
+    shared: OfOverlay
+    engine: str
+    timeout: float | None
+    kind: Kind
+    bound: int | None
+    sources: Ids
+    dests: Ids
+    pairs: list[NDArray[np.int64]]
+    colours: list[Ids]
+    result_type: ClassVar[type[Any]] = Answer
+
+    @property
+    def units(self) -> int:
+        """Return the number of work units: one for each combination of a block of pairs and a block of colours."""
+        return len(self.pairs) * len(self.colours)
+
+    @property
+    def common(self) -> Common:
+        """Return the shared routing model."""
+        return self.shared.common
+
+    def bind(self, common: Any) -> None:
+        """Attach the routing model that all workers share to this job."""
+        self.shared.bind(common)
+
+    def question(self, unit: int) -> Question:
+        """Return one work unit's part of the query."""
+        pairs, colours = divmod(unit, len(self.colours))
+        chosen = self.pairs[pairs]
+        return Question(self.kind, self.sources[chosen], self.dests[chosen], self.colours[colours], self.bound)
+
+    def run(self, unit: int) -> Answer:
+        """Run one part of the query."""
+        verdict = _answer(
+            self.engine, self.timeout, lambda engine: engine.decide(self.shared.given(), self.question(unit))
+        )
+        none = np.zeros(0, np.int64)
+        if isinstance(verdict, Undecided):
+            return Answer(none, verdict.reason)
+        return Answer(verdict.failing if isinstance(verdict, Refuted) else none)
+
+    def undecided(self, unit: int, fault: Fault) -> Answer:
+        """Return an undecided answer with the fault's reason."""
+        return Answer(np.zeros(0, np.int64), f"part {unit + 1} of {self.units}: {fault.reason}")
+
+
+def blocks_of_pairs(dests: Ids, size: float) -> list[NDArray[np.int64]]:
+    """Split pair indices into sorted blocks of about `size` destinations, keeping each destination in one block."""
+    order = np.argsort(dests, kind="stable")
+    distinct, first = np.unique(dests[order], return_index=True)
+    blocks = max(1, min(len(distinct), round(len(distinct) / max(size, 1.0))))
+    bounds = np.append(first, len(order))[np.linspace(0, len(distinct), blocks + 1).astype(np.int64)]
+    return [np.sort(order[begin:end]) for begin, end in pairwise(bounds.tolist())]
+
+
+def whole_verdict(answers: Sequence[Answer]) -> Verdict:
+    """Merge the decided parts into one verdict."""
+    failing = np.sort(np.concatenate([answer.failing for answer in answers]))
+    return Refuted(failing) if failing.size else Proved()
+
+
+# -- surveys of failures --------------------------------------------------------------------------------------------
+
+
+@dataclass(slots=True)
+class SurveyParts(Work[Cuts]):
+    """Finds single points of failure in parallel. Unit i checks the links, brokers and groups in ``asked[i]``."""
+
+    shared: OfOverlay
+    engine: str
+    timeout: float | None
+    elements: Elements
+    asked: list[list[int]]
+    result_type: ClassVar[type[Any]] = Cuts
+
+    @property
+    def units(self) -> int:
+        """Return the number of work units, each of which checks some links, brokers or groups."""
+        return len(self.asked)
+
+    @property
+    def common(self) -> Common:
+        """Return the shared routing model."""
+        return self.shared.common
+
+    def bind(self, common: Any) -> None:
+        """Attach the routing model that all workers share to this job."""
+        self.shared.bind(common)
+
+    def run(self, unit: int) -> Cuts:
+        """Find the single points of failure in one work unit."""
+        asked = self.asked[unit]
+        found = _answer(
+            self.engine, self.timeout, lambda engine: engine.survey(self.shared.given(), self.elements, asked)
+        )
+        if isinstance(found, Undecided):
+            return _no_cuts(found.reason)
+        rows = np.array([(cut.element, cut.pairs, cut.source, cut.dest) for cut in found], np.int64).reshape(-1, 4)
+        return Cuts(*np.ascontiguousarray(rows.T))
+
+    def undecided(self, unit: int, fault: Fault) -> Cuts:
+        """Return an undecided result with the fault's reason."""
+        return _no_cuts(f"part {unit + 1} of {self.units}: {fault.reason}")
+
+
+def _no_cuts(reason: str) -> Cuts:
+    none = np.zeros(0, np.int64)
+    return Cuts(none, none, none, none, reason)
+
+
+def whole_survey(parts: Sequence[Cuts]) -> Survey:
+    """Merge the single points of failure that the workers found."""
+    return tuple(
+        Cut(*row)
+        for part in parts
+        for row in zip(
+            part.element.tolist(), part.pairs.tolist(), part.source.tolist(), part.dest.tolist(), strict=True
+        )
+    )
+
+
+# Routing table sweeps
+
+
+@dataclass(slots=True)
+class SweepParts(Work[SweepResult]):
+    """Scans routing tables by destination. Unit i scans ``blocks[i]``."""
+
+    shared: OfOverlay
+    kind: SweepKind
+    timeout: float | None
+    blocks: list[Block]
+    result_type: ClassVar[type[Any]] = SweepResult
+
+    @property
+    def units(self) -> int:
+        """Return the number of destination blocks."""
+        return len(self.blocks)
+
+    @property
+    def common(self) -> Common:
+        """Return the shared routing model."""
+        return self.shared.common
+
+    def bind(self, common: Any) -> None:
+        """Attach the routing model that all workers share to this job."""
+        self.shared.bind(common)
+
+    def run(self, unit: int) -> SweepResult:
+        """Scan the routes to one block of destinations."""
+        shared, block = self.shared, self.blocks[unit]
+        found = in_time(
+            "graph",
+            self.timeout or QUESTION_SECONDS,
+            lambda: sweep(self.kind, shared.given(), block, shared.network),
+        )
+        return undecided_sweep(found.reason) if isinstance(found, Undecided) else found
+
+    def undecided(self, unit: int, fault: Fault) -> SweepResult:
+        """Return an undecided result with the fault's reason."""
+        return undecided_sweep(f"part {unit + 1} of {self.units}: {fault.reason}")
+
+
+# -- latencies ------------------------------------------------------------------------------------------------------
+
+
+@dataclass(slots=True)
+class TimeParts(Work[Times]):
+    """Computes latencies in blocks. Unit i covers the pairs from ``bounds[i]`` up to ``bounds[i + 1]``."""
+
+    shared: OfOverlay
+    processing: Sequence[float]
+    sources: Ids
+    dests: Ids
+    takeover: Mapping[int, tuple[int, ...]]
+    unknown: NDArray[np.integer]
+    bounds: list[int] = field(default_factory=list)
+    result_type: ClassVar[type[Any]] = Times
+
+    @property
+    def units(self) -> int:
+        """Return the number of work units, one for each block of broker pairs."""
+        return len(self.bounds) - 1
+
+    @property
+    def common(self) -> Common:
+        """Return the shared routing model."""
+        return self.shared.common
+
+    def bind(self, common: Any) -> None:
+        """Attach the routing model that all workers share to this job."""
+        self.shared.bind(common)
+
+    def run(self, unit: int) -> Times:
+        """Compute the latencies of one block of pairs."""
+        part = slice(self.bounds[unit], self.bounds[unit + 1])
+        found = timings(
+            self.shared.given(), self.processing, self.sources[part], self.dests[part], self.takeover, self.unknown
+        )
+        small = found.latency.dtype != np.object_
+        none = np.zeros(0, np.int64)
+        return Times(
+            found.hops,
+            found.latency if small else none,
+            found.pair,
+            found.colour,
+            found.colour_source,
+            found.colour_dest,
+            found.colour_hops,
+            found.colour_latency if small else none,
+            () if small else tuple(map(str, [*found.latency.tolist(), *found.colour_latency.tolist()])),
+        )
+
+    def undecided(self, unit: int, fault: Fault) -> Times:
+        """Return the fault's reason, and mark the pairs as undelivered so that latency checks skip them."""
+        count = self.bounds[unit + 1] - self.bounds[unit]
+        none, few = np.zeros(0, np.int64), np.zeros(0, np.int32)
+        hops = np.full(count, NEVER, np.int32)
+        reason = f"part {unit + 1} of {self.units}: {fault.reason}"
+        return Times(hops, np.zeros(count, np.int64), none, few, few, few, few, none, (), reason)
+
+
+def whole_timings(work: TimeParts, parts: Sequence[Times]) -> Timings:
+    """Merge the parts into the latencies of all pairs."""
+    from momlint.analysers.routed.overlay.latency import Delays
+
+    overlay = work.shared.given()
+    base, colours = zip(*(_latencies(part) for part in parts), strict=True)
+    return Timings(
+        overlay.colours,
+        Delays.of(overlay, work.processing),
+        work.sources.astype(np.int32),
+        work.dests.astype(np.int32),
+        np.concatenate([part.hops for part in parts]),
+        np.concatenate(base),
+        np.concatenate([part.pair + first for part, first in zip(parts, work.bounds, strict=False)]),
+        np.concatenate([part.colour for part in parts]),
+        np.concatenate([part.colour_source for part in parts]),
+        np.concatenate([part.colour_dest for part in parts]),
+        np.concatenate([part.colour_hops for part in parts]),
+        np.concatenate(colours),
+    )
+
+
+def _latencies(part: Times) -> tuple[NDArray[Any], NDArray[Any]]:
+    if not part.large:
+        return part.latency, part.colour_latency
+    whole = np.array([int(text) for text in part.large], np.object_)
+    return whole[: len(part.hops)], whole[len(part.hops) :]

@@ -1,0 +1,171 @@
+"""Plan recovery tables in parallel. Each worker computes and writes one block of destinations.
+
+A block covers all colours, so its routes need no merging. No process holds the complete tables.
+"""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Sequence
+from dataclasses import dataclass, replace
+from typing import TYPE_CHECKING, Any, ClassVar
+
+import numpy as np
+
+from momlint.analysers.routed.overlay import NO_HOP, build_overlay
+from momlint.analysers.routed.overlay.healing import healed_deltas
+from momlint.analysers.routed.overlay.paths import ShortestPaths, solve
+from momlint.analysers.routed.recovery.colours import planned_colours
+from momlint.analysers.routed.recovery.condensing import condense
+from momlint.analysers.routed.recovery.planning import Plan
+from momlint.analysers.routed.recovery.write import write_recovery
+from momlint.base.errors import UsageError
+from momlint.workers.shards import TARGET
+from momlint.workers.work import Common, Fault, Runner, Work, new_key
+
+if TYPE_CHECKING:
+    from numpy.typing import NDArray
+
+    from momlint.analysers.routed.recovery.write import Form
+    from momlint.topology.resolved import Topology
+
+
+#: CPU seconds per destination, colour and broker, with a margin for writing. Single link failures measured 3.6e-9 with
+#: 384 brokers and 1,153 colours, and 1.3e-9 with 3,000 brokers and 9,001 colours.
+SECONDS = 4.0e-9
+#: The fixed overhead of a part, in CPU seconds per broker pair.
+SECONDS_OF_A_PART = 1.4e-7
+#: The target ratio of a part's work to its overhead.
+_WORTH = 4
+
+
+@dataclass(frozen=True, slots=True, eq=False)
+class Network:
+    """The shared input of a plan: normal shortest paths, the failures of each colour, and names."""
+
+    solved: ShortestPaths
+    arc_link: NDArray[np.int32]
+    failed_link: NDArray[np.bool_]
+    failed_broker: NDArray[np.bool_]
+    brokers: tuple[str, ...]
+    colours: tuple[str, ...]
+
+
+@dataclass(frozen=True, slots=True)
+class Written:
+    """The number of routes that a part wrote, or the reason why it failed."""
+
+    rows: int
+    undecided: str | None = None
+
+
+class PlanParts(Work[Written]):
+    """Plans in blocks. Unit i writes one file for the destinations from ``bounds[i]`` up to ``bounds[i + 1]``.
+
+    A retried unit overwrites its own file.
+    """
+
+    result_type: ClassVar[type[Any]] = Written
+
+    def __init__(self, network: Network | None, bounds: Sequence[int], folder: str, form: Form) -> None:
+        self._network = network
+        self._key = new_key()
+        self._bounds = list(bounds)
+        self._folder = folder
+        self._form: Form = form
+
+    def __getstate__(self) -> dict[str, Any]:
+        return {**self.__dict__, "_network": None}
+
+    @property
+    def units(self) -> int:
+        """Return the number of destination blocks."""
+        return len(self._bounds) - 1
+
+    @property
+    def common(self) -> Common:
+        """Return the shared network."""
+        return Common(self._key, self._network)
+
+    def bind(self, common: Any) -> None:
+        """Restore the shared network."""
+        self._network = common
+
+    def run(self, unit: int) -> Written:
+        """Plan one block of destinations in all colours."""
+        network = self._network
+        assert network is not None
+        dests = range(self._bounds[unit], self._bounds[unit + 1])
+        key, hop = healed_deltas(network.solved, network.arc_link, network.failed_link, network.failed_broker, dests)
+        base = np.full_like(network.solved.next, NO_HOP)
+        base[dests.start : dests.stop] = network.solved.next[dests.start : dests.stop]
+        table = condense(len(network.brokers), len(network.colours), base, key, hop)
+        path = os.path.join(self._folder, f"part-{unit:05d}.parquet")
+        write_recovery(path, table, network.brokers, network.colours, self._form)
+        return Written(table.rows)
+
+    def undecided(self, unit: int, fault: Fault) -> Written:
+        """Return an empty result with the fault's reason."""
+        return Written(0, f"destinations `{self._bounds[unit]}` to `{self._bounds[unit + 1] - 1}`: {fault.reason}")
+
+
+def plan_into(
+    topology: Topology,
+    folder: str,
+    runner: Runner,
+    form: Form = "auto",
+    target: float | None = None,
+    *,
+    named: bool = False,
+) -> Plan:
+    """Plan recovery tables and write them as Parquet files into `folder`, which all workers must be able to reach.
+
+    The files hold the routes of ``plan(topology).table()``, split by destination. The returned plan has the colours and
+    the normal routes only. For `named`, see `planned_colours`.
+
+    Raise `UsageError` if the colours cannot be planned, the folder is not empty, or a part fails.
+    """
+    colours = tuple(planned_colours(topology, named=named))
+    intact = build_overlay(
+        replace(
+            topology,
+            topics=(),
+            protocol="shortest-path",
+            table_rows=(),
+            recovery_rows=None,
+            recovery_file=None,
+            colours_declared=False,
+            colours=[],
+        )
+    )
+    failed_link = np.zeros((len(colours), len(topology.links)), bool)
+    failed_broker = np.zeros((len(colours), intact.n), bool)
+    for index, colour in enumerate(colours):
+        failed_link[index, list(colour.failure.links)] = True
+        failed_broker[index, list(colour.failure.brokers)] = True
+    solved = solve(intact.n, intact.arc_tail, intact.arc_head, intact.arc_cost, intact.transit)
+    names = tuple(broker.id for broker in topology.brokers), tuple(colour.name for colour in colours)
+    network = Network(solved, intact.arc_link, failed_link, failed_broker, *names)
+
+    _make_folder(folder)
+    seconds = len(colours) * intact.n**2 * SECONDS
+    if target is None:
+        target = max(TARGET, _WORTH * SECONDS_OF_A_PART * intact.n**2)
+    parts = max(1, min(intact.n, max(runner.workers, round(seconds / target))))
+    bounds = np.linspace(0, intact.n, parts + 1).astype(int).tolist()
+    work = PlanParts(network, bounds, os.path.abspath(folder), "except" if form == "auto" else form)
+    lost = [done.undecided for done in runner.run(work, [seconds / parts] * parts) if done.undecided is not None]
+    if lost:
+        raise UsageError(f"{folder}: the plan is not complete: {lost[0]}")
+    home = next(index for index, colour in enumerate(colours) if not any(colour.failure))
+    return Plan(colours, home, replace(intact, failed_link=failed_link, failed_broker=failed_broker))
+
+
+def _make_folder(folder: str) -> None:
+    try:
+        os.makedirs(folder, exist_ok=True)
+        taken = os.listdir(folder)
+    except OSError as error:
+        raise UsageError(f"{folder}: the tables cannot be written: {error.strerror or error}") from error
+    if taken:
+        raise UsageError(f"{folder}: this folder is not empty; choose another folder")

@@ -1,0 +1,92 @@
+"""Distribute the topic shards of one bridged topology over a runner."""
+
+from __future__ import annotations
+
+import base64
+import pickle
+from collections.abc import Sequence
+from dataclasses import dataclass
+from itertools import pairwise
+from typing import Any, ClassVar
+
+from momlint.analysers.bridged.analyser import SECONDS
+from momlint.analysers.bridged.shards import Searcher, Shard, ShardResult
+from momlint.base.clock import limited
+from momlint.base.errors import ReplayError
+from momlint.source.collector import collector_paused
+from momlint.workers.work import Common, Fault, Runner, Work, new_key
+
+#: The maximum number of work units per worker.
+_UNITS_PER_WORKER = 32
+
+
+@dataclass(frozen=True, slots=True)
+class Searched:
+    """The results of some shards, or why there are none.
+
+    `results` is a pickle in Base64, because topic classes hold automata, which have no column type.
+    """
+
+    results: str = ""
+    undecided: str | None = None
+    disagreement: str | None = None
+
+
+class SearchTopics(Work[Searched]):
+    """Searches topic classes. Unit i searches the shards in ``blocks[i]``."""
+
+    result_type: ClassVar[type[Any]] = Searched
+
+    def __init__(self, searcher: Searcher, blocks: Sequence[Sequence[Shard]]) -> None:
+        self._searcher = searcher
+        self._blocks = blocks
+        self._key = new_key()
+
+    def __getstate__(self) -> dict[str, Any]:
+        return {**self.__dict__, "_searcher": None}
+
+    @property
+    def units(self) -> int:
+        """Return the number of blocks."""
+        return len(self._blocks)
+
+    @property
+    def common(self) -> Common:
+        """Return the topology, which each worker receives once."""
+        return Common(self._key, self._searcher)
+
+    def bind(self, common: Any) -> None:
+        """Restore the topology."""
+        self._searcher = common
+
+    def run(self, unit: int) -> Searched:
+        """Search one block within the time limit of a query."""
+        seconds = self._searcher.engines.timeout or SECONDS
+        try:
+            with collector_paused():
+                results = limited(seconds, lambda: [*map(self._searcher.run, self._blocks[unit])])
+        except ReplayError as error:
+            return Searched(disagreement=str(error))
+        if results is None:
+            return Searched(undecided=f"it takes longer than {seconds:g} s")
+        return Searched(base64.b64encode(pickle.dumps(results)).decode())
+
+    def undecided(self, unit: int, fault: Fault) -> Searched:
+        """Return the fault's reason."""
+        return Searched(undecided=fault.reason)
+
+
+def search_shards(runner: Runner, searcher: Searcher, shards: Sequence[Shard], seconds: float) -> list[ShardResult]:
+    """Return the results of shards that need about `seconds` in total. Raise `ReplayError` if the engines disagree."""
+    count = min(len(shards), _UNITS_PER_WORKER * max(runner.workers, 1))
+    blocks = [shards[begin:end] for begin, end in pairwise(len(shards) * one // count for one in range(count + 1))]
+    results: list[ShardResult] = []
+    searched = [*runner.run(SearchTopics(searcher, blocks), [seconds / count] * count)]
+    for block, one in zip(blocks, searched, strict=True):
+        if one.disagreement is not None:
+            raise ReplayError(one.disagreement)
+        if one.undecided is not None:
+            results += [ShardResult(unfinished=one.undecided) for _ in block]
+        else:
+            results += pickle.loads(base64.b64decode(one.results))
+    return results

@@ -1,0 +1,127 @@
+"""Run shards on a Spark worker, under a `Guard`.
+
+Spark reuses the worker's Python process across tasks, and the guard lives as long as that process.
+"""
+
+from __future__ import annotations
+
+import atexit
+import os
+import pickle
+import platform
+import sys
+from collections.abc import Iterable, Iterator, Sequence
+from dataclasses import dataclass
+from typing import Any, ClassVar
+
+import pyarrow as pa
+
+from momlint import version
+from momlint.workers.columns import batch
+from momlint.workers.guard import Guard, ShardLimits
+from momlint.workers.work import Fault, Work
+
+
+@dataclass(frozen=True, slots=True)
+class SparkJob:
+    """The data that each worker receives once per job.
+
+    `key` identifies the job, and `folder` is its working directory.
+    """
+
+    key: str
+    work: Work[Any]
+    shards: Sequence[Sequence[int]]
+    limits: ShardLimits
+    folder: str | None
+
+
+@atexit.register
+def _close() -> None:
+    if _WorkerState.guard is not None:
+        _WorkerState.guard.close()
+
+
+class _WorkerState:
+    """The state that a worker process keeps between tasks."""
+
+    job: ClassVar[SparkJob | None] = None
+    common: ClassVar[dict[str, Any]] = {}
+    guard: ClassVar[Guard | None] = None
+
+
+def serve(key: str, job: Any, common: Any, batches: Iterable[pa.RecordBatch]) -> Iterator[pa.RecordBatch]:
+    """Run the shards whose numbers are in `batches` and yield their results as record batches.
+
+    `job` is the broadcast pickle of a `SparkJob`. `common` is the broadcast pickle of its shared value, or None.
+    """
+    found = _job(key, job, common)
+    guard = _guard(found)
+    for numbers in batches:
+        for number in numbers.column(0).to_pylist():
+            rows = list(guard.run(found.work, found.shards[number]))
+            yield batch(found.work.result_type, rows)
+
+
+def _job(key: str, job: Any, common: Any) -> SparkJob:
+    if _WorkerState.job is None or _WorkerState.job.key != key:
+        found: SparkJob = pickle.loads(job.value)
+        shared = found.work.common
+        if shared is not None:
+            if shared.key not in _WorkerState.common:
+                # Keep only one overlay, because topologies are checked one after another.
+                _WorkerState.common.clear()
+                _WorkerState.common[shared.key] = pickle.loads(common.value)
+            found.work.bind(_WorkerState.common[shared.key])
+        _WorkerState.job = found
+    return _WorkerState.job
+
+
+def _guard(job: SparkJob) -> Guard:
+    if _WorkerState.guard is not None and (_WorkerState.guard.limits, _WorkerState.guard.folder) != (
+        job.limits,
+        job.folder,
+    ):
+        _WorkerState.guard.close()
+        _WorkerState.guard = None
+    if _WorkerState.guard is None:
+        if job.folder is not None and not os.path.isdir(job.folder):
+            raise RuntimeError(
+                f"there is no folder {job.folder} on the worker {platform.node()}: workers read the "
+                "files themselves and need them under the same paths"
+            )
+        _WorkerState.guard = Guard(job.limits, job.folder)
+    return _WorkerState.guard
+
+
+@dataclass(frozen=True, slots=True)
+class Place:
+    """The Python interpreter and momlint installation of a worker."""
+
+    interpreter: str
+    prefix: str
+    python: str
+    momlint: str
+    package: str
+
+
+@dataclass(frozen=True, slots=True)
+class DescribeWorkers(Work[Place]):
+    """Reports the environment of the worker that runs each work unit."""
+
+    count: int
+    result_type: ClassVar[type[Any]] = Place
+
+    @property
+    def units(self) -> int:
+        """Return the requested number of work units."""
+        return self.count
+
+    def run(self, unit: int) -> Place:
+        """Return the environment of this process."""
+        package = os.path.dirname(os.path.abspath(version.__file__))
+        return Place(sys.executable, sys.prefix, platform.python_version(), version.__version__, package)
+
+    def undecided(self, unit: int, fault: Fault) -> Place:
+        """Return the fault's reason in place of an environment."""
+        return Place(fault.reason, "", "", "", "")

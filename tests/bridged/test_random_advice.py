@@ -1,0 +1,67 @@
+"""Follow the help lines on random faulty topologies, and check the result with an independent oracle."""
+
+from __future__ import annotations
+
+import random
+from collections import Counter
+from pathlib import Path
+
+import pytest
+
+from momlint.findings import Finding
+from momlint.fixing.fixer import Fixer
+from momlint.lint import Options, lint_files
+from tests.bridged.fleets import Fleet, config_files, follow_help, random_fleet, simulate
+from tests.budget import ALL
+
+OPTIONS = Options(engine="graph", ignore=("MOM805",))
+
+
+def check(names: list[str], fleet: Fleet) -> list[Finding]:
+    files = config_files(names, fleet)
+    for file, text in files.items():
+        Path(file).write_text(text)
+    return [one for one in lint_files([*files], OPTIONS).findings if one.code in ("MOM801", "MOM804")]
+
+
+def follow_all(names: list[str], fleet: Fleet, findings: list[Finding]) -> tuple[Fleet, list[Finding]]:
+    """Follow one help line at a time. Return the final fleet and its findings."""
+    while finding := next((one for one in findings if not one.help.startswith("no safe fix")), None):
+        edited = follow_help(fleet, finding.help)
+        assert simulate(names, edited).deliveries == simulate(names, fleet).deliveries
+        assert all(edited[name].lines == one.lines for name, one in fleet.items() if len(one.addresses) > 1)
+        old, new = (config_files(names, one)[finding.file].splitlines() for one in (fleet, edited))
+        assert old[finding.span.start.line - 1] in Counter(old) - Counter(new), "the reported line must change"
+        fleet, findings = edited, check(names, edited)
+        assert (finding.message, finding.witness) not in [(one.message, one.witness) for one in findings]
+    return fleet, findings
+
+
+@pytest.mark.slow
+def test_following_the_help_removes_the_finding_and_loses_nothing(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.chdir(tmp_path)
+    rng = random.Random(25)
+    counts: Counter[str] = Counter()
+    while counts["repaired"] < (500 if ALL else 20):
+        names, fleet = random_fleet(rng)
+        if not simulate(names, fleet).faults:
+            continue
+        findings, files = check(names, fleet), config_files(names, fleet)
+        assert findings
+        (fixed,) = Fixer(OPTIONS).fix([*files])
+        final, left = follow_all(names, fleet, findings)
+        after = simulate(names, final)
+        assert bool(left) == bool(after.faults)
+        if not left or final == fleet:
+            written = files | {file: data.decode() for file, data in fixed.contents.items()}
+            assert written == config_files(names, final), fixed.notes
+        # A refusal is wrong if removing one bridge is a complete and safe fix.
+        for name in [name for name, one in final.items() if left and len(one.addresses) == 1]:
+            without = simulate(names, {other: one for other, one in final.items() if other != name})
+            assert without.faults or without.deliveries != after.deliveries, (final, left[0].help)
+        counts["refused" if final == fleet else "partly repaired" if left else "repaired"] += 1
+        counts["search limit"] += any("search limit" in one.help for one in left)
+        assert counts["refused"] < 2 * counts["repaired"] + 20, "too few topologies get advice"
+    print(dict(counts))

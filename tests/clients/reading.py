@@ -1,0 +1,18 @@
+"""Parses topologies given as text, for the client tests."""
+
+from __future__ import annotations
+
+from momlint.analysers.clients.form import Clients
+from momlint.analysers.clients.read import read
+from momlint.base.access import Access
+from momlint.inputs.opening import open_bytes
+
+
+def form_of(text: str) -> Clients:
+    """Return the clients of a valid topology."""
+    (loaded,) = open_bytes(text.encode(), "clients.yaml", Access(None), lambda _: None).topologies
+    assert loaded.problems == []
+    reading = read(loaded)
+    assert reading.drafts == []
+    assert reading.clients is not None
+    return reading.clients

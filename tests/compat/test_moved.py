@@ -1,0 +1,100 @@
+"""Tests that moved modules import under their old names.
+
+Each import runs in a new interpreter, because an old name warns only once and then stays in `sys.modules`.
+"""
+
+from __future__ import annotations
+
+import subprocess
+import sys
+from pathlib import Path
+
+import pytest
+
+from momlint.compat.moved import MOVED_MODULES, current_name
+
+#: The modules of commit 491d104.
+OLD_MODULES = Path(__file__).with_name("modules_491d104.txt").read_text(encoding="utf-8").split()
+#: The old modules that no longer exist under any name.
+REMOVED: frozenset[str] = frozenset()
+#: Modules that need an optional dependency may fail to import it.
+OPTIONAL = (
+    "lsprotocol",
+    "matplotlib",
+    "pandas",
+    "py4j",
+    "pyarrow",
+    "pygls",
+    "pyspark",
+    "simpy",
+    "starlette",
+    "uvicorn",
+)
+
+
+def run(code: str, warnings: str = "ignore") -> subprocess.CompletedProcess[str]:
+    command = [sys.executable, "-W", f"{warnings}::DeprecationWarning", "-c", code]
+    done = subprocess.run(command, capture_output=True, text=True, check=False, timeout=300)
+    assert done.returncode == 0, done.stderr
+    return done
+
+
+def test_every_old_module_imports_or_is_listed_as_removed() -> None:
+    code = f"""
+from importlib import import_module
+from momlint.compat.moved import current_name
+for name in {OLD_MODULES!r}:
+    try:
+        module = import_module(name)
+    except ModuleNotFoundError as error:
+        if error.name.partition(".")[0] not in {OPTIONAL!r}:
+            print(name)
+    else:
+        assert module is import_module(current_name(name) or name), name
+        assert module.__name__ == module.__spec__.name == (current_name(name) or name), name
+"""
+    assert set(run(code).stdout.split()) == REMOVED
+
+
+def test_the_table_lists_only_old_modules() -> None:
+    assert set(MOVED_MODULES) <= set(OLD_MODULES)
+
+
+@pytest.mark.parametrize(
+    ("old", "new"),
+    [
+        ("import momlint.estate.load; old = momlint.estate.load", "import momlint.topology.load as new"),
+        ("from momlint.estate.load import LoadedEstate as old", "from momlint.topology import LoadedTopology as new"),
+        ("from momlint.estate import Estate as old", "from momlint.topology import Topology as new"),
+        ("from momlint import errors as old", "from momlint.base import errors as new"),
+        ("from momlint.secrets import mask as old", "from momlint.report.masking import mask as new"),
+        ("from momlint.inputs import formats as old", "from momlint import formats as new"),
+        ("from momlint.routed import discipline as old", "from momlint.analysers.routed import analyser as new"),
+    ],
+)
+def test_an_old_name_gives_the_same_object(old: str, new: str) -> None:
+    run(f"{old}\n{new}\nassert old is new")
+
+
+def test_the_warning_names_the_new_module_and_the_importing_line() -> None:
+    warning = run("\nimport momlint.words", "default").stderr.splitlines()[0]
+    assert warning == "<string>:2: DeprecationWarning: momlint.words has moved to momlint.base.phrasing"
+
+
+def test_current_names_do_not_warn() -> None:
+    run("import momlint.lint, momlint.topology.load; momlint.UsageError", "error")
+
+
+def test_unknown_names_in_a_moved_package_are_errors() -> None:
+    run("""
+import importlib.util, momlint.estate
+assert importlib.util.find_spec("momlint.estate.missing") is None
+assert not hasattr(momlint.estate, "missing")
+""")
+
+
+def test_the_most_specific_entry_wins(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setitem(MOVED_MODULES, "momlint.native.example", "momlint.other.example")
+    assert current_name("momlint.native.example.part") == "momlint.other.example.part"
+    assert current_name("momlint.native.examples") == "momlint.products.examples"
+    assert current_name("momlint.findings") is None

@@ -1,0 +1,54 @@
+"""Compares the values of expressions with those that OpenTofu computed."""
+
+import json
+from functools import partial
+from pathlib import Path
+
+import pytest
+
+from momlint.base.access import Access
+from momlint.formats.terraform.declarations import load
+from momlint.formats.terraform.evaluation import Run
+from momlint.formats.terraform.files import ModuleFiles
+from momlint.formats.terraform.modules import Call, Module
+from momlint.formats.terraform.values import Unknown
+from tests.inputs.support import write
+
+HERE = Path(__file__).parent
+pytestmark = pytest.mark.usefixtures("repository")
+
+
+def evaluate(declarations, expression):
+    write({"main.tf": f'{declarations}\noutput "result" {{\nvalue = {expression}\n}}\n'})
+    files = ModuleFiles(Access("."))
+    module = Module(Run(".", files, {}), partial(load, files=files), ".", Call({}))
+    assert not module.declared.problems
+    return module["result"]
+
+
+def test_values_match_opentofu():
+    expected = json.loads((HERE / "expressions.json").read_text())
+    assert evaluate((HERE / "expressions.hcl").read_text(encoding="utf-8"), "local.cases") == expected
+
+
+@pytest.mark.parametrize(
+    ("expression", "expected"),
+    [
+        ('"amqp://u:${urlencode(var.x)}@hub"', "amqp://u:${x}@hub"),
+        ('format("%s@%s", var.x.y, "hub")', "${x.y}@hub"),
+        ('replace("amqp://${var.x}@a", "amqp:", "amqps:")', "amqps://${x}@a"),
+        ("merge({ a = var.x }, { b = 1 }).b", 1),
+        ("var.x && false", False),
+        ('"a${var.x}" == "ab"', Unknown("x")),
+        ("var.x ? 1 : 2", Unknown("x")),
+        ("try(lower(var.x), 1)", Unknown("x")),
+        ("length(flatten([var.x]))", Unknown("x")),
+        ("uuid()", Unknown("uuid()")),
+        (f'regex("(a+)+b", "{"a" * 40}")', Unknown("regex()")),
+        ('file("../outside")', Unknown("a file outside the checked folder")),
+        ("local.loop", Unknown("a circular reference")),
+    ],
+)
+def test_unknown_values(expression, expected):
+    write({"../outside": "text"})
+    assert evaluate('variable "x" {}\nlocals { loop = local.loop }', expression) == expected

@@ -1,0 +1,74 @@
+"""Flux and Argo CD releases of the app-template chart."""
+
+import pytest
+
+from tests.formats.manifests import GAP, LOOP, broker, dump, marked, resource
+from tests.inputs.support import check, codes, mosquitto, run, verdict, write
+
+pytestmark = pytest.mark.slow
+MOUNTS = [{"path": "/mosquitto/config/mosquitto.conf", "subPath": "mosquitto.conf"}]
+
+
+def values(peer="edge", **volume):
+    container = {"image": {"repository": "eclipse-mosquitto", "tag": "2.0.22"}, "env": {"TZ": "UTC"}}
+    return {
+        "controllers": {"main": {"containers": {"app": container}}},
+        "service": {"app": {"controller": "main", "ports": {"mqtt": {"port": 1883}}}},
+        "configMaps": {"config": {"data": {"mosquitto.conf": mosquitto(peer) + "remote_password hunter2x\n"}}},
+        "persistence": {"file": {"type": "configMap", **(volume or {"identifier": "config", "globalMounts": MOUNTS})}},
+    }
+
+
+def flux(given, name="mosquitto", **spec):
+    return resource("HelmRelease", name, spec={"chartRef": {"name": name}, "values": given, **spec})
+
+
+def argo(given):
+    return resource(
+        "Application", "mosquitto", spec={"source": {"chart": "app-template", "helm": {"valuesObject": given}}}
+    )
+
+
+def with_edge(release):
+    write({"edge/all.yaml": dump(*broker("edge", "mosquitto")), "hub/release.yaml": dump(release)})
+    return check()
+
+
+@pytest.mark.parametrize("release", [flux, argo])
+def test_inline_config(release):
+    assert verdict(with_edge(release(values("cloud.example")))).startswith("Proved")
+    report = with_edge(release(values()))
+    assert codes(report) == LOOP
+    assert ("hub/release.yaml", "topic t/# out") in marked(report)
+    assert "hunter2x" not in str(run("check", "."))
+
+
+@pytest.mark.parametrize("name", ["mosquitto", "{{ .Release.Name }}-config"])
+def test_config_map_by_name(name):
+    assert codes(with_edge(flux(values(name=name, advancedMounts={"main": {"app": MOUNTS}})))) == LOOP
+
+
+@pytest.mark.parametrize(("configuration", "expected"), [("nameReference: []\n", LOOP), ("namespace: []\n", GAP)])
+def test_generated_config_map(configuration, expected):
+    overlay = (
+        "resources: [release.yaml]\nconfigurations: [c.yaml]\nconfigMapGenerator: [{name: g, files: [mosquitto.conf]}]"
+    )
+    write({"hub/kustomization.yaml": overlay, "hub/c.yaml": configuration, "hub/mosquitto.conf": mosquitto("edge")})
+    assert codes(with_edge(flux(values(name="g", globalMounts=MOUNTS) | {"configMaps": {}}))) == expected
+
+
+@pytest.mark.parametrize(
+    "release",
+    [
+        flux(values("cloud.example"), valuesFrom=[{"kind": "Secret", "name": "more"}]),
+        flux(values(name="absent", globalMounts=MOUNTS) | {"configMaps": {}}),
+        flux(values() | {"service": {f"s{one}": {} for one in range(51)}}),
+        flux({}),
+    ],
+)
+def test_unread_values_are_incomplete(release):
+    assert verdict(with_edge(release)).startswith("Incomplete")
+
+
+def test_a_release_that_depends_on_a_broker_is_not_one():
+    assert codes(with_edge(flux({}, "client", dependsOn=[{"name": "mosquitto"}]))) == []

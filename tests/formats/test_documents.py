@@ -1,0 +1,94 @@
+"""Commands in a README configure brokers only if nothing else links them."""
+
+import pytest
+
+from momlint.formats.documents.projects import MAX_CHARACTERS
+from tests.inputs.support import check, codes, inspect, run, write
+from tests.inputs.test_setups import COMPOSE, HEAD, ctl, curl
+
+OUT, BACK = ctl("user:hunter2@south", "mq-north"), ctl("north", "mq-south")
+POLICY = """rabbitmqctl set_policy --apply-to exchanges f ^x '{"federation-upstream-set": "all"}'\n"""
+
+
+@pytest.fixture(autouse=True)
+def _in_empty_folder(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+
+
+def upstream(host):
+    return f"""rabbitmqctl set_parameter federation-upstream u \\\n  '{{"uri": "amqp://{host}"}}'\n"""
+
+
+def outcome(text, **files):
+    write({"compose.yaml": COMPOSE, "README.md": text, **files})
+    report = check()
+    assert not report.failures
+    return codes(report), report.summary.links
+
+
+@pytest.mark.parametrize(
+    "back",
+    [
+        f"```sh\n$ {BACK}```",
+        f"2. Then run `{BACK.strip()}`.",
+        curl("localhost:15673", "north").replace("curl", "curl -u admin:hunter2"),
+        f"    docker exec -it mq-south bash\n\nThere, run:\n\n    {ctl('north')}",
+        f"{BACK}\nClean up:\n\ndocker exec mq-south rabbitmqctl delete_shovel out",
+    ],
+)
+def test_a_loop_in_the_instructions(back):
+    assert outcome(f"Let's start.\n\n    {OUT}\n{back}") == (["MOM801 error"], 2)
+    output = run("check", ".", "--engine", "graph")[1]
+    assert "README.md:3:" in output
+    assert "hunter2" not in output
+
+
+@pytest.mark.parametrize("newline", ["\n", "\r\n"])
+def test_an_upstream_is_for_the_other_of_two_brokers(newline):
+    text = f"First site:\n{upstream('south')}{POLICY}Second site:\n{upstream('north')}{POLICY}"
+    assert outcome(text.replace("\n", newline)) == ([], 2)
+    assert {(one["from"], one["to"], one["line"]) for one in inspect(".")[0]["links"]} == {
+        ("south", "north", 3),
+        ("north", "south", 7),
+    }
+
+
+UNCLEAR = {
+    "second option": f"Alternatively:\n{BACK}",
+    "warning": f"Do not add this:\n{BACK}",
+    "comment": f"<!--\n{BACK}-->",
+    "management UI": "Add a shovel to `amqp://north` in the UI.",
+    "no target": ctl("north"),
+    "prose": "Repeat this for the other site.",
+    "alternative": f"Or:\n{OUT}",
+    "example host": ctl("remote-server", "mq-south"),
+    "unknown prompt": f"root@south# {ctl('north')}",
+    "open quote": BACK[:-2],
+    "condition": f"if true; then\n{BACK}fi",
+    "too long": " " * MAX_CHARACTERS,
+}
+
+
+@pytest.mark.parametrize("more", UNCLEAR.values(), ids=UNCLEAR)
+def test_unclear_instructions_are_reported(more):
+    assert outcome(OUT + more) == (["MOM816 note"], 0)
+
+
+def test_examples_do_not_change_a_deployment():
+    assert outcome(ctl("remote-server", "mq-north")) == ([], 0)
+    assert outcome(BACK, **{"link.sh": HEAD + OUT}) == ([], 1)
+
+
+def test_a_changelog_has_no_instructions():
+    assert outcome("", **{"CHANGELOG.md": OUT + BACK}) == ([], 0)
+
+
+def test_a_document_without_brokers_is_incomplete():
+    write({"commands.txt": f"Run:\n{OUT}"})
+    report = check()
+    assert (codes(report), report.failures) == (["MOM816 note"], [])
+    assert "hunter2" not in run("check", ".")[1]
+
+
+def test_federation_beside_a_scripted_shovel_is_incomplete():
+    assert outcome(upstream("south") + POLICY, **{"link.sh": HEAD + OUT}) == (["MOM816 note"], 1)

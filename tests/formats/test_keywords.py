@@ -1,0 +1,19 @@
+"""Compares the keyword search with plain substring tests."""
+
+import random
+
+from momlint.formats import keywords
+from momlint.formats.signatures import SIGNATURES
+
+
+def test_it_finds_the_same_keywords_as_substring_tests(monkeypatch):
+    monkeypatch.setattr(keywords, "_CHUNK", 30)
+    monkeypatch.setattr(keywords, "_MAX_REMEMBERED", 2_000)
+    wanted = [keyword for one in SIGNATURES for keyword in one.keywords]
+    parts = [part for one in wanted for part in one.split(b"&")]
+    search, rng = keywords.Keywords(wanted), random.Random(0)
+    for _ in range(200):
+        text = b"".join(
+            part[rng.randrange(2) :] + rng.choice([b"", b" ", b"x", b"\xff"]) for part in rng.sample(parts, 12)
+        )
+        assert search.found_in(text) == {one for one in wanted if all(part in text for part in one.split(b"&"))}

@@ -1,0 +1,71 @@
+"""Compares the shell evaluator with Bash, and tests its limits."""
+
+import shutil
+import subprocess
+from pathlib import Path
+
+import pytest
+
+from momlint.base.access import Access
+from momlint.formats.scripts.projects import run_script
+from momlint.source.decoding import Text
+from momlint.source.values import Scalar, Source
+
+CASES = Path(__file__).with_name("shell_cases.txt").read_text().split("---\n")
+PRELUDE = "#!/bin/bash\nshow() { printf '<%s>' \"$@\"; echo; }\n"
+
+
+@pytest.fixture(autouse=True)
+def _in_empty_folder(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+
+
+def evaluate(script):
+    Path("case.sh").write_text(script)
+    return run_script(Scalar("", Source("case.sh", Text(script), ".")), Access("."), {})
+
+
+@pytest.mark.parametrize("case", CASES, ids=range(len(CASES)))
+def test_the_output_equals_that_of_bash(case):
+    if not shutil.which("bash") or any(one in case and not shutil.which(one) for one in ("envsubst", "perl")):
+        pytest.skip("bash, envsubst or perl is not installed")
+    run = evaluate(PRELUDE + case)
+    assert run.problem is None
+    assert [path.name for path in Path().iterdir()] == ["case.sh"]
+    expected = subprocess.run(["bash", "case.sh"], capture_output=True, text=True, check=True)
+    assert "".join(one.text for one in run.shell.stdout) == expected.stdout
+    assert not any(one.doubt for one in run.shell.stdout)
+
+
+@pytest.mark.parametrize(
+    ("script", "reason"),
+    [
+        ("f() { f; }; f", "nested"),
+        (". ./case.sh", "nested"),
+        ("echo " + "$(" * 5_000, "nested"),
+        ("{ " * 500 + ":" + "; }" * 500, "nested"),
+        ("a=x; while :; do a=$a$a; done", "characters"),
+        ("echo {1..999999999}", "steps"),
+        ("seq 999999999999", "steps"),
+        ("echo 'a", "not closed"),
+        ("if a; then b", "not valid shell syntax"),
+        pytest.param("i=0; while :; do i=$((i + 1)); done", "steps", marks=pytest.mark.slow),
+    ],
+    ids=lambda value: value[:20],
+)
+def test_malformed_and_endless_scripts_are_refused(script, reason):
+    assert reason in evaluate(script).problem.message
+
+
+@pytest.mark.parametrize("pattern", [".*.*.*.*b", "(a+)+b"])
+def test_a_slow_regular_expression_gives_unknown_output(pattern):
+    assert evaluate(f"echo {'a' * 300} | sed -E 's/{pattern}//'").shell.stdout[0].doubt
+
+
+def test_files_outside_the_root_are_unknown(tmp_path, monkeypatch):
+    Path("secret").write_text("hidden")
+    Path("root").mkdir()
+    monkeypatch.chdir("root")
+    Path("link").symlink_to(tmp_path)
+    run = evaluate(f"cat ../secret link/secret {tmp_path}/secret; echo link/* ../s*")
+    assert "".join(one.text for one in run.shell.stdout) == "link/* ../s*\n"

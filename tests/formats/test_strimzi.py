@@ -1,0 +1,88 @@
+"""Tests Strimzi resources. The field names follow its CRDs, and the defaults follow the operator's source."""
+
+import json
+
+import pytest
+
+from tests.formats.test_kafka_connect import IDENTITY, config
+from tests.inputs.support import check, codes, verdict, write
+
+pytestmark = pytest.mark.usefixtures("repository")
+
+
+def resource(kind, name, spec, api="kafka.strimzi.io/v1beta2"):
+    metadata = f"{{name: {name}, namespace: data, labels: {{strimzi.io/cluster: worker}}}}"
+    return f"apiVersion: {api}\nkind: {kind}\nmetadata: {metadata}\nspec: {json.dumps(spec, indent=2)[:-1]} }}\n"
+
+
+def mirror_maker(source, target, api="kafka.strimzi.io/v1beta2", name=None, **fields):
+    ends = [
+        {"alias": source, "bootstrapServers": f"{source}-kafka-bootstrap.data.svc.cluster.local:9093"},
+        {"alias": target, "bootstrapServers": f"{target}-kafka-bootstrap:9092"},
+    ]
+    mirror = {"topicsPattern": "orders|bills", "sourceConnector": {"config": IDENTITY}, **fields}
+    if api.endswith("/v1"):
+        spec = {"target": ends[1], "mirrors": [{"source": ends[0], **mirror}]}
+    else:
+        spec = {"clusters": ends, "mirrors": [{"sourceCluster": source, "targetCluster": target, **mirror}]}
+    return resource("KafkaMirrorMaker2", name or f"into-{target}", spec, api)
+
+
+@pytest.mark.parametrize(
+    ("fields", "expected"),
+    [
+        ({}, ["MOM801 error"]),
+        ({"api": "kafka.strimzi.io/v1"}, ["MOM801 error"]),
+        ({"api": "eventstreams.ibm.com/v1alpha1"}, ["MOM801 error"]),
+        ({"name": "into-b"}, ["MOM801 error"]),
+        ({"topicsPattern": None}, ["MOM801 error"]),
+        ({"topicsPattern": ".*", "topicsExcludePattern": "orders, bills"}, []),
+        ({"sourceConnector": None}, []),
+        ({"sourceConnector": {"config": IDENTITY, "state": "stopped"}}, []),
+        ({"sourceCluster": "typo"}, ["MOM808 error"]),
+        ({"sourceConnector": "text"}, ["MOM816 note"]),
+    ],
+)
+def test_opposite_mirror(fields, expected):
+    write({"one.yaml": mirror_maker("a", "b"), "two.yaml": mirror_maker("b", "a", **fields)})
+    assert codes(check()) == expected
+
+
+@pytest.mark.parametrize("name", [None, "other"])
+def test_alternative_examples_are_not_duplicates(name):
+    write({"one.yaml": mirror_maker("a", "b"), "two.yaml": mirror_maker("a", "b", name=name, topicsPattern=".*")})
+    report = check()
+    assert (codes(report), verdict(report)[:6]) == ([], "Proved")
+
+
+@pytest.mark.parametrize(("servers", "expected"), [("b:9092", []), ("a:9092", ["MOM811 warning"])])
+def test_connector_writes_to_the_cluster_of_its_worker(servers, expected):
+    settings = config("a", "b")
+    spec = {"class": settings.pop("connector.class"), "config": settings}
+    write({"worker.yaml": resource("KafkaConnect", "worker", {"bootstrapServers": servers})})
+    write({"mirror.yaml": resource("KafkaConnector", "mirror", spec)})
+    write({"sink.yaml": resource("KafkaConnector", "sink", {"class": "FileStreamSink"})})
+    report = check()
+    assert (codes(report), report.summary.brokers, report.summary.links) == (expected, 2, 1)
+
+
+@pytest.mark.parametrize(
+    ("files", "expected"),
+    [
+        ("out back old older", {"MOM816 note"}),
+        ("out back old", {"MOM807 error"}),
+        ("back old older", {"MOM807 error"}),
+    ],
+)
+def test_draft_with_other_aliases(files, expected):
+    out, back = (mirror_maker(*ends, topicsPattern=".*", sourceConnector={}) for ends in ("ab", "ba"))
+    old = out.replace('"a"', '"x"').replace('"b"', '"y"').replace("into-b", "trial")
+    texts = {"out": out, "back": back, "old": old, "older": old}
+    write({f"{name}.yaml": texts[name] for name in files.split()})
+    assert set(codes(check())) == expected
+
+
+def test_sites_with_the_same_resource_name_beside_a_third_mirror():
+    write({f"site-{one}.yaml": mirror_maker(one, other, name="mirror") for one, other in ("ab", "ba")})
+    write({"archive.yaml": mirror_maker("a", "c")})
+    assert codes(check()) == ["MOM801 error"]

@@ -1,0 +1,159 @@
+"""Input that a format's reader skips makes the result incomplete, and unrelated input does not."""
+
+import shutil
+from pathlib import Path
+
+import pytest
+
+from momlint.formats.kubernetes import projects
+from momlint.inputs.model import ReadTimeout
+from tests.inputs.support import check, codes, mosquitto, write
+
+pytestmark = [pytest.mark.usefixtures("repository"), pytest.mark.slow]
+
+EXAMPLES = Path(__file__).parents[2] / "examples"
+SHOVEL = """rabbitmqctl set_parameter shovel s '{"src-uri":"amqp://","src-queue":"q","dest-uri":"amqp://b"}'"""
+PLAY = "- hosts: all\n  pre_tasks:\n    - copy: {src: mosquitto.conf, dest: /etc/mosquitto/mosquitto.conf}\n"
+
+
+def notes(report):
+    assert report.summary.complete == (not report.findings)
+    return [(one.code, one.file, one.span.start.line) for one in report.findings]
+
+
+@pytest.mark.parametrize(
+    ("more", "lines"),
+    [
+        (f"  handlers:\n    - shell: {SHOVEL}\n", [5]),
+        (f"  tasks:\n    - block: [ping: ]\n      rescue:\n        - shell: {SHOVEL}\n", [7]),
+        (f"  vars:\n    link: {SHOVEL}\n  tasks:\n    - shell: '{{{{ link }}}}'\n", [5]),
+        ("  vars_files: [bridges.yml]\n", [4]),
+        ("  vars_files: [secrets.yml]\n", []),
+        ("  tasks:\n    - include_vars: bridges.yml\n", [5]),
+        ("  tasks:\n    - include_vars: {dir: bridges}\n", [5]),
+        ("  tasks:\n    - include_vars: {dir: files}\n", []),
+        ("  tasks:\n    - include_vars: secrets.yml\n", []),
+        ("  tasks:\n    - {include_vars: bridges.yml, when: false}\n", []),
+        ("  tasks:\n    - {include_vars: '{{ item }}', with_fileglob: [vars/*.yml]}\n", []),
+        ("- hosts: all\n  tasks:\n    - include_vars: web.yml\n", []),
+        ("- hosts: all\n  vars_files: [web.yml]\n", []),
+        ("  handlers:\n    - service: {name: mosquitto, state: restarted}\n", []),
+    ],
+)
+def test_skipped_parts_of_a_playbook(more, lines):
+    write({"hosts": "[brokers]\na\n", "site.yml": PLAY + more, "files/mosquitto.conf": mosquitto("cloud.example")})
+    assert notes(check()) == [("MOM816", "site.yml", line) for line in lines]
+
+
+def test_an_unread_script_in_a_generated_config_map():
+    shutil.copytree(EXAMPLES / "kustomize/base", "base")
+    generator = "resources: [edge.yaml, hub.yaml]\nconfigMapGenerator: [{name: links, files: [link.sh]}]\n"
+    write({"kustomization.yaml": generator, "link.sh": SHOVEL}, "base")
+    assert notes(check()) == [("MOM816", "base/link.sh", 1)]
+
+
+def test_an_unknown_rabbitmqctl_command_with_a_shovel():
+    write({"setup.sh": "rabbitmqctl add_vhost v\n" + SHOVEL.replace("set_parameter", "$ACTION")})
+    assert notes(check()) == [("MOM816", "setup.sh", 2)]
+
+
+def test_var_sets_the_size_of_an_artemis_resource():
+    head = "apiVersion: broker.amq.io/v1beta1\nkind: ActiveMQArtemis\nmetadata: {name: a}\n"
+    write({"a.yaml": head + "spec:\n  deploymentPlan:\n    size: ${N}\n"})
+    assert [one.help for one in check().findings] == ["set it with `--var N=VALUE`"]
+    report = check(variables={"N": "2"})
+    assert (codes(report), report.summary.brokers) == ([], 2)
+
+
+@pytest.mark.parametrize("engine", ["RABBITMQ", "ACTIVEMQ"])
+def test_an_associated_configuration_matters_only_for_activemq(engine):
+    template = (
+        f"Resources:\n  B: {{Type: AWS::AmazonMQ::Broker, Properties: {{EngineType: {engine}}}}}\n"
+        "  A: {Type: AWS::AmazonMQ::ConfigurationAssociation, Properties: {Broker: !Ref B, Configuration: {Id: c}}}\n"
+    )
+    write({"stack.yaml": template, "mosquitto.conf": mosquitto()})
+    message = "the broker configuration depends on a resource outside this template, which momlint cannot evaluate"
+    assert [one.message for one in check().findings] == ([message] if engine == "ACTIVEMQ" else [])
+
+
+@pytest.mark.parametrize(
+    ("is_slow", "expected"),
+    [
+        (lambda files: len(files) > 1, ["MOM901"]),
+        (lambda files: "other.yaml" in files, ["MOM801", "MOM901"]),
+    ],
+    ids=["all files together", "one file"],
+)
+def test_manifests_stay_together_after_a_timeout(is_slow, expected, monkeypatch):
+    for name in ("edge", "hub"):
+        documents = (EXAMPLES / f"kubernetes/{name}.yaml").read_text().split("---\n")
+        write({f"{name}-{number}.yaml": text for number, text in enumerate(documents)})
+    write({"other.yaml": "apiVersion: v1\nkind: ConfigMap\nmetadata: {name: other}\n"})
+    read = projects.read
+
+    def slow_read(files, *arguments, **options):
+        if is_slow(files):
+            raise ReadTimeout("reading it takes longer than 2 s")
+        return read(files, *arguments, **options)
+
+    monkeypatch.setattr(projects, "read", slow_read)
+    assert sorted(one.code for one in check().findings) == expected
+
+
+@pytest.mark.parametrize("has_hcl", [False, True])
+@pytest.mark.parametrize(
+    ("resource", "is_reported"),
+    [
+        ("rabbitmq_shovel", True),
+        ("rabbitmq_binding", True),
+        ("aws_mq_configuration", True),
+        ("aws_msk_replicator", True),
+        ("aws_s3_bucket", False),
+    ],
+)
+def test_broker_resources_in_terraform_json(resource, is_reported, has_hcl):
+    write({"a.conf": mosquitto("b"), "infra/main.tf.json": f'{{"resource": {{"{resource}": [{{"a": {{}}}}]}}}}'})
+    write({"infra/variables.tf": 'variable "mq" {}\n'} if has_hcl else {})
+    assert notes(check()) == [("MOM816", "infra/main.tf.json", 1)] * is_reported
+
+
+@pytest.mark.parametrize(
+    ("name", "text", "lines"),
+    [
+        ("b.conf.prototype", mosquitto("a"), [2]),
+        ("nats.conf.node2", "cluster {\n  routes = [nats-route://a:6222]\n}\n", [1]),
+        ("activemq.xml.prod", '<networkConnector uri="static:(tcp://a:61616)"/>\n', [1]),
+        ("mm2.properties.dr", "clusters = a, b\na->b.enabled = true\n", [2]),
+        ("definitions.json.prod", '{"parameters": [{"component": "shovel"}]}', [1]),
+        ("mosquitto.conf.prod", mosquitto(), []),
+        ("b.conf.bak", mosquitto("a"), []),
+        ("b.conf.example", mosquitto("a"), []),
+        ("b.conf.dpkg-old", mosquitto("a"), []),
+        ("b.conf.20240101", mosquitto("a"), []),
+        ("b.config.js", mosquitto("a"), []),
+    ],
+)
+def test_links_in_a_config_with_an_extra_suffix(name, text, lines):
+    write({"a.conf": mosquitto("b"), name: text})
+    assert notes(check()) == [("MOM816", name, line) for line in lines]
+
+
+def test_a_mounted_config_with_an_extra_suffix_is_read():
+    service = "{image: eclipse-mosquitto, volumes: ['./a.conf.prod:/mosquitto/config/mosquitto.conf']}"
+    write({"compose.yaml": f"services:\n  a: {service}\n", "a.conf.prod": mosquitto("cloud.example")})
+    report = check()
+    assert (notes(report), report.summary.links) == ([], 1)
+
+
+@pytest.mark.parametrize("text", ["resources:\n\t- ../{}\n", "resource: [../{}]\n"])
+@pytest.mark.parametrize(("base", "is_reported"), [("base", True), ("web", False)])
+def test_a_malformed_overlay_is_reported_if_its_base_has_brokers(text, base, is_reported):
+    shutil.copytree(EXAMPLES / "kustomize/base", "base")
+    write({"web/kustomization.yaml": "resources: []\n", "prod/kustomization.yaml": text.format(base)})
+    assert [one[:2] for one in notes(check())] == [("MOM816", "prod/kustomization.yaml")] * is_reported
+
+
+def test_a_role_without_a_playbook_reports_a_missing_variable_file():
+    tasks = "- include_vars: bridges.yml\n- copy: {src: mosquitto.conf, dest: /etc/mosquitto/mosquitto.conf}\n"
+    write({"tasks/main.yml": tasks, "files/mosquitto.conf": mosquitto("cloud.example")})
+    assert notes(check()) == [("MOM816", "tasks/main.yml", 1)]

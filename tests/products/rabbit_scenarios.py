@@ -1,0 +1,135 @@
+"""Small RabbitMQ definitions. `tests/brokers/test_rabbitmq_settings.py` confirms their outcomes on a real broker."""
+
+import json
+from typing import NamedTuple
+
+from tests.products.test_rabbitmq import binding, exchange, policy, queue, shovel, upstream
+
+HERE = "amqp:///VHOST"
+
+
+def document(vhost, **sections):
+    """Return importable definitions with a topic exchange `x` that routes `a.#` to the queue `q`."""
+    sections = {"exchanges": [exchange("x")], "queues": [queue("q")], "bindings": [binding("x", "q", "a.#")]} | sections
+    stored = {"durable": True, "auto_delete": False}
+    extra = {"exchanges": stored, "queues": stored, "bindings": {"arguments": {}}}
+    body = {key: [{**one, **extra.get(key, {}), "vhost": vhost} for one in some] for key, some in sections.items()}
+    return json.dumps({"rabbitmq_version": "4.2.5", "vhosts": [{"name": vhost}], **body}).replace("VHOST", vhost)
+
+
+def local(name="s", **settings):
+    return shovel(name, src_uri=HERE, dest_uri=HERE, **settings)
+
+
+def expiring(name, to, key=None):
+    arguments = {"x-message-ttl": 1, "x-dead-letter-exchange": to}
+    return queue(name, **arguments, **({"x-dead-letter-routing-key": key} if key else {}))
+
+
+def for_queues(definition, pattern, priority=1, kind="queues"):
+    return policy(definition, pattern, priority, **{"apply-to": kind})
+
+
+def dead_letter_shovel(key):
+    return {
+        "queues": [expiring("q", "amq.fanout", key), queue("dead"), queue("out")],
+        "bindings": [binding("x", "q", "a.#"), binding("amq.fanout", "dead"), binding("x", "out")],
+        "parameters": [local(src_queue="dead", dest_exchange="x")],
+    }
+
+
+#: Definitions that the broker refuses, with the code of the finding.
+REFUSED = {
+    "undeclared-queue": ("MOM808", {"bindings": [binding("x", "gone")]}),
+    "mirroring": ("MOM813", {"policies": [for_queues({"ha-mode": "all"}, "q")]}),
+    "argument-in-policy": ("MOM813", {"policies": [for_queues({"x-message-ttl": 5}, "q")]}),
+    "glob": ("MOM813", {"policies": [for_queues({"message-ttl": 5}, "*")]}),
+    "two-sources": ("MOM813", {"parameters": [local(src_queue="q", src_exchange="x", dest_queue="r")]}),
+    "two-selectors": (
+        "MOM813",
+        {
+            "parameters": [upstream("u", "amqp:///%2F")],
+            "policies": [policy({"federation-upstream": "u", "federation-upstream-set": "all"}, "x")],
+        },
+    ),
+}
+
+
+class Scenario(NamedTuple):
+    """After `a.1` and `a.2` are published to `x`, the queue `out` has `copies` messages. None means a loop."""
+
+    codes: set[str]
+    copies: int | None
+    sections: dict
+
+
+WATCHED = {"queues": [queue("q"), queue("out")], "bindings": [binding("x", "q", "a.#"), binding("x", "out")]}
+DEAD_LETTER = {"message-ttl": 1, "dead-letter-exchange": "", "dead-letter-routing-key": "out"}
+UNBOUND = {"queues": [queue("q"), queue("out")]}
+SCENARIOS = {
+    "move": Scenario(set(), 2, UNBOUND | {"parameters": [local(src_queue="q", dest_queue="out")]}),
+    "replay": Scenario({"MOM801"}, None, WATCHED | {"parameters": [local(src_queue="q", dest_exchange="x")]}),
+    "no-destination": Scenario({"MOM801"}, None, WATCHED | {"parameters": [local(src_queue="q")]}),
+    "new-key": Scenario(set(), 4, WATCHED | {"parameters": [local(src_queue="q", dest_exchange_key="b")]}),
+    "queue-name-as-key": Scenario(
+        set(),
+        4,
+        WATCHED | {"parameters": [local(src_queue="q", dest_queue="r"), local("t", src_queue="r", dest_exchange="x")]},
+    ),
+    "dead-letter-loop": Scenario({"MOM801"}, None, dead_letter_shovel(None)),
+    "dead-letter-new-key": Scenario(set(), 4, dead_letter_shovel("b")),
+    "split": Scenario(
+        {"MOM818"},
+        1,
+        UNBOUND | {"parameters": [local(name, src_queue="q", dest_queue=name) for name in ("out", "other")]},
+    ),
+    "equal-shovels": Scenario(
+        set(), 2, UNBOUND | {"parameters": [local(name, src_queue="q", dest_queue="out") for name in "st"]}
+    ),
+    "direct-wildcard": Scenario(
+        {"MOM806"}, 0, UNBOUND | {"exchanges": [exchange("x", "direct")], "bindings": [binding("x", "out", "a.*")]}
+    ),
+    "partial-dead-letter": Scenario(
+        {"MOM811"},
+        1,
+        {
+            "queues": [expiring("q", "amq.direct"), queue("out")],
+            "bindings": [binding("x", "q", "a.1"), binding("x", "q", "a.2"), binding("amq.direct", "out", "a.1")],
+        },
+    ),
+    "policy": Scenario(set(), 2, UNBOUND | {"policies": [for_queues(DEAD_LETTER, "^q")]}),
+    "shadowed-policy": Scenario(
+        {"MOM805"}, 0, UNBOUND | {"policies": [for_queues(DEAD_LETTER, "^q"), for_queues({"max-length": 9}, ".*", 2)]}
+    ),
+    "other-queue-type": Scenario(set(), 0, UNBOUND | {"policies": [for_queues(DEAD_LETTER, "^q", 1, "quorum_queues")]}),
+}
+
+#: Copies `a.#` from `amq.topic` to `amq.fanout`, and from there to the queue `static`. The second uses the old format.
+STATIC = """% Two shovels.
+[{rabbitmq_shovel, [{shovels, [
+  {first, [
+    {source, [{protocol, amqp091}, {uris, ["amqp://"]}, {queue, <<>>},
+              {declarations, ['queue.declare',
+                              {'queue.bind', [{exchange, <<"amq.topic">>}, {queue, <<>>},
+                                              {routing_key, <<"a.#">>}]}]}]},
+    {destination, [{protocol, amqp091}, {uris, ["amqp://"]}, {publish_fields, [{exchange, <<"amq.fanout">>}]}]},
+    {reconnect_delay, 2.5}]},
+  {second, [
+    {sources, [{broker, "amqp://"},
+               {declarations, [{'queue.declare', [{queue, <<"b">>}, durable,
+                                                  {arguments, [{<<"x-expires">>, long, 99000}]}]},
+                               {'queue.bind', [{exchange, <<"amq.fanout">>}, {queue, <<"b">>}]}]}]},
+    {destinations, [{brokers, ["amqp://"]}, {declarations, [{'queue.declare', [{queue, <<"static">>}, durable]}]}]},
+    {queue, <<"b">>},
+    {publish_fields, [{exchange, <<>>}, {routing_key, <<"static">>}]}]}]}]}].
+"""
+
+
+def queue_chain():
+    """Return three virtual hosts, of which `b` federates the queue `q` from `a`, and `c` federates it from `b`."""
+    return {
+        "vhosts": [{"name": name} for name in "abc"],
+        "queues": [{**queue("q", name), "durable": True, "auto_delete": False} for name in "abc"],
+        "parameters": [upstream("u", "amqp:///a", "b"), upstream("u", "amqp:///b", "c")],
+        "policies": [{**for_queues({"federation-upstream": "u"}, "^q$"), "vhost": name} for name in "bc"],
+    }

@@ -1,0 +1,256 @@
+"""Tests Artemis discovery, mirrors, queue policies, diverts and backups against its manual and source."""
+
+import itertools
+import random
+
+import pytest
+
+from momlint.products.artemis.prefixes import AddressSet
+from tests.inputs.support import check, codes, verdict, write
+from tests.products.test_artemis import bridge, broker, cluster, federation, over_amqp, policy
+
+pytestmark = pytest.mark.slow
+ANYCAST = '<addresses><address name="news.q"><anycast><queue name="news.q"/></anycast></address></addresses>'
+BACKUP = "<ha-policy><replication><backup/></replication></ha-policy>"
+DISCOVERED = cluster(more='<discovery-group-ref discovery-group-name="g"/>', direct=False)
+
+
+@pytest.fixture(autouse=True)
+def _in_empty_folder(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+
+
+def report(**bodies):
+    write({f"{name}.xml": broker(name, body, *bodies) for name, body in bodies.items()})
+    return check()
+
+
+def faults(declared, **bodies):
+    brokers = "".join(f"  {name}: {{config: {name}.xml}}\n" for name in bodies)
+    write({"site.mom.yaml": f"momlint: 1\nbrokers:\n{brokers}{declared}\n"})
+    return [one.code for one in report(**bodies).findings if one.code not in ("MOM501", "MOM502", "MOM805")]
+
+
+def sent(topic, to, arrives_as=None):
+    return f"publications: [{{at: a, filter: {topic}}}]\nsubscriptions: [{{at: {to}, filter: {arrives_as or topic}}}]"
+
+
+def groups(name, port=9876):
+    udp = f"<group-address>231.7.7.7</group-address><group-port>{port}</group-port>"
+    return (
+        f'<broadcast-groups><broadcast-group name="b">{udp}<connector-ref>to-{name}</connector-ref></broadcast-group>'
+        f'</broadcast-groups><discovery-groups><discovery-group name="g">{udp}</discovery-group></discovery-groups>'
+    )
+
+
+def connections(inside, *peers):
+    each = (f'<amqp-connection uri="tcp://{one}.example:5672" name="{one}">{inside}</amqp-connection>' for one in peers)
+    return f"<broker-connections>{''.join(each)}</broker-connections>"
+
+
+def pulls(*peers, chains="false", match="news.#"):
+    include = f'<include address-match="#" queue-match="{match}"/>'
+    return federation(
+        *peers, policies=f'<queue-policy name="news" include-federated="{chains}">{include}</queue-policy>'
+    )
+
+
+def divert(source, target, exclusive="false"):
+    return (
+        f'<diverts><divert name="{source}"><address>{source}</address><forwarding-address>{target}'
+        f"</forwarding-address><exclusive>{exclusive}</exclusive></divert></diverts>"
+    )
+
+
+def test_address_sets_agree_with_python_sets():
+    rng = random.Random(1)
+    names = ["".join(one) for size in range(5) for one in itertools.product("ab", repeat=size)]
+    actual, expected = AddressSet.named([]), set()
+    for _ in range(200):
+        prefixes, exact = tuple(rng.sample(names[:15], 2)), rng.sample(names, 3)
+        operation = rng.choice(["__and__", "__or__", "__sub__"])
+        actual = getattr(actual, operation)(AddressSet.starting(prefixes) | AddressSet.named(exact))
+        expected = getattr(expected, operation)({*exact, *(one for one in names if one.startswith(prefixes))})
+        assert {one for one in names if one in actual} == expected
+
+
+@pytest.mark.parametrize(("address", "expected"), [("pri", []), ("prices.#", ["MOM803"]), ("p,!price", ["MOM803"])])
+def test_cluster_address_is_a_literal_prefix(address, expected):
+    assert faults(sent("prices.eu", "b"), a=cluster("b", more=f"<address>{address}</address>"), b="") == expected
+
+
+@pytest.mark.parametrize(
+    ("uri", "expected"),
+    [
+        ("multicast://g", []),
+        ("static://(tcp://b.example:61616)?maxHops=1;address=x", []),
+        ("multicast://g?maxHops=0", ["MOM803"]),
+    ],
+)
+def test_cluster_uri(uri, expected):
+    body = f'<cluster-connections><cluster-connection-uri name="c" address="{uri}"/></cluster-connections>'
+    assert faults(sent("x", "b"), a=groups("a") + body, b=groups("b")) == expected
+
+
+def test_discovery_needs_the_same_group():
+    assert faults(sent("x", "b"), a=groups("a") + DISCOVERED, b=groups("b")) == []
+    assert faults(sent("x", "b"), a=groups("a") + DISCOVERED, b=groups("b", 1)) == ["MOM816"]
+
+
+def test_bridge_finds_its_target_by_discovery():
+    body = bridge("b", "x", more='<discovery-group-ref discovery-group-name="g"/>').replace(
+        "<connector-ref>to-b</connector-ref>", ""
+    )
+    assert faults(sent("x", "b"), a=groups("a") + body, b=groups("b")) == []
+
+
+def test_members_share_a_bridged_queue_of_one_name():
+    a, b, c = (cluster(other, direct=False) for other in "baa")
+    assert faults(sent("x", "d"), a=a, b=b + bridge("d", "x"), c=c + bridge("d", "x"), d="") == []
+    other = bridge("d", "x").replace(">q<", ">r<").replace('"q"', '"r"')
+    assert faults(sent("x", "d"), a=a, b=b + bridge("d", "x"), c=c + other, d="") == ["MOM804"]
+
+
+def test_a_mesh_of_mirrors_delivers_once():
+    found = report(**{one: connections("<mirror/>", *"abc".replace(one, "")) for one in "abc"})
+    assert (codes(found), found.summary.links) == ([], 6)
+
+
+@pytest.mark.parametrize(
+    ("second", "expected"),
+    [
+        (connections("<mirror/>", "c"), []),
+        (connections('<mirror address-filter="!ne"/>', "c"), ["MOM803"]),
+        (cluster("c"), ["MOM803"]),
+    ],
+)
+def test_hop_after_a_mirror(second, expected):
+    assert faults(sent("news", "c"), a=connections("<mirror/>", "b"), b=second, c="") == expected
+
+
+def test_a_mesh_of_queue_federation_delivers_once():
+    found = report(**{one: pulls(*"abc".replace(one, ""), chains="true") for one in "abc"})
+    assert (codes(found), found.summary.links) == ([], 6)
+
+
+@pytest.mark.parametrize("declared", [sent("news.q", "c"), "queues: {news.q: {producers: [a], consumers: [c]}}"])
+@pytest.mark.parametrize(
+    ("a", "b", "expected"),
+    [
+        ("", pulls("a"), ["MOM803"]),
+        ("", pulls("a", chains="true"), []),
+        ("", pulls("a", chains="true", match="*.other"), ["MOM803"]),
+        ("", federation("a", policies=policy()), ["MOM803"]),
+        (cluster("b"), "", []),
+        (cluster("b", more="<message-load-balancing>OFF</message-load-balancing>"), "", ["MOM803"]),
+    ],
+)
+def test_queue_reaches_a_third_broker(declared, a, b, expected):
+    assert faults(declared, a=ANYCAST + a, b=ANYCAST + b, c=pulls("b")) == expected
+
+
+def test_queues_that_are_pushed_both_ways_loop():
+    push = '<bridge><bridge-to-queue name="p"><include queue-match="q"/></bridge-to-queue></bridge>'
+    assert codes(report(a=connections(push, "b"), b=connections(push, "a"))) == ["MOM801 error"]
+
+
+@pytest.mark.parametrize(
+    ("a", "b", "arrives_as", "expected"),
+    [
+        (divert("x", "y"), "", "x", []),
+        (divert("x", "y", "true"), "", "x", ["MOM803"]),
+        (divert("x", "y", "true"), "", "y", []),
+        ("", divert("x", "y", "true"), "x", ["MOM803"]),
+        ("", divert("x", "y"), "y", ["MOM803"]),
+        (divert("x", "y"), divert("x", "y"), "y", []),
+    ],
+)
+def test_diverts_in_a_cluster(a, b, arrives_as, expected):
+    assert faults(sent("x", "b", arrives_as), a=cluster("b") + a, b=cluster("a") + b) == expected
+
+
+def test_diverts_can_loop():
+    assert codes(report(a=divert("x", "y") + divert("y", "x"))) == ["MOM801 error"]
+
+
+@pytest.mark.parametrize(("enabled", "expected"), [("true", []), ("false", ["MOM803"])])
+def test_a_divert_is_demand_only_if_enabled(enabled, expected):
+    policies = policy().replace(" max-hops", f' enable-divert-bindings="{enabled}" max-hops')
+    assert faults(sent("news", "b", "y"), a="", b=federation("a", policies=policies) + divert("news", "y")) == expected
+
+
+def test_a_backup_sends_no_second_copy():
+    a, c = cluster("b") + bridge("c", "x"), federation("a", "b", policies=policy())
+    found = report(a=a, b=BACKUP + cluster("a") + bridge("c", "x"), c=c)
+    assert verdict(found).startswith("Proved")
+    assert codes(report(a=a, b=BACKUP + cluster("a") + bridge("c", "y"), c=c)) == ["MOM816 note"]
+
+
+@pytest.mark.parametrize(("tag", "expected"), [("2.33.0", set()), ("2.32.0", {"MOM801"}), ("2.30.0", {"MOM813"})])
+def test_amqp_federation_depends_on_the_version(tag, expected):
+    service = "  {0}.example:\n    image: apache/artemis:{1}\n    volumes: [./{0}.xml:/broker/etc/broker.xml]\n"
+    write({"compose.yaml": "services:\n" + "".join(service.format(one, tag) for one in "ab")})
+    findings = report(a=over_amqp("b"), b=over_amqp("a")).findings
+    assert {one.code for one in findings} == expected
+    assert all(f"this assumes Artemis {tag}, from the image tag" in f"{one.message} {one.help}" for one in findings)
+
+
+@pytest.mark.parametrize(
+    ("name", "version", "expected"),
+    [("scale-down", "2.44", "MOM813 error"), ("scale-down", "3.0", "MOM814 note"), ("novel", "2.44", "MOM814 note")],
+)
+def test_the_schema_refuses_a_misplaced_element(name, version, expected):
+    brokers = "".join(f"  {one}: {{config: {one}.xml, version: '{version}'}}\n" for one in "ab")
+    write({"site.mom.yaml": f"momlint: 1\nbrokers:\n{brokers}"})
+    assert codes(report(a=cluster("b", more=f"<{name}>true</{name}>"), b=cluster("a"))) == [expected]
+
+
+@pytest.mark.parametrize(("match", "expected"), [("x.#", ["MOM816"]), ("y.#", [])])
+def test_a_narrower_permission_may_block_a_bridge(match, expected):
+    setting = '<security-setting match="{}"><permission type="send" roles="{}"/></security-setting>'
+    security = f"<security-settings>{setting.format('#', 'amq')}{setting.format(match, 'admin')}</security-settings>"
+    assert faults(sent("x", "b"), a=bridge("b", "x"), b=security) == expected
+
+
+def test_multicast_bridge_to_an_anycast_address():
+    body = bridge("b", "news.q", more="<routing-type>MULTICAST</routing-type>")
+    assert codes(report(a=body, b=ANYCAST)) == ["MOM816 note"]
+
+
+@pytest.mark.parametrize(
+    ("options", "links"),
+    [("--clustered", 0), ("--clustered --max-hops 1", 2), ("--static-cluster tcp://a:61616 --max-hops=1", 2)],
+)
+def test_cluster_that_the_image_creates(options, links):
+    service = f"{{image: apache/artemis:2.43.0, environment: {{EXTRA_ARGS: '{options} %s'}}}}"
+    text = f"services:\n  a: {service}\n  b: {service}\n"
+    write({"compose.yaml": text % ("--host a", "--host b")})
+    found = check()
+    assert (codes(found), found.summary.links) == ([], links)
+    # Without `--host`, each member announces `localhost`.
+    write({"compose.yaml": text % ("", "")})
+    assert codes(check()) == ["MOM808 warning"] * 2
+
+
+@pytest.mark.parametrize("image", ["artemiscloud/activemq-artemis-broker", "amq7/amq-broker-rhel8"])
+@pytest.mark.parametrize(
+    ("value", "expected"), [("true", ([], 2)), ("false", ([], 0)), ("$X", (["MOM816 note"] * 2, 0))]
+)
+def test_amq_clustered(image, value, expected):
+    service = f"{{image: {image}, environment: {{AMQ_CLUSTERED: '{value}'}}}}"
+    write({"compose.yaml": f"services:\n  a: {service}\n  b: {service}\n"})
+    found = check()
+    assert (codes(found), found.summary.links) == expected
+
+
+def test_copies_of_a_discovered_cluster_stay_apart():
+    for folder in ("one", "two"):
+        write({f"{name}/broker.xml": broker(name, groups(name) + DISCOVERED, name) for name in "ab"}, folder)
+    found = check()
+    assert (codes(found), found.summary.deployments, found.summary.links) == ([], 2, 4)
+
+
+def test_a_clustered_custom_amq_image_is_reported():
+    write({"compose.yaml": "services:\n  a: {image: shop/amq7-custom, environment: {AMQ_CLUSTERED: 'true'}}\n"})
+    found = check()
+    assert (codes(found), found.summary.brokers) == (["MOM816 note"], 1)

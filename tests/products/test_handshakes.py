@@ -1,0 +1,117 @@
+"""Tests that refused links are reported only if both ends are certain, and that no report shows a password."""
+
+import json
+
+import pytest
+
+from momlint.cli import main
+from tests.brokers.activemq import broker, connector
+from tests.inputs.support import check, write
+from tests.products.test_reported_faults import REFUSED, compose, found
+
+pytestmark = pytest.mark.slow
+LOGIN = 'authorization {user: ann, password: "k7right"}'
+RIGHT, WRONG = "nats://ann:k7right@", "nats://ann:k7wrong@"
+
+
+@pytest.fixture(autouse=True)
+def _folder(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+
+
+def nats_pair(kind, listener="", url="nats://", own="", remote="", root=""):
+    """Return the configurations of a hub and of an edge server that connects to it."""
+    url = f'"{url}hub:7001"'
+    edge = {
+        "cluster": f"name: hub\nlisten: 0.0.0.0:7002\nroutes: [{url}]",
+        "gateway": f"name: edge\nlisten: 0.0.0.0:7002\ngateways: [{{name: hub, url: {url}\n{remote}\n}}]",
+        "leafnodes": f"remotes: [{{url: {url}\n{remote}\n}}]",
+    }[kind]
+    name = "" if kind == "leafnodes" else "name: hub"
+    return {
+        "hub": f"listen: 0.0.0.0:7003\n{root}\n{kind} {{\n{name}\nlisten: 0.0.0.0:7001\n{listener}\n}}\n",
+        "edge": f"listen: 0.0.0.0:7004\n{kind} {{\n{edge}\n{own}\n}}\n",
+    }
+
+
+def nats_project(configs, flags="", **more):
+    return compose("nats", "/n.conf", configs, command=f"-c /n.conf {flags}", **more)
+
+
+def shovel(uri):
+    return {"src-uri": "amqp://", "src-queue": "a", "dest-uri": uri, "dest-queue": "b"}
+
+
+def rabbit_project(uri, settings="listeners.ssl.1 = 5671\n", **hub):
+    parameter = {"component": "shovel", "vhost": "/", "name": "up", "value": shovel(uri)}
+    path = "/etc/rabbitmq/rabbitmq.conf"
+    services = {
+        "hub": {"image": "rabbitmq:4", "volumes": [f"./hub.conf:{path}"], **hub},
+        "edge": {"image": "rabbitmq:4", "volumes": [f"./edge.conf:{path}", "./edge.json:/edge.json"]},
+    }
+    return {
+        "compose.yaml": f"services: {json.dumps(services, indent=1)}\n",
+        "hub.conf": settings,
+        "edge.conf": "load_definitions = /edge.json\n",
+        "edge.json": json.dumps({"vhosts": [{"name": "/"}], "parameters": [parameter]}, indent=1),
+    }
+
+
+def activemq_pair(used, expected, host="hub"):
+    edge = broker("edge", connector(host).replace("tcp:", f"{used}:"))
+    return {"hub": broker("hub").replace("tcp:", f"{expected}:"), "edge": edge}
+
+
+def named(configs, suffix):
+    return {f"{name}.{suffix}": text for name, text in configs.items()}
+
+
+CALLOUT = "authorization {users: [{user: ann, password: k7right}], auth_callout {issuer: A}}"
+PROXY = "momlint: 1\nbrokers: {hub: {config: hub.xml, hosts: [stunnel]}, edge: {config: edge.xml}}\n"
+UNCERTAIN = {
+    "hash": nats_project(nats_pair("cluster", LOGIN.replace("k7right", "$2a$11$abc"), WRONG)),
+    "variable": nats_project(nats_pair("cluster", LOGIN.replace('"k7right"', "$P"), WRONG), environment={"P": "k7"}),
+    "variable in URL": nats_project(nats_pair("cluster", LOGIN, "nats://ann:${P:-k7}@")),
+    "stand-in": nats_project(nats_pair("cluster", LOGIN, "nats://ann:PASSWORD@")),
+    "missing include": nats_project(nats_pair("cluster", f"{LOGIN}\ninclude gone.conf", WRONG)),
+    "certificate login": nats_project(
+        nats_pair("cluster", LOGIN + "\ntls {verify_and_map: true}", WRONG, "tls {cert_file: c, key_file: k}")
+    ),
+    "callout": nats_project(nats_pair("leafnodes", "", WRONG, root=CALLOUT)),
+    "leaf proxy": nats_project(nats_pair("leafnodes", LOGIN, WRONG, remote='proxy {url: "http://p:1"}')),
+    "standalone without login": named(nats_pair("cluster", LOGIN), "conf"),
+    "template": named(
+        nats_pair("cluster", "tls {ca_file: c}", own="{% if a %}\ntls {ca_file: c}\n{% endif %}"), "conf"
+    ),
+    "custom image": rabbit_project("amqps://hub:5672", image="acme/rabbitmq"),
+    "port variable": rabbit_project("amqp://hub:5671", "listeners.ssl.1 = $(P)\n", environment={"P": "5671"}),
+    "load balancer": named(activemq_pair("ssl", "tcp", "hub.example.com"), "xml"),
+    "declared proxy": {**named(activemq_pair("tcp", "ssl", "stunnel"), "xml"), "net.mom.yaml": PROXY},
+}
+ROUTES = f"--cluster {RIGHT}0.0.0.0:6222 --routes {WRONG}hub:6222"
+CERTAIN = {
+    **{kind: nats_project(nats_pair(kind, LOGIN, WRONG)) for kind in ("cluster", "gateway", "leafnodes")},
+    "standalone": named(nats_pair("cluster", LOGIN, WRONG), "conf"),
+    "flags": nats_project({"hub": "port: 4222\n", "edge": "port: 4222\n"}, ROUTES),
+    "rabbitmq": rabbit_project("amqp://ann:k7wrong@hub:5671"),
+    "activemq": named(activemq_pair("tcp", "amqp"), "xml"),
+}
+
+
+@pytest.mark.parametrize("name", UNCERTAIN)
+def test_uncertain_link_is_not_reported(name):
+    write(UNCERTAIN[name])
+    report = check()
+    assert report.summary.links
+    assert "MOM808" not in [one.code for one in report.findings]
+
+
+@pytest.mark.parametrize("name", CERTAIN)
+def test_report_omits_passwords(name, capsys):
+    assert found(CERTAIN[name]) == REFUSED
+    for format_ in ("text", "json", "sarif"):
+        main(["check", ".", "--engine", "graph", "--format", format_])
+        output = "".join(capsys.readouterr())
+        assert "MOM808" in output
+        assert "k7right" not in output
+        assert "k7wrong" not in output

@@ -1,0 +1,16 @@
+"""Render reports for comparison."""
+
+from __future__ import annotations
+
+from momlint.analysers.catalogue import load_rules
+from momlint.findings import Report
+from momlint.report import render
+from momlint.run.config import FORMATS
+
+
+def rendered(report: Report) -> dict[str, str]:
+    """Return the report in every output format."""
+    return {
+        form: render(form, report, rules=load_rules(), colour=False, width=None, quiet=False, fail_on="error").text  # type: ignore[arg-type]
+        for form in FORMATS
+    }
