@@ -9,8 +9,8 @@ from momlint.fixing.candidates import Candidate
 from momlint.fixing.checker import Snapshot
 from momlint.fixing.deliveries import loses
 from momlint.fixing.trials import Trials
-from momlint.products.placeholders import unknown_names
 from momlint.source.patching import Unpatchable
+from momlint.source.template_variables import unknown_names
 
 
 def apply_candidates(trials: Trials, state: Snapshot, number: int, several: Sequence[Candidate]) -> Snapshot:

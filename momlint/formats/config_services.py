@@ -6,11 +6,11 @@ import re
 from collections.abc import Iterable, Sequence
 
 from momlint.base.access import Access
+from momlint.base.labels import reserve
+from momlint.formats.containers import Container
 from momlint.formats.filesystem import ContainerFiles, Mount
 from momlint.formats.model import Project, Service
 from momlint.formats.strings import Located
-from momlint.products.context import Container
-from momlint.products.labels import reserve
 from momlint.source.values import Scalar
 
 

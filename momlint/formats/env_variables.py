@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import io
 
-from momlint.products.registry import as_utf8
+from momlint.source.utf8 import as_utf8
 
 
 def parse_env(data: bytes) -> tuple[dict[str, str], list[int]]:

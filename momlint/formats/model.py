@@ -7,7 +7,7 @@ from dataclasses import dataclass, field
 from typing import NamedTuple
 
 from momlint.findings import Problem
-from momlint.products.context import Container, Request
+from momlint.formats.containers import Container, Request
 from momlint.source.decoding import Text
 from momlint.source.files import Files
 from momlint.source.origin import Origin, Sourced

@@ -5,8 +5,8 @@ from __future__ import annotations
 import re
 from collections.abc import Sequence
 
-from momlint.products.addresses import is_loopback
-from momlint.products.context import Request
+from momlint.base.hosts import is_loopback
+from momlint.formats.containers import Request
 from momlint.source.values import Table, Value
 
 

@@ -7,9 +7,9 @@ from collections.abc import Iterable, Iterator
 from typing import Self
 
 from momlint.findings import Problem
-from momlint.products.placeholders import depends_on
 from momlint.source.generated import MAX_CHARACTERS, TextBuilder
 from momlint.source.origin import Origin
+from momlint.source.template_variables import depends_on
 from momlint.source.values import Edit, Invalid, Scalar
 
 

@@ -6,7 +6,9 @@ import os
 from collections.abc import Sequence
 
 from momlint.base.access import Access
+from momlint.base.loading import load
 from momlint.base.read_cache import Parsed, caching, once_per_run
+from momlint.base.versions import CURRENT, Version
 from momlint.formats.env_variables import parse_env
 from momlint.formats.model import Project, Service
 from momlint.formats.scripts.containers import evaluate_containers
@@ -15,9 +17,7 @@ from momlint.inputs.model import Workspace
 from momlint.products.context import Context
 from momlint.products.example_values import mark_examples
 from momlint.products.form import NativeFile
-from momlint.products.product import load
 from momlint.products.reading import read_config, read_container
-from momlint.products.versions import CURRENT, Version
 from momlint.source.files import File, RecordingFiles, RepositoryFiles
 
 #: What grouping has parsed: projects by package; brokers by file and siblings or package and service.

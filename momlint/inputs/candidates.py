@@ -9,13 +9,13 @@ from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from functools import partial
 
+from momlint.base.hosts import is_loopback
 from momlint.base.read_cache import real_path
 from momlint.formats.model import Project, Service
 from momlint.inputs.brokers import BROKERS, read_loose, read_service
 from momlint.inputs.kinds import DOCUMENT, TOPOLOGY
 from momlint.inputs.model import LooseFile, Package, Workspace, attempt, enclosing_folders
 from momlint.inputs.packages import read_packages
-from momlint.products.addresses import is_loopback
 from momlint.products.endpoints import Endpoint, PeerKey, Placement, Resolution
 from momlint.products.form import NativeFile
 from momlint.products.naming import host_names_of, split_variant, stem_of

@@ -7,6 +7,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 from functools import partial
 
+from momlint.base.components import connected
 from momlint.findings import Problem
 from momlint.formats.model import Project
 from momlint.inputs.brokers import BROKERS, PROJECTS, read_loose, read_projects, read_service
@@ -15,15 +16,14 @@ from momlint.inputs.opened import Assumption, Opened
 from momlint.inputs.optional_fragments import has_optional_fragments, without_optional_fragments
 from momlint.inputs.routers import networks
 from momlint.products.comments import LineComments
-from momlint.products.components import connected
 from momlint.products.endpoints import PeerKey, Resolution
 from momlint.products.form import NativeFile
 from momlint.products.joining import Joined, join
-from momlint.products.registry import as_utf8
 from momlint.source import Source
 from momlint.source.continuation import continuation
 from momlint.source.decoding import Text, decode
 from momlint.source.suppressions import find_suppressions
+from momlint.source.utf8 import as_utf8
 from momlint.topology.load import LoadedTopology, load_configuration
 
 

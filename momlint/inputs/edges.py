@@ -8,11 +8,11 @@ from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence
 from itertools import pairwise
 
+from momlint.base.labels import VARIANT_WORDS
 from momlint.inputs.discovery_edges import discovery_edges
 from momlint.inputs.model import Workspace, enclosing_folders
 from momlint.inputs.routers import router_peers, takes_part
 from momlint.products.endpoints import Endpoint, PeerKey, Resolution
-from momlint.products.labels import VARIANT_WORDS
 from momlint.products.naming import stem_of
 
 Peers = Mapping[Endpoint, Mapping[PeerKey, Resolution]]

@@ -11,16 +11,16 @@ from collections import Counter, defaultdict
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import replace
 
+from momlint.base.components import connected
+from momlint.base.labels import VARIANT_WORDS, reserve
 from momlint.base.read_cache import real_path
 from momlint.inputs.candidates import Candidate, collect, resolve
 from momlint.inputs.edges import Peers, joined_slots, own_folder
 from momlint.inputs.ignored import IGNORED
 from momlint.inputs.kinds import FORMATS, UNREAD
 from momlint.inputs.model import Deployment, LooseFile, Package, Workspace, attempt, enclosing_folders
-from momlint.products.components import connected
 from momlint.products.endpoints import Endpoint, Resolution
 from momlint.products.form import NativeFile
-from momlint.products.labels import VARIANT_WORDS, reserve
 from momlint.products.naming import COMMON_WORDS, host_names_of, stem_of, unique_names
 from momlint.products.registry import PRODUCTS
 

@@ -6,9 +6,10 @@ import os
 import re
 from typing import Final, NamedTuple
 
+from momlint.base.loading import load
 from momlint.formats import documents
-from momlint.products.product import load
-from momlint.products.registry import as_utf8, kind_of, may_be_native
+from momlint.products.registry import kind_of, may_be_native
+from momlint.source.utf8 import as_utf8
 
 TOPOLOGY: Final = "topology"
 #: The kind of a file that could define links and has no reader.

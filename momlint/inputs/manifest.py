@@ -7,18 +7,19 @@ from dataclasses import replace
 from functools import partial
 
 from momlint.base.access import Refused
+from momlint.base.versions import Version, parse_version
 from momlint.findings import Place
 from momlint.inputs.brokers import read_loose
 from momlint.inputs.model import Workspace
 from momlint.inputs.opened import Assumption
 from momlint.inputs.packaged_peers import packaged_peers
-from momlint.products.addresses import read_address
+from momlint.network.addresses import read_address
+from momlint.network.locations import TOP
 from momlint.products.endpoints import Endpoint, Resolution
-from momlint.products.form import TOP, NativeFile
+from momlint.products.form import NativeFile
 from momlint.products.joining import Joined, endpoint_of, join, resolve_among
 from momlint.products.network import Queue
 from momlint.products.registry import PRODUCTS, kind_of
-from momlint.products.versions import Version, parse_version
 from momlint.products.wiring import Manifest
 from momlint.topology.files import directory, is_address
 from momlint.topology.files import join as join_path

@@ -11,8 +11,9 @@ from momlint.base.read_cache import real_path
 from momlint.inputs.candidates import collect, resolve
 from momlint.inputs.kinds import FORMATS, classify
 from momlint.inputs.model import Workspace
+from momlint.network.locations import TOP
 from momlint.products.endpoints import PeerKey, Resolution
-from momlint.products.form import TOP, NativeFile
+from momlint.products.form import NativeFile
 
 
 def packaged_peers(

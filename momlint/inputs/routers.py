@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping, Sequence
 from itertools import pairwise
 
-from momlint.products.addresses import is_loopback
-from momlint.products.components import connected
+from momlint.base.components import connected
+from momlint.base.hosts import is_loopback
 from momlint.products.endpoints import EXTERNAL, PeerKey, Resolution
 from momlint.products.form import NativeFile
 from momlint.products.qpid.model import ROUTER_ROLES, router_of

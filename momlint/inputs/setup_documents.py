@@ -14,8 +14,8 @@ from momlint.inputs.packages import read_packages
 from momlint.inputs.setup_targets import attachments
 from momlint.inputs.setups import defines_links
 from momlint.products.endpoints import Endpoint
-from momlint.products.placeholders import unknown_names
-from momlint.products.registry import as_utf8
+from momlint.source.template_variables import unknown_names
+from momlint.source.utf8 import as_utf8
 
 
 class Instructions(NamedTuple):

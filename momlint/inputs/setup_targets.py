@@ -9,14 +9,14 @@ from collections.abc import Iterator, Mapping, Sequence
 from functools import partial
 from typing import NamedTuple
 
+from momlint.base.hosts import is_loopback
+from momlint.base.labels import reserve
 from momlint.formats.model import Project, Service, Setup
 from momlint.formats.request_bodies import plain_value, remote_hosts
 from momlint.inputs.brokers import read_service
 from momlint.inputs.model import Attachment, Package, Workspace, attempt, enclosing_folders
-from momlint.products.addresses import is_loopback
-from momlint.products.labels import reserve
 from momlint.products.naming import COMMON_WORDS, stem_of
-from momlint.products.placeholders import unknown_names
+from momlint.source.template_variables import unknown_names
 
 #: Words that describe the purpose of a script or its folder, and so do not name a broker.
 _TOOL_WORDS = frozenset(

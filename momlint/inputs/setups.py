@@ -7,14 +7,14 @@ from collections.abc import Callable, Iterator, Sequence
 from dataclasses import replace
 
 from momlint.base.access import Access
+from momlint.base.hosts import is_loopback
 from momlint.base.phrasing import listed
 from momlint.findings import Problem
+from momlint.formats.containers import Container, Request
 from momlint.formats.filesystem import ContainerFiles
 from momlint.formats.model import Project, Service, Setup
 from momlint.formats.request_bodies import plain_value
 from momlint.inputs.model import Attachment, Package
-from momlint.products.addresses import is_loopback
-from momlint.products.context import Container, Request
 
 _AMQP_PORT = 5672
 #: By convention, RabbitMQ's management port is this much above its AMQP port.

@@ -12,7 +12,7 @@ from momlint.inputs.discover import STDIN, fallback_kind, kind_on_disk
 from momlint.inputs.ignored import IGNORED
 from momlint.inputs.kinds import TOPOLOGY, classify, has_topology_name
 from momlint.inputs.model import Unit, Workspace, attempt
-from momlint.products.registry import as_utf8
+from momlint.source.utf8 import as_utf8
 
 #: Marks a Kubernetes object, a Kafka connector or a Terraform file.
 _PACKAGING = rb'(?m)^apiVersion:|"connector\.class"|^output "'

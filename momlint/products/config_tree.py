@@ -7,11 +7,12 @@ from abc import ABC, abstractmethod
 from dataclasses import dataclass, field
 from typing import ClassVar, Final, TypeAlias
 
+from momlint.network.locations import At
 from momlint.products.context import Context
-from momlint.products.form import At, NativeFile
-from momlint.products.placeholders import expand, unknown_names
+from momlint.products.form import NativeFile
 from momlint.products.settings import add_text, refuse, report_unread
 from momlint.products.template_filling import Rendered, report_gap, reveal
+from momlint.source.template_variables import expand, unknown_names
 
 #: The limits on nesting and on the number of included files.
 MAX_DEPTH: Final = 100

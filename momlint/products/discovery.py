@@ -13,8 +13,10 @@ from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, field
 from pathlib import PurePath
 
-from momlint.products.form import Address, At, NativeFile
-from momlint.products.labels import VARIANT_WORDS
+from momlint.base.labels import VARIANT_WORDS
+from momlint.network.addresses import Address
+from momlint.network.locations import At
+from momlint.products.form import NativeFile
 
 
 @dataclass(slots=True)

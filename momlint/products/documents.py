@@ -8,8 +8,9 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from momlint.network.locations import TOP
 from momlint.products.comments import suppressions_of
-from momlint.products.form import TOP, NativeFile
+from momlint.products.form import NativeFile
 from momlint.products.nodes import mapping_node, number_node, sequence_node, value_node
 from momlint.products.wiring import Wire, Wiring
 from momlint.source import Node, Source, Tree

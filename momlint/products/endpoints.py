@@ -7,12 +7,9 @@ from dataclasses import dataclass, field
 from functools import cached_property
 from typing import Literal, NamedTuple, TypeAlias
 
-from momlint.products.form import Address, NativeFile
-
-#: The network of the names that work in a whole Kubernetes cluster. Short names are on ``kubernetes/NAMESPACE``.
-CLUSTER_NETWORK = "kubernetes"
-#: Stands for the cluster's domain in the host that OpenShift generates for a route.
-ANY_DOMAIN = "*"
+from momlint.base.hosts import CLUSTER_NETWORK
+from momlint.network.addresses import Address
+from momlint.products.form import NativeFile
 
 
 class Placement(NamedTuple):

@@ -7,7 +7,7 @@ from collections.abc import Collection, Mapping
 from typing import Final
 
 from momlint.products.form import NativeFile
-from momlint.products.placeholders import PLACEHOLDER
+from momlint.source.template_variables import PLACEHOLDER
 
 HELP: Final = "pass the real value with `--var NAME=VALUE`"
 

@@ -10,14 +10,16 @@ import re
 from collections.abc import Iterator, Sequence
 from typing import Final, NamedTuple
 
-from momlint.products.commands import commands_of, is_harmless, program_of
-from momlint.products.context import Container, Context
-from momlint.products.form import TOP, At, NativeFile
-from momlint.products.placeholders import PLACEHOLDER, unknown_names
+from momlint.formats.commands import commands_of, is_harmless, program_of
+from momlint.formats.containers import Container
+from momlint.network.locations import TOP, At
+from momlint.products.context import Context
+from momlint.products.form import NativeFile
 from momlint.products.product import Product
 from momlint.products.settings import open_config, report_unread
 from momlint.source.files import File
 from momlint.source.origin import Sourced
+from momlint.source.template_variables import PLACEHOLDER, unknown_names
 
 _TOOL_IMAGE: Final = re.compile(
     r"(?:^|[-_])(?:box|cli|clients?|exporter|reloader|surveyor|bench|dashboard|ui|webui|operator|tools?|top|sub|pub)\b"

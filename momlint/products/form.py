@@ -6,54 +6,15 @@ from collections.abc import Iterator
 from dataclasses import dataclass, field
 from typing import NamedTuple, TypeAlias
 
-from momlint.findings import Position, Problem, Related, Span
-from momlint.products.placeholders import depends_on, unknown_names
+from momlint.findings import Problem, Related
+from momlint.network.addresses import Address
+from momlint.network.locations import At
 from momlint.products.product import Family
 from momlint.source.decoding import Text
 from momlint.source.origin import Origin, Sourced
+from momlint.source.template_variables import depends_on, unknown_names
 
 Kind: TypeAlias = str
-
-
-class At(NamedTuple):
-    """A location with 0-based lines and character columns. `text` is an index into `NativeFile.texts`."""
-
-    line: int
-    column: int
-    end_line: int
-    end_column: int
-    text: int = 0
-
-    @property
-    def span(self) -> Span:
-        """Return the location as a 1-based span."""
-        return Span(Position(self.line + 1, self.column + 1), Position(self.end_line + 1, self.end_column + 1))
-
-    def to(self, other: At) -> At:
-        """Return the range from this location to the end of `other`, in the same text."""
-        return At(self.line, self.column, other.end_line, other.end_column, self.text)
-
-
-class Token(NamedTuple):
-    """A word of a file and its location."""
-
-    text: str
-    at: At
-
-
-TOP = At(0, 0, 0, 0)
-
-
-class Address(NamedTuple):
-    """The address of a remote broker. `host` is lower-case, and `path` may name a virtual host."""
-
-    text: str
-    host: str
-    port: int | None
-    at: At
-    path: str = ""
-    #: The host or port contains a placeholder. Such an address never resolves.
-    unknown: bool = False
 
 
 class Pass(NamedTuple):

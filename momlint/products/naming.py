@@ -6,8 +6,8 @@ import re
 from collections.abc import Container, Mapping, Sequence
 from typing import Final
 
+from momlint.base.labels import VARIANT_WORDS, reserve
 from momlint.products.form import NativeFile
-from momlint.products.labels import VARIANT_WORDS, reserve
 from momlint.products.registry import PRODUCTS, SUFFIXES, without_template_suffix
 
 #: Parts of a file name that describe the file and not its broker.

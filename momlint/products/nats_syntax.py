@@ -11,13 +11,14 @@ import re
 from collections.abc import Iterator, Mapping
 from typing import Final
 
+from momlint.network.locations import TOP, At
 from momlint.products.config_tree import BadSyntax, Entry, Items, Map, Parser, Scalar, Value
 from momlint.products.context import Context
-from momlint.products.form import TOP, At, NativeFile
-from momlint.products.placeholders import expand
+from momlint.products.form import NativeFile
 from momlint.products.settings import refuse
 from momlint.products.template_filling import has_hidden, reveal
 from momlint.source.decoding import Text
+from momlint.source.template_variables import expand
 
 __all__ = ["Items", "Map", "Value", "read_conf"]
 

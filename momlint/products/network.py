@@ -5,8 +5,9 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import NamedTuple, Protocol
 
+from momlint.network.addresses import Address
 from momlint.products.endpoints import Resolution
-from momlint.products.form import Address, Link, NativeFile, Pass
+from momlint.products.form import Link, NativeFile, Pass
 
 
 class MqttBridge(NamedTuple):

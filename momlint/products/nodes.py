@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
 
-from momlint.products.form import At
+from momlint.network.locations import At
 from momlint.source import MappingNode, Node, ScalarNode, SequenceNode
 
 

@@ -7,11 +7,12 @@ import re
 from collections.abc import Iterator
 from dataclasses import replace
 
+from momlint.base.hosts import is_loopback
 from momlint.base.phrasing import listed
 from momlint.findings import Problem, Severity
+from momlint.network.addresses import Address
 from momlint.products import example_values
-from momlint.products.addresses import is_loopback
-from momlint.products.form import Address, Client, NativeFile
+from momlint.products.form import Client, NativeFile
 from momlint.products.refused_links import is_fully_read
 from momlint.products.wiring import Wiring
 

@@ -2,15 +2,11 @@
 
 from __future__ import annotations
 
-import importlib
 import re
 from collections.abc import Callable, Mapping
-from functools import cache
-from typing import Any, Literal, NamedTuple, TypeAlias
+from typing import Literal, NamedTuple, TypeAlias
 
 Syntax: TypeAlias = Literal["mqtt", "amqp", "nats", "jms", "kafka"]
-
-_import = cache(importlib.import_module)
 
 
 class Family(NamedTuple):
@@ -52,12 +48,6 @@ class Product(NamedTuple):
     launch: str | None = None
     comments: tuple[str, ...] = ("#",)
     images: str = ""
-
-
-def load(reference: str) -> Any:
-    """Import the function that ``module:function`` names."""
-    module, _, name = reference.partition(":")
-    return getattr(_import(module), name)
 
 
 def has(data: bytes, pattern: bytes) -> bool:

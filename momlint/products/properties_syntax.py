@@ -6,11 +6,11 @@ import re
 from collections.abc import Callable, Iterator
 from typing import Final, NamedTuple
 
-from momlint.products.form import At, Token
-from momlint.products.placeholders import PLACEHOLDER
+from momlint.network.locations import At, Token
 from momlint.products.text import read_text
 from momlint.source.decoding import Text
 from momlint.source.files import File
+from momlint.source.template_variables import PLACEHOLDER
 
 _ESCAPES: Final = {"t": "\t", "n": "\n", "r": "\r", "f": "\f"}
 _HEX: Final = re.compile(r"[0-9A-Fa-f]{4}")

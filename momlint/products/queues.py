@@ -11,7 +11,8 @@ from collections.abc import Callable, Iterable, Sequence
 from typing import NamedTuple, TypeAlias
 
 from momlint.base.phrasing import counted
-from momlint.products.form import At, NativeFile
+from momlint.network.locations import At
+from momlint.products.form import NativeFile
 from momlint.products.network import Network, Queue
 
 #: A broker, as (id, key).

@@ -2,11 +2,12 @@
 
 from __future__ import annotations
 
-from momlint.products.context import Container, Context
+from momlint.base.loading import load
+from momlint.base.versions import image_version
+from momlint.formats.containers import Container
+from momlint.products.context import Context
 from momlint.products.form import NativeFile
-from momlint.products.product import load
 from momlint.products.registry import PRODUCTS
-from momlint.products.versions import image_version
 from momlint.source.files import File
 
 

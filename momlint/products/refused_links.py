@@ -4,11 +4,13 @@ from __future__ import annotations
 
 import re
 
+from momlint.base.hosts import is_loopback
 from momlint.findings import Problem, Related, Severity
-from momlint.products.addresses import is_loopback
-from momlint.products.form import Address, At, NativeFile
+from momlint.network.addresses import Address
+from momlint.network.locations import At
+from momlint.products.form import NativeFile
 from momlint.products.network import Network
-from momlint.products.placeholders import PLACEHOLDER
+from momlint.source.template_variables import PLACEHOLDER
 
 
 def report_refused(native: NativeFile, at: At, message: str, help_: str, *related: Related) -> None:

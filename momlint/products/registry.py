@@ -12,6 +12,7 @@ from momlint.products.nats import NATS
 from momlint.products.product import Product, has, has_line
 from momlint.products.qpid import QPID
 from momlint.products.rabbitmq import RABBITMQ
+from momlint.source.utf8 import as_utf8
 
 #: The products by kind. Detection tries them in this order.
 PRODUCTS: Final[dict[str, Product]] = {
@@ -63,12 +64,3 @@ def _is_truncated_export(name: str, data: bytes) -> bool:
     """Return whether a file is named like a RabbitMQ export but ends before its content can identify it."""
     is_named = name == "definitions.json" or (name.endswith(".json") and "rabbit" in name)
     return is_named and (not data.strip() or data.count(b"{") > data.count(b"}"))
-
-
-def as_utf8(data: bytes) -> bytes:
-    """Convert UTF-16 or UTF-32 content to UTF-8, and remove a byte order mark."""
-    if b"\0" not in data[:4]:
-        return data.removeprefix(b"\xef\xbb\xbf")
-    from momlint.source.decoding import decode
-
-    return decode(data)[0].text.encode("utf-8", "replace")

@@ -10,11 +10,11 @@ import re
 from collections import defaultdict
 from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
 
-from momlint.products.addresses import is_loopback
-from momlint.products.endpoints import ANY_DOMAIN, EXTERNAL, Endpoint, PeerKey, Resolution
+from momlint.base.hosts import ANY_DOMAIN, is_loopback
+from momlint.base.labels import VARIANT_WORDS
+from momlint.network.addresses import Address
+from momlint.products.endpoints import EXTERNAL, Endpoint, PeerKey, Resolution
 from momlint.products.families import can_connect
-from momlint.products.form import Address
-from momlint.products.labels import VARIANT_WORDS
 from momlint.products.naming import COMMON_WORDS
 
 #: The names under which a container reaches the machine that runs it.

@@ -10,8 +10,9 @@ import re
 from collections.abc import Iterable
 from typing import Final, NamedTuple
 
-from momlint.products.commands import commands_of
-from momlint.products.context import Container, Context
+from momlint.formats.commands import commands_of
+from momlint.formats.containers import Container
+from momlint.products.context import Context
 from momlint.products.form import Broker, NativeFile
 from momlint.products.product import Product
 from momlint.source.decoding import decode

@@ -7,13 +7,14 @@ from collections.abc import Mapping
 from typing import Final
 
 from momlint.findings import Problem, Severity
-from momlint.products.addresses import read_address
+from momlint.network.addresses import Address, read_address
+from momlint.network.locations import At
 from momlint.products.context import Context
-from momlint.products.form import Address, At, NativeFile
-from momlint.products.placeholders import expand, unknown_names
+from momlint.products.form import NativeFile
 from momlint.products.template_filling import hide, reveal
 from momlint.products.text import read_text
 from momlint.source.files import File
+from momlint.source.template_variables import expand, unknown_names
 
 #: The help for a setting that momlint recognises but does not model.
 NOT_MODELLED: Final = "to check its effect, run `momlint import` and add it to the links in the topology file"

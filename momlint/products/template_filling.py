@@ -13,10 +13,11 @@ import re
 from collections.abc import Callable, Iterator, Mapping
 from typing import TYPE_CHECKING, Final
 
-from momlint.products.form import At, NativeFile
-from momlint.products.placeholders import PLACEHOLDER, expand
+from momlint.network.locations import At
+from momlint.products.form import NativeFile
 from momlint.products.template_tags import TAG, code_of, depth_change
 from momlint.source.decoding import Text
+from momlint.source.template_variables import PLACEHOLDER, expand
 from momlint.source.values import Invalid, Source
 
 if TYPE_CHECKING:

@@ -7,7 +7,8 @@ from __future__ import annotations
 
 import re
 
-from momlint.products.form import At, NativeFile
+from momlint.network.locations import At
+from momlint.products.form import NativeFile
 from momlint.products.template_tags import TAG, code_of, depth_change
 
 RENDER = "render the template, and check the rendered file"

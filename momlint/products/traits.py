@@ -6,10 +6,11 @@ import re
 from functools import lru_cache
 from typing import Final
 
-from momlint.products.form import At, Link, NativeFile
-from momlint.products.placeholders import unknown_names
+from momlint.network.locations import At
+from momlint.products.form import Link, NativeFile
 from momlint.products.wiring import Wiring
 from momlint.source.link_traits import TLS, LinkTraits, standby
+from momlint.source.template_variables import unknown_names
 
 _TLS_SCHEME: Final = re.compile(r"[\w+-]*(?:ssl|tls|quic|amqps|mqtts|wss|https)[\w+-]*://", re.IGNORECASE)
 _LOGIN: Final = re.compile(r"(?<=://)[^/@]+@")

@@ -7,14 +7,17 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import NamedTuple
 
-from momlint.products.addresses import is_loopback
+from momlint.base.hosts import is_loopback
+from momlint.base.labels import reserve
+from momlint.base.loading import load
+from momlint.network.addresses import Address
+from momlint.network.locations import At
 from momlint.products.endpoints import EXTERNAL, PeerKey, Resolution
 from momlint.products.families import SEPARATORS, common_syntax, cross, default_prefix, translated
-from momlint.products.form import Address, At, Link, NativeFile, Pass
-from momlint.products.labels import reserve
+from momlint.products.form import Link, NativeFile, Pass
 from momlint.products.naming import unique_names
 from momlint.products.network import MqttBridge, Queue
-from momlint.products.product import Syntax, load
+from momlint.products.product import Syntax
 from momlint.products.queues import report_unchecked
 
 #: The usual ports of one MQTT broker: plain, TLS, and TLS for clients behind a firewall.

@@ -10,9 +10,10 @@ from collections.abc import Iterator
 from dataclasses import dataclass, field
 from xml.parsers import expat
 
-from momlint.products.form import At, NativeFile, Token
-from momlint.products.placeholders import PLACEHOLDER
+from momlint.network.locations import At, Token
+from momlint.products.form import NativeFile
 from momlint.products.template_masking import RENDER, mask_template
+from momlint.source.template_variables import PLACEHOLDER
 
 _ATTRIBUTE = re.compile(r"""[\s]([^\s=<>"'/]+)\s*=\s*(?:"([^"]*)"|'([^']*)')""")
 _NAME = re.compile(r"<[^\s/>]*")

@@ -6,14 +6,15 @@ import re
 from collections.abc import Mapping
 from typing import ClassVar, Final
 
+from momlint.network.locations import At, Token
 from momlint.products.context import Context
-from momlint.products.form import At, NativeFile, Token
+from momlint.products.form import NativeFile
 from momlint.products.java_placeholders import fill
-from momlint.products.placeholders import unknown_names
 from momlint.products.template_masking import RENDER
 from momlint.products.text import read_text
 from momlint.products.xml_syntax import Element, read_xml
 from momlint.source.files import File
+from momlint.source.template_variables import unknown_names
 
 DECLARE_LINKS: Final = "to check the messages that it forwards, declare equivalent `links` in a manifest"
 #: The largest numbers of unknown setting names to report, and of files to load, for one broker.

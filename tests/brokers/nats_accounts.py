@@ -11,7 +11,7 @@ from functools import cache
 
 import nats
 
-from momlint.products.versions import parse_version
+from momlint.base.versions import parse_version
 from tests.brokers.processes import program, running
 
 

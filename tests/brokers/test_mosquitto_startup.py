@@ -8,9 +8,9 @@ import threading
 
 import pytest
 
+from momlint.base.versions import parse_version
 from momlint.products.context import Context
 from momlint.products.reading import read_config
-from momlint.products.versions import parse_version
 from momlint.source.files import File
 from tests.brokers.mosquitto import installed_version
 from tests.brokers.processes import free_ports, program

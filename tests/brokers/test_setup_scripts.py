@@ -8,10 +8,11 @@ from pathlib import Path
 import pytest
 
 from momlint.base.access import Access
+from momlint.formats.containers import Container
 from momlint.formats.filesystem import ContainerFiles
 from momlint.formats.request_bodies import plain_value
 from momlint.formats.scripts.projects import read
-from momlint.products.context import Container, Context
+from momlint.products.context import Context
 from momlint.products.rabbitmq.model import rabbit
 from momlint.products.reading import read_container
 from tests.brokers.rabbitmq import server

@@ -4,7 +4,7 @@ import json
 
 import pytest
 
-from momlint.products.context import Request
+from momlint.formats.containers import Request
 from momlint.products.form import NativeFile
 from momlint.products.kafka import connectors
 from momlint.products.kafka.connect_api import apply_requests

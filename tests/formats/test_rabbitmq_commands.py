@@ -4,8 +4,9 @@ import json
 
 import pytest
 
+from momlint.formats.containers import Container
 from momlint.formats.scripts import rabbitmqadmin, rabbitmqctl
-from momlint.products.context import Container, Context
+from momlint.products.context import Context
 from momlint.products.rabbitmq.model import rabbit
 from momlint.products.reading import read_container
 from tests.inputs.support import check, codes, write

@@ -4,9 +4,9 @@ from itertools import product
 
 import pytest
 
-from momlint.products.addresses import read_address
+from momlint.network.addresses import read_address
+from momlint.network.locations import TOP
 from momlint.products.context import Context
-from momlint.products.form import TOP
 from momlint.products.mqtt.filters import covers, is_filter, overlap
 from momlint.products.reading import read_config
 from momlint.products.registry import kind_of

@@ -8,7 +8,8 @@ from pathlib import Path
 
 import pytest
 
-from momlint.products.context import Container, Context
+from momlint.formats.containers import Container
+from momlint.products.context import Context
 from momlint.products.form import NativeFile
 from momlint.products.reading import read_container
 from momlint.source.decoding import Text

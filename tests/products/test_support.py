@@ -6,9 +6,9 @@ from pathlib import Path
 
 import pytest
 
+from momlint.base.versions import image_version
 from momlint.products.registry import PRODUCTS
 from momlint.products.support import STATUSES
-from momlint.products.versions import image_version
 
 ROOT = Path(__file__).parents[2]
 

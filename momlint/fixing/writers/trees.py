@@ -10,7 +10,8 @@ from itertools import pairwise
 from typing import ClassVar
 
 from momlint.fixing.writers.form import Site, Writer
-from momlint.products.form import At, NativeFile
+from momlint.network.locations import At
+from momlint.products.form import NativeFile
 from momlint.products.mqtt.hocon_syntax import read_hocon
 from momlint.products.nats_syntax import Items, Map, Value, read_conf
 from momlint.source import read_source

@@ -10,7 +10,7 @@ from typing import NamedTuple
 from momlint.findings import Problem
 from momlint.formats.ansible.repository import Repository
 from momlint.formats.ansible.variables import Variables
-from momlint.products.context import Request
+from momlint.formats.containers import Request
 from momlint.source.jinja.rendering import Piece
 from momlint.source.values import Scalar, Table, folder_of, join
 

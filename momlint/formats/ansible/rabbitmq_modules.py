@@ -7,7 +7,7 @@ import re
 from typing import Any
 
 from momlint.formats.ansible.model import Host, Task, undecided
-from momlint.products.context import Request
+from momlint.formats.containers import Request
 from momlint.source.jinja.filters import to_bool
 from momlint.source.jinja.unknown import Undecided, unknown_name
 from momlint.source.values import Invalid, Scalar, Table, Value, table_of

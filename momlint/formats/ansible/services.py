@@ -10,9 +10,9 @@ from collections.abc import Iterator
 from momlint.base.access import Access
 from momlint.formats.ansible.file_modules import product_of
 from momlint.formats.ansible.model import Host, Installed
+from momlint.formats.containers import Container
 from momlint.formats.filesystem import ContainerFiles, Mount, below
 from momlint.formats.model import Project, Service
-from momlint.products.context import Container
 from momlint.source.generated import TextBuilder
 from momlint.source.jinja.parsing import part_of
 from momlint.source.jinja.rendering import Piece

@@ -9,11 +9,11 @@ from collections.abc import Iterator, Mapping, Sequence
 from typing import NamedTuple
 
 from momlint.base.access import Access
+from momlint.base.labels import VARIANT_WORDS
 from momlint.formats.compose.env_files import read_env
 from momlint.formats.compose.loading import Model
 from momlint.formats.compose.sources import Sources
 from momlint.formats.filesystem import exists
-from momlint.products.labels import VARIANT_WORDS
 from momlint.products.registry import PRODUCTS
 from momlint.source.values import Invalid, Scalar, Table, folder_of, join
 

@@ -5,15 +5,15 @@ from __future__ import annotations
 import re
 
 from momlint.findings import Problem
+from momlint.formats.commands import starts_broker
 from momlint.formats.compose.env_files import read_env
 from momlint.formats.compose.images import Image, build_image
 from momlint.formats.compose.loading import Model
 from momlint.formats.compose.mounts import mounts_of
 from momlint.formats.compose.networks import connect, replicas
+from momlint.formats.containers import Container
 from momlint.formats.filesystem import ContainerFiles, Paths
 from momlint.formats.model import Service
-from momlint.products.commands import starts_broker
-from momlint.products.context import Container
 from momlint.source.generated import embedded
 from momlint.source.origin import Origin
 from momlint.source.values import Scalar, Table

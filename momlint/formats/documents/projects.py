@@ -8,6 +8,7 @@ from dataclasses import replace
 from itertools import dropwhile, pairwise
 
 from momlint.base.access import Access
+from momlint.formats.containers import Request
 from momlint.formats.documents import LINK_COMMAND
 from momlint.formats.model import Project, Setup
 from momlint.formats.request_bodies import plain_value, remote_hosts, uri_hosts
@@ -16,7 +17,6 @@ from momlint.formats.scripts.leftovers import unread_calls
 from momlint.formats.scripts.projects import run_script
 from momlint.formats.scripts.runs import record_inputs
 from momlint.formats.scripts.shell.strings import Piece, Str
-from momlint.products.context import Request
 from momlint.source.decoding import decode
 from momlint.source.values import Scalar, Source, folder_of
 

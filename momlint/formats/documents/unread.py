@@ -8,8 +8,8 @@ from momlint.findings import Problem
 from momlint.formats import documents
 from momlint.formats.signatures import Signature
 from momlint.formats.unread import find, problem_at
-from momlint.products.registry import as_utf8
 from momlint.source.decoding import decode
+from momlint.source.utf8 import as_utf8
 
 
 def find_in_input(name: str, data: bytes, *, built: bool = False) -> list[Problem]:

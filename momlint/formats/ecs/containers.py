@@ -6,10 +6,10 @@ from collections.abc import Callable, Iterator
 
 from momlint.base.access import Access
 from momlint.findings import Problem
+from momlint.formats.containers import Container
 from momlint.formats.ecs.resources import known, tables
 from momlint.formats.filesystem import ContainerFiles, Mount, container_path
 from momlint.formats.model import Service
-from momlint.products.context import Container
 from momlint.source.origin import Sourced
 from momlint.source.values import Scalar, Table
 

@@ -8,6 +8,7 @@ from functools import partial
 from typing import NamedTuple
 
 from momlint.base.access import Access
+from momlint.base.labels import reserve
 from momlint.findings import Problem
 from momlint.formats import unread
 from momlint.formats.ecs import has_broker_image, mentions_broker
@@ -17,7 +18,6 @@ from momlint.formats.ecs.resources import AwsResource, Resources, integer, known
 from momlint.formats.model import Project, Service
 from momlint.products.context import Context
 from momlint.products.form import NativeFile
-from momlint.products.labels import reserve
 from momlint.products.reading import read_container
 from momlint.source.values import Invalid, Scalar, Table, walk
 

@@ -6,6 +6,8 @@ from collections import Counter
 from collections.abc import Mapping, Sequence
 
 from momlint.base.access import Access
+from momlint.base.labels import reserve
+from momlint.base.loading import load
 from momlint.formats.kubernetes import STORES, WORKLOADS
 from momlint.formats.kubernetes.cluster import Cluster, Pod
 from momlint.formats.kubernetes.containers import start
@@ -19,8 +21,6 @@ from momlint.formats.kubernetes.relevance import is_relevant, references
 from momlint.formats.kubernetes.unmounted import unmounted_brokers
 from momlint.formats.kubernetes.workloads import pods_of, selector
 from momlint.formats.model import Project, Service
-from momlint.products.labels import reserve
-from momlint.products.product import load
 
 
 def assemble(

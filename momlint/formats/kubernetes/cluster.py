@@ -10,9 +10,9 @@ from functools import cached_property
 
 from momlint.base.access import Access
 from momlint.findings import Problem
+from momlint.formats.containers import Request
 from momlint.formats.kubernetes.objects import Resource
 from momlint.formats.model import Project
-from momlint.products.context import Request
 from momlint.source.generated import TextBuilder
 from momlint.source.values import Invalid, Scalar, Table
 

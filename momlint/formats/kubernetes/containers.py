@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import NamedTuple
 
 from momlint.formats.compose.layering import add_image
+from momlint.formats.containers import Container
 from momlint.formats.filesystem import ContainerFiles, Paths
 from momlint.formats.kubernetes.cluster import Cluster, Pod
 from momlint.formats.kubernetes.environment import Environment
@@ -12,7 +13,6 @@ from momlint.formats.kubernetes.objects import tables
 from momlint.formats.kubernetes.volumes import Volumes
 from momlint.formats.kubernetes.workloads import is_sidecar
 from momlint.formats.model import Service
-from momlint.products.context import Container
 from momlint.source.values import Scalar, Table
 
 

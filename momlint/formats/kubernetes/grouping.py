@@ -12,10 +12,10 @@ from collections import defaultdict
 from collections.abc import Iterator, Sequence
 from typing import NamedTuple
 
+from momlint.base.labels import VARIANT_WORDS, reserve
 from momlint.formats.kubernetes import ROUTES, STORES
 from momlint.formats.kubernetes.joins import Definitions, Joins, Path, clash
 from momlint.formats.kubernetes.manifests import Manifest
-from momlint.products.labels import VARIANT_WORDS, reserve
 
 
 class _Choice(NamedTuple):

@@ -6,15 +6,15 @@ from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping
 from pathlib import PurePath
 
+from momlint.base.hosts import CLUSTER_NETWORK
 from momlint.formats.kubernetes import ROUTES
 from momlint.formats.kubernetes.cluster import Cluster, Pod, dns_names
 from momlint.formats.kubernetes.objects import Exposure, Resource, number, tables
 from momlint.formats.kubernetes.outer_names import annotated, route_host
 from momlint.formats.kubernetes.workloads import POD_NAME, selector
 from momlint.formats.model import Service
-from momlint.products.endpoints import CLUSTER_NETWORK
 from momlint.products.naming import COMMON_WORDS, stem_of
-from momlint.products.placeholders import unknown_names
+from momlint.source.template_variables import unknown_names
 from momlint.source.values import Table
 
 

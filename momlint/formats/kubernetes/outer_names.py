@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from momlint.base.hosts import ANY_DOMAIN
 from momlint.formats.kubernetes import WORKLOADS
 from momlint.formats.kubernetes.cluster import Cluster
 from momlint.formats.kubernetes.objects import Exposure
-from momlint.products.endpoints import ANY_DOMAIN
 
 
 def route_host(name: str, namespace: str, domain: str = "") -> str:

@@ -7,6 +7,8 @@ import re
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, field
 
+from momlint.base.hosts import is_loopback
+from momlint.formats.containers import Request
 from momlint.formats.model import Setup
 from momlint.formats.scripts import http_calls, rabbitmqadmin, rabbitmqctl
 from momlint.formats.scripts.certainty import open_guards, selects_subcommand, shared_subcommand, undecided
@@ -15,8 +17,6 @@ from momlint.formats.scripts.shell.parameters import ARGUMENT
 from momlint.formats.scripts.shell.patterns import matches
 from momlint.formats.scripts.shell.state import Call, Shell
 from momlint.formats.scripts.shell.strings import MARKER, Str
-from momlint.products.addresses import is_loopback
-from momlint.products.context import Request
 from momlint.source.values import Scalar, Table, Value
 
 #: The number of characters that all calls of a script may read from files. Further files count as unknown.

@@ -7,6 +7,8 @@ import re
 from collections import defaultdict
 from collections.abc import Iterator, Sequence
 
+from momlint.base.labels import reserve
+from momlint.formats.containers import Container
 from momlint.formats.model import Project, Service
 from momlint.formats.scripts.launches import Launch
 from momlint.formats.scripts.leftovers import copied_file
@@ -22,8 +24,6 @@ from momlint.formats.scripts.shell.artemis import (
 )
 from momlint.formats.scripts.shell.state import Call, Shell
 from momlint.formats.scripts.shell.strings import MARKER, Str, visible
-from momlint.products.context import Container
-from momlint.products.labels import reserve
 from momlint.products.naming import stem_of
 from momlint.products.registry import may_be_native
 

@@ -7,9 +7,9 @@ import re
 from collections.abc import Mapping
 from dataclasses import replace
 
+from momlint.formats.commands import starts_broker
 from momlint.formats.filesystem import ContainerFiles
 from momlint.formats.model import Project, Service
-from momlint.products.commands import starts_broker
 from momlint.source.origin import Sourced
 
 #: The entrypoint and default command of stock images. A repository may replace the entrypoint's file.

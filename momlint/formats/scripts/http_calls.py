@@ -8,13 +8,13 @@ from dataclasses import replace
 from typing import NamedTuple
 from urllib.parse import unquote
 
+from momlint.formats.containers import Request
 from momlint.formats.model import Setup
 from momlint.formats.scripts.shell.arithmetic import integer
 from momlint.formats.scripts.shell.options import Options
 from momlint.formats.scripts.shell.state import Call
 from momlint.formats.scripts.shell.strings import MARKER, Str
 from momlint.formats.strings import unknown_value
-from momlint.products.context import Request
 from momlint.products.kafka import MIRRORMAKER
 from momlint.source.json_values import parse_json
 from momlint.source.values import Invalid, Value

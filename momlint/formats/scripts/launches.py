@@ -9,8 +9,11 @@ from collections.abc import Iterator
 from itertools import pairwise
 from typing import NamedTuple
 
+from momlint.base.labels import reserve
 from momlint.findings import Problem
+from momlint.formats.commands import starts_broker
 from momlint.formats.compose.layering import add_image
+from momlint.formats.containers import Container
 from momlint.formats.filesystem import ContainerFiles, Mount, Paths, below, host_mount
 from momlint.formats.model import Project, Service
 from momlint.formats.scripts.overlay import moved, overlay
@@ -20,9 +23,6 @@ from momlint.formats.scripts.shell.parameters import ARGUMENT
 from momlint.formats.scripts.shell.state import Call
 from momlint.formats.scripts.shell.strings import Str
 from momlint.formats.scripts.shell.wrappers import docker_command
-from momlint.products.commands import starts_broker
-from momlint.products.context import Container
-from momlint.products.labels import reserve
 from momlint.products.naming import stem_of
 from momlint.products.registry import PRODUCTS, may_be_native
 from momlint.source.origin import Sourced

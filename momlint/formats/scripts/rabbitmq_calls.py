@@ -6,8 +6,8 @@ from collections.abc import Callable, Collection, Mapping, Sequence
 from dataclasses import replace
 from typing import TypeAlias
 
+from momlint.formats.containers import Request
 from momlint.formats.model import Setup
-from momlint.products.context import Request
 from momlint.source.json_values import parse_json
 from momlint.source.slicing import Slicer
 from momlint.source.values import Invalid, Scalar, Table, Value

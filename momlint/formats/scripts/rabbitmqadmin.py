@@ -12,8 +12,8 @@ from urllib.parse import quote
 
 from momlint.formats.model import Setup
 from momlint.formats.scripts.rabbitmq_calls import Call, Read, literal, split_assignment
-from momlint.products.addresses import read_address, read_port
-from momlint.products.form import TOP
+from momlint.network.addresses import read_address, read_port
+from momlint.network.locations import TOP
 from momlint.source.json_values import parse_json
 from momlint.source.values import Invalid, Scalar, Table, Value
 

@@ -6,9 +6,9 @@ import re
 from collections.abc import Sequence
 from typing import Final, NamedTuple
 
+from momlint.base.hosts import is_loopback
 from momlint.formats.model import Setup
 from momlint.formats.scripts.rabbitmq_calls import Call, Read, literal
-from momlint.products.addresses import is_loopback
 from momlint.source.json_values import parse_json
 from momlint.source.values import Invalid, Scalar, Value
 

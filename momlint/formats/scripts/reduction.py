@@ -4,11 +4,11 @@ from __future__ import annotations
 
 import re
 
+from momlint.formats.commands import is_harmless, starts_broker
 from momlint.formats.model import Service
 from momlint.formats.scripts.certainty import open_guards, undecided
 from momlint.formats.scripts.runs import Run
 from momlint.formats.scripts.shell.state import Call, State
-from momlint.products.commands import is_harmless, starts_broker
 from momlint.products.registry import may_be_native
 from momlint.source.origin import Sourced
 

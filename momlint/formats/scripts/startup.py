@@ -9,6 +9,7 @@ from collections.abc import Mapping, Sequence
 from itertools import zip_longest
 
 from momlint.formats import unread
+from momlint.formats.commands import is_harmless
 from momlint.formats.compose.dockerfile import is_dockerfile
 from momlint.formats.filesystem import ContainerFiles
 from momlint.formats.model import Project, Service
@@ -22,7 +23,6 @@ from momlint.formats.scripts.shell.disk import Disk
 from momlint.formats.scripts.shell.state import Call, State, Variable
 from momlint.formats.scripts.shell.strings import MARKER, UNSET, Str, with_unknowns
 from momlint.formats.scripts.stock_files import stock_files
-from momlint.products.commands import is_harmless
 from momlint.products.registry import PRODUCTS, may_be_native
 from momlint.source.origin import Sourced
 from momlint.source.values import Scalar

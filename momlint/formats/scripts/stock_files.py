@@ -5,9 +5,9 @@ They are in the order of ``mosquitto.conf`` in Mosquitto 1.6.15 and 2.0.18. The 
 
 from __future__ import annotations
 
+from momlint.base.versions import image_version
 from momlint.formats.scripts.shell.disk import ABRIDGED
 from momlint.formats.scripts.shell.strings import Str
-from momlint.products.versions import image_version
 
 _PATH = "/mosquitto/config/mosquitto.conf"
 _LISTENERS: dict[tuple[int, ...], str] = {

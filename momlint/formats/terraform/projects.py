@@ -8,6 +8,7 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from functools import cache, partial
 
 from momlint.base.access import Access
+from momlint.base.hosts import is_loopback
 from momlint.findings import Problem
 from momlint.formats.leftovers import leftovers
 from momlint.formats.model import Project
@@ -24,7 +25,6 @@ from momlint.formats.terraform.rendered import add_rendered
 from momlint.formats.terraform.resources import Resource
 from momlint.formats.terraform.roots import Root
 from momlint.formats.terraform.variables import environments, read_values
-from momlint.products.addresses import is_loopback
 from momlint.source.values import Invalid, Scalar
 
 _BROKER_BLOCK = re.compile(r'(?m)^[ \t]*(?:resource|provider)\s+"?(?:rabbitmq|aws_mq_)')

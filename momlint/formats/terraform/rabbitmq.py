@@ -5,6 +5,7 @@ from __future__ import annotations
 import os
 from collections.abc import Iterator, Sequence
 
+from momlint.base.hosts import is_loopback
 from momlint.formats.amazon_mq import with_symbolic_hosts
 from momlint.formats.model import Setup
 from momlint.formats.strings import unknown_value
@@ -14,9 +15,9 @@ from momlint.formats.terraform.modules import Module
 from momlint.formats.terraform.rabbitmq_resources import RESOURCES, requests_of
 from momlint.formats.terraform.resources import Resource, uncertainty
 from momlint.formats.terraform.values import Failure, NotKnown, Unknown, text
-from momlint.products.addresses import is_loopback, read_address
-from momlint.products.form import TOP
-from momlint.products.placeholders import unknown_names
+from momlint.network.addresses import read_address
+from momlint.network.locations import TOP
+from momlint.source.template_variables import unknown_names
 from momlint.source.values import Scalar, Table
 
 #: Resources that never affect routing.

@@ -7,12 +7,12 @@ from collections.abc import Iterator
 from typing import Any
 
 from momlint.formats.amazon_mq import with_symbolic_hosts
+from momlint.formats.containers import Request
 from momlint.formats.strings import Located
 from momlint.formats.terraform.bodies import Body
 from momlint.formats.terraform.resources import Resource, as_map
 from momlint.formats.terraform.text_functions import jsondecode
 from momlint.formats.terraform.values import Failure, NotKnown, Unknown, present, to_document, to_scalar
-from momlint.products.context import Request
 from momlint.source.values import Scalar, Table, Value
 
 #: The API path of each resource, where ``:name`` is an argument, and the block that holds the body.

@@ -6,9 +6,9 @@ import re
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from typing import NamedTuple
 
+from momlint.base.components import connected
 from momlint.inputs.model import Deployment, enclosing_folders
 from momlint.inputs.pipelines.reader import End
-from momlint.products.components import connected
 from momlint.products.endpoints import Endpoint
 from momlint.products.form import NativeFile
 

@@ -9,9 +9,10 @@ from functools import reduce
 from operator import add, or_
 from typing import Final, NamedTuple
 
-from momlint.products.addresses import is_loopback, read_address
-from momlint.products.form import TOP
-from momlint.products.placeholders import unknown_names
+from momlint.base.hosts import is_loopback
+from momlint.network.addresses import read_address
+from momlint.network.locations import TOP
+from momlint.source.template_variables import unknown_names
 from momlint.source.value_parsing import parse
 from momlint.source.values import Invalid, Scalar, Source, Table, walk
 

@@ -11,6 +11,7 @@ from operator import or_
 from typing import Final
 
 from momlint.base.read_cache import real_path
+from momlint.formats.commands import commands_of
 from momlint.formats.filesystem import open_source
 from momlint.formats.model import Service
 from momlint.inputs.kinds import TOPOLOGY
@@ -19,7 +20,6 @@ from momlint.inputs.packages import read_packages
 from momlint.inputs.pipelines.copies import Brokers, suspects
 from momlint.inputs.pipelines.groups import groups, site_of
 from momlint.inputs.pipelines.reader import Pipeline, read_pipeline
-from momlint.products.commands import commands_of
 from momlint.products.endpoints import Endpoint
 from momlint.products.form import NativeFile
 from momlint.source.values import Invalid, Source, folder_of

@@ -4,16 +4,16 @@ from __future__ import annotations
 
 from typing import Final
 
+from momlint.network.addresses import Address, read_address
+from momlint.network.locations import Token
 from momlint.products.activemq.config import Config, attribute
 from momlint.products.activemq.destinations import read_lists
 from momlint.products.activemq.model import Connector
 from momlint.products.activemq.multicast import group_of
 from momlint.products.activemq.settings import check_connector
 from momlint.products.activemq.uris import scheme_of, split_uri
-from momlint.products.addresses import read_address
-from momlint.products.form import Address, Token
-from momlint.products.placeholders import unknown_names
 from momlint.products.xml_syntax import Element
+from momlint.source.template_variables import unknown_names
 
 DECLARE_PEERS: Final = "list the brokers in a `static:(…)` URI, or declare their `links` in a manifest"
 #: URI schemes that discover brokers at run time.

@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Final
 
+from momlint.network.locations import Token
 from momlint.products.activemq.config import Config
 from momlint.products.activemq.model import KINDS, Lists
-from momlint.products.form import Token
 from momlint.products.xml_syntax import Element
 
 #: The field of `Lists` for each element.

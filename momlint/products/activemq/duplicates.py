@@ -10,9 +10,9 @@ from collections import defaultdict
 from collections.abc import Iterator, Sequence
 from itertools import product
 
+from momlint.network.locations import At
 from momlint.products.activemq.model import Bridge, common_name, patterns
 from momlint.products.amqp_keys import TooMany, Words
-from momlint.products.form import At
 from momlint.products.network import Network
 from momlint.products.queues import BrokerId
 

@@ -7,8 +7,8 @@ from collections.abc import Iterator
 
 from momlint.products.activemq.config import Config, attribute
 from momlint.products.activemq.model import KINDS, Forward, Target, pattern_of
-from momlint.products.placeholders import unknown_names
 from momlint.products.xml_syntax import Element
+from momlint.source.template_variables import unknown_names
 
 _ELEMENTS = ("virtualTopic", "compositeTopic", "compositeQueue")
 _FLAGS = ("local", "forwardOnly", "sendWhenNotMatched")

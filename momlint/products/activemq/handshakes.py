@@ -4,9 +4,10 @@ from __future__ import annotations
 
 from typing import Final
 
+from momlint.network.addresses import Address
 from momlint.products.activemq.model import settings_of
 from momlint.products.activemq.uris import scheme_of
-from momlint.products.form import Address, NativeFile
+from momlint.products.form import NativeFile
 from momlint.products.network import Network
 from momlint.products.refused_links import direct_peer, is_literal, report_refused, tls_fault
 

@@ -5,10 +5,11 @@ from __future__ import annotations
 import re
 from typing import Final
 
+from momlint.formats.containers import Container
 from momlint.products.activemq import ACTIVEMQ
 from momlint.products.activemq.model import settings_of
 from momlint.products.activemq.reader import read
-from momlint.products.context import Container, Context
+from momlint.products.context import Context
 from momlint.products.form import NativeFile
 from momlint.products.script_launch import ScriptLaunch, Signature
 

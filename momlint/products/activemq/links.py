@@ -5,6 +5,9 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 
+from momlint.base.labels import reserve
+from momlint.network.addresses import Address
+from momlint.network.locations import At
 from momlint.products.activemq.connectors import DECLARE_PEERS
 from momlint.products.activemq.default_ttl import check_default_ttl
 from momlint.products.activemq.duplicates import check_duplicates
@@ -16,8 +19,7 @@ from momlint.products.activemq.topic_links import ALSO_QUEUES, topic_links
 from momlint.products.activemq.virtual import check_forwards
 from momlint.products.amqp_keys import literal
 from momlint.products.discovery import Discovery
-from momlint.products.form import Address, At, Link, NativeFile
-from momlint.products.labels import reserve
+from momlint.products.form import Link, NativeFile
 from momlint.products.network import Network
 from momlint.products.queues import BrokerId, check_queues, has_unread_routes
 from momlint.products.xml_values import DECLARE_LINKS

@@ -4,13 +4,14 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 
+from momlint.network.locations import At
 from momlint.products.activemq.config import attribute
 from momlint.products.activemq.model import Bridge, settings_of
-from momlint.products.form import At, NativeFile
+from momlint.products.form import NativeFile
 from momlint.products.network import Network
-from momlint.products.placeholders import unknown_names
 from momlint.products.refused_links import is_fully_read, report_refused
 from momlint.products.xml_syntax import Element
+from momlint.source.template_variables import unknown_names
 
 
 def read_logins(broker: Element) -> tuple[At, set[str]] | None:

@@ -7,9 +7,11 @@ from dataclasses import dataclass, field
 from functools import lru_cache
 from typing import Final, NamedTuple
 
+from momlint.network.addresses import Address
+from momlint.network.locations import At, Token
 from momlint.products.amqp_keys import EVERYTHING, Words, example, matches, normal, quoted, shared
 from momlint.products.discovery import Member
-from momlint.products.form import Address, At, NativeFile, Token
+from momlint.products.form import NativeFile
 from momlint.products.queues import BrokerId, QueueRoute
 
 KINDS: Final[tuple[str, ...]] = ("topic", "queue")

@@ -4,10 +4,10 @@ from __future__ import annotations
 
 import re
 
+from momlint.network.addresses import Address, read_address
+from momlint.network.locations import Token
 from momlint.products.activemq.uris import scheme_of
-from momlint.products.addresses import read_address
-from momlint.products.form import Address, Token
-from momlint.products.placeholders import unknown_names
+from momlint.source.template_variables import unknown_names
 
 _DEFAULT_HOST, _DEFAULT_PORT = "239.255.2.3", 6155
 

@@ -8,8 +8,8 @@ from __future__ import annotations
 from momlint.products.activemq.config import attribute
 from momlint.products.activemq.model import KINDS, Authorisation, Connector, pattern_of, patterns
 from momlint.products.amqp_keys import Words, covered
-from momlint.products.placeholders import unknown_names
 from momlint.products.xml_syntax import Element
+from momlint.source.template_variables import unknown_names
 
 _ACTIONS = ("read", "write", "admin")
 _ADVISORIES = pattern_of("ActiveMQ.Advisory.>")

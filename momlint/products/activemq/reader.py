@@ -5,6 +5,9 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Final
 
+from momlint.base.hosts import ANY_HOST
+from momlint.network.addresses import read_address
+from momlint.network.locations import TOP, Token
 from momlint.products.activemq.config import Config, attribute
 from momlint.products.activemq.connectors import DECLARE_PEERS, read_connector
 from momlint.products.activemq.forwards import read_forwards
@@ -16,12 +19,11 @@ from momlint.products.activemq.settings import check_names, unmodelled
 from momlint.products.activemq.spring import load_context
 from momlint.products.activemq.topic_links import topic_links
 from momlint.products.activemq.uris import scheme_of
-from momlint.products.addresses import ANY_HOST, read_address
 from momlint.products.context import Context
-from momlint.products.form import TOP, Broker, Client, NativeFile, Token
-from momlint.products.placeholders import unknown_names
+from momlint.products.form import Broker, Client, NativeFile
 from momlint.products.xml_syntax import Element
 from momlint.source.files import File
+from momlint.source.template_variables import unknown_names
 
 #: The default `brokerName`.
 UNNAMED: Final = "localhost"

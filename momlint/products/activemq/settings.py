@@ -6,14 +6,14 @@ import re
 from collections.abc import Iterator, Sequence
 from typing import Final
 
+from momlint.base.versions import Version
+from momlint.network.locations import At
 from momlint.products.activemq import ACTIVEMQ
 from momlint.products.activemq.config import Config, attribute
 from momlint.products.activemq.destinations import LISTS
-from momlint.products.form import At
-from momlint.products.placeholders import unknown_names
 from momlint.products.support import support_of
-from momlint.products.versions import Version
 from momlint.products.xml_syntax import Element
+from momlint.source.template_variables import unknown_names
 
 _XML_ATTRIBUTES: Final = ("lang", "base", "schemaLocation", "space")
 #: The first release of each major version that has a connector attribute.

@@ -6,7 +6,7 @@ import re
 from collections.abc import Iterator
 from typing import Final
 
-from momlint.products.form import Token
+from momlint.network.locations import Token
 from momlint.products.properties_syntax import property_values
 from momlint.products.xml_syntax import Element
 from momlint.products.xml_values import XmlConfig

@@ -4,8 +4,9 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 
+from momlint.network.addresses import Address
 from momlint.products.activemq.model import Connector
-from momlint.products.form import Address, Link, Pass
+from momlint.products.form import Link, Pass
 from momlint.source.link_traits import QUEUES
 
 #: The hop count that stands for an unlimited `consumerTTL`.

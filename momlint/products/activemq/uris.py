@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from typing import Final
 
-from momlint.products.form import At, Token
+from momlint.network.locations import At, Token
 
 _NEXT_URI: Final = re.compile(r"\s*(?:(?:[A-Za-z][\w+.-]*:)+(?://|\()|\$\{|\$[A-Z_]+\s*[,)]|\{\{)")
 _USER_INFO: Final = re.compile(r"(?:(?!://)[^@]){0,500}@")

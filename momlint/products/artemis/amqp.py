@@ -5,13 +5,15 @@ Only federation counts hops. Bridges, senders and receivers have no loop prevent
 
 from __future__ import annotations
 
+from momlint.network.addresses import Address
+from momlint.network.locations import Token
 from momlint.products.artemis.cluster_settings import read_prefixes
 from momlint.products.artemis.config import Config, undeclared_note
 from momlint.products.artemis.filters import passes_of
 from momlint.products.artemis.model import BY_AMQP
 from momlint.products.artemis.prefixes import AddressSet
 from momlint.products.artemis.queues import matched, read_queue_policy
-from momlint.products.form import Address, Link, Pass, Token
+from momlint.products.form import Link, Pass
 from momlint.products.xml_syntax import Element
 
 

@@ -2,9 +2,10 @@
 
 from __future__ import annotations
 
+from momlint.network.locations import Token
 from momlint.products.artemis.config import Config, undeclared_note
 from momlint.products.artemis.ends import Brokers
-from momlint.products.form import Link, Pass, Token
+from momlint.products.form import Link, Pass
 from momlint.products.xml_syntax import Element
 
 

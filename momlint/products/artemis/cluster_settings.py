@@ -6,13 +6,13 @@ import re
 from typing import Final
 from urllib.parse import unquote
 
+from momlint.network.locations import Token
 from momlint.products.artemis.config import Config
 from momlint.products.artemis.model import Cluster
 from momlint.products.artemis.prefixes import EVERYTHING, NOTHING, AddressSet
 from momlint.products.artemis.properties import Properties
-from momlint.products.form import Token
-from momlint.products.placeholders import unknown_names
 from momlint.products.xml_syntax import Element
+from momlint.source.template_variables import unknown_names
 
 #: The largest number of cluster connections that are read from one broker, and the longest list of prefixes.
 _MAX_CLUSTERS, _MAX_LENGTH = 50, 10_000

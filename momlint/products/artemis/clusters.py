@@ -10,12 +10,13 @@ from __future__ import annotations
 
 from typing import TypeAlias
 
-from momlint.products.addresses import is_loopback
+from momlint.base.hosts import is_loopback
+from momlint.network.addresses import Address
 from momlint.products.artemis.ends import Brokers, is_match
 from momlint.products.artemis.model import BY_CLUSTER, DISCOVERY, STOCK_QUEUES, Cluster, Server, server_of
 from momlint.products.artemis.prefixes import EVERYTHING, NOTHING, AddressSet
 from momlint.products.discovery import Discovery
-from momlint.products.form import Address, Broker, Link, NativeFile
+from momlint.products.form import Broker, Link, NativeFile
 from momlint.products.refused_links import is_fully_read, report_refused
 
 #: The addresses that travel from one broker to another, by sender and receiver.

@@ -5,16 +5,18 @@ from __future__ import annotations
 import re
 from typing import Final, NamedTuple
 
-from momlint.products.addresses import ANY_HOST, is_loopback
+from momlint.base.hosts import ANY_HOST, is_loopback
+from momlint.network.addresses import Address
+from momlint.network.locations import TOP, At, Token
 from momlint.products.artemis.extensions import only_adds_headers
 from momlint.products.artemis.model import DISCOVERY, Filters, Selector, Server
 from momlint.products.artemis.uris import parse_uri
 from momlint.products.context import Context
-from momlint.products.form import TOP, Address, At, Link, NativeFile, Token
-from momlint.products.placeholders import unknown_names
+from momlint.products.form import Link, NativeFile
 from momlint.products.support import support_of
 from momlint.products.xml_syntax import Element
 from momlint.products.xml_values import XmlConfig
+from momlint.source.template_variables import unknown_names
 
 #: The largest number of links that are read from one broker.
 _MAX_LINKS: Final = 20_000

@@ -6,7 +6,7 @@ import re
 from collections.abc import Sequence
 from typing import Final
 
-from momlint.products.placeholders import PLACEHOLDER
+from momlint.source.template_variables import PLACEHOLDER
 
 #: The options that add a cluster connection.
 CLUSTERED: Final = re.compile(r"--(?:clustered|static-?[cC]luster|replicated|shared-store)\b")

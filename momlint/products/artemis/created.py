@@ -9,8 +9,8 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Final, NamedTuple
 
+from momlint.base.versions import Version
 from momlint.products.artemis.create_options import CreateOptions
-from momlint.products.versions import Version
 
 #: Marks a text as an outline. It has no letters that a script's patterns could match.
 OUTLINE: Final = "<!--\u2026-->"

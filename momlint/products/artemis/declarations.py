@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
+from momlint.network.locations import At
 from momlint.products.artemis.config import Config, Wildcards
 from momlint.products.artemis.uris import parameters, parse_uri, transport_uri
-from momlint.products.form import At
 from momlint.products.xml_syntax import Element
 
 

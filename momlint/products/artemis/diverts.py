@@ -8,10 +8,11 @@ from __future__ import annotations
 
 from typing import Final
 
+from momlint.network.locations import Token
 from momlint.products.artemis.config import Config
 from momlint.products.artemis.ends import Brokers, block, filter_for, is_match
 from momlint.products.artemis.model import BY_CLUSTER, Divert, Server
-from momlint.products.form import Broker, Link, NativeFile, Pass, Token
+from momlint.products.form import Broker, Link, NativeFile, Pass
 from momlint.products.xml_syntax import Element
 
 _KEY: Final = "diverts"

@@ -5,8 +5,8 @@ from __future__ import annotations
 import re
 from typing import Final
 
-from momlint.products.placeholders import unknown_names
 from momlint.products.xml_syntax import Element
+from momlint.source.template_variables import unknown_names
 
 _PACKAGE: Final = "org.apache.activemq.artemis.core.server"
 #: The fourth plugin that Artemis ships, `BrokerMessageAuthorizationPlugin`, withholds messages from consumers.

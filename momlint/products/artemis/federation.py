@@ -5,11 +5,12 @@ from __future__ import annotations
 from collections import deque
 from collections.abc import Iterator
 
+from momlint.network.addresses import Address
 from momlint.products.artemis.config import Config
 from momlint.products.artemis.filters import passes_apart
 from momlint.products.artemis.model import BY_ADDRESS, Filters
 from momlint.products.artemis.queues import read_queue_policy
-from momlint.products.form import Address, Link
+from momlint.products.form import Link
 from momlint.products.xml_syntax import Element
 
 

@@ -5,9 +5,10 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator, Sequence
 from itertools import islice
 
+from momlint.network.locations import Token
 from momlint.products.amqp_keys import TooMany, shared, words_of
 from momlint.products.artemis.model import Filters
-from momlint.products.form import Pass, Token
+from momlint.products.form import Pass
 
 #: Limits on subtracting policies: resulting filters, earlier policies, those with exclusions, and words in a pattern.
 _MAX_PASSES, _MAX_TAKEN, _MAX_EXCLUDING, _MAX_WORDS = 500, 60, 3, 20

@@ -7,9 +7,9 @@ from typing import Final
 
 from momlint.products.artemis.create_options import CLUSTERED, CreateOptions
 from momlint.products.artemis.created import outline
-from momlint.products.placeholders import unknown_names
 from momlint.products.script_launch import ScriptLaunch
 from momlint.source.origin import Sourced
+from momlint.source.template_variables import unknown_names
 
 #: The images whose start script reads ``AMQ_CLUSTERED``, and those of them that replace UDP discovery with JGroups.
 _AMQ_IMAGE: Final = re.compile("amq-broker|artemis-broker|arkmq-org-broker")

@@ -5,7 +5,7 @@ from __future__ import annotations
 import posixpath
 import re
 
-from momlint.products.commands import artemis_instance, commands_of
+from momlint.formats.commands import artemis_instance, commands_of
 from momlint.products.script_launch import ScriptLaunch
 
 

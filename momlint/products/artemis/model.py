@@ -5,10 +5,12 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 from typing import Final, NamedTuple
 
+from momlint.base.versions import CURRENT, Version
+from momlint.network.addresses import Address
+from momlint.network.locations import At, Token
 from momlint.products.artemis.prefixes import EVERYTHING, AddressSet
 from momlint.products.discovery import Member
-from momlint.products.form import Address, At, Link, NativeFile, Token
-from momlint.products.versions import CURRENT, Version
+from momlint.products.form import Link, NativeFile
 
 #: Hop counters. Each kind of federation counts hops in its own message header, and a cluster hop changes neither.
 BY_ADDRESS, BY_AMQP, BY_CLUSTER = "address federation", "amqp federation", "cluster"

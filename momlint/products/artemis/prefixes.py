@@ -7,7 +7,8 @@ from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass
 from typing import Final
 
-from momlint.products.form import At, Link, Pass
+from momlint.network.locations import At
+from momlint.products.form import Link, Pass
 
 #: Ends a prefix that matches only one name.
 _END: Final = "\0"

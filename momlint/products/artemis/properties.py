@@ -7,11 +7,10 @@ from collections.abc import Iterator, Mapping, Sequence
 from functools import lru_cache
 from typing import Final, TypeAlias
 
+from momlint.network.locations import Token
 from momlint.products.artemis.config import Config
 from momlint.products.artemis.property_names import COMMON, KEYS, TARGETS
-from momlint.products.form import Token
 from momlint.products.java_placeholders import fill
-from momlint.products.placeholders import PLACEHOLDER, unknown_names
 from momlint.products.properties_syntax import read_properties
 from momlint.products.template_masking import RENDER, mask_template
 from momlint.products.text import read_text
@@ -20,6 +19,7 @@ from momlint.source.decoding import Text
 from momlint.source.files import File
 from momlint.source.json_values import parse_json
 from momlint.source.origin import Sourced
+from momlint.source.template_variables import PLACEHOLDER, unknown_names
 from momlint.source.values import Invalid, Scalar, Source, Table, Value
 
 #: The largest number of segments in a key. Real keys have up to ten.

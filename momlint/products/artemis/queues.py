@@ -4,11 +4,13 @@ from __future__ import annotations
 
 from collections.abc import Collection
 
+from momlint.network.addresses import Address
+from momlint.network.locations import Token
 from momlint.products.artemis.config import Config
 from momlint.products.artemis.ends import Brokers, filter_for, is_match
 from momlint.products.artemis.model import STOCK_QUEUES, QueuePolicy
 from momlint.products.artemis.prefixes import NOTHING, AddressSet, is_exact
-from momlint.products.form import Address, Link, NativeFile, Token
+from momlint.products.form import Link, NativeFile
 from momlint.products.xml_syntax import Element
 
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import Final
 
+from momlint.network.locations import TOP, Token
 from momlint.products.artemis import is_properties
 from momlint.products.artemis.amqp import read_amqp
 from momlint.products.artemis.bridges import read_bridge
@@ -17,11 +18,11 @@ from momlint.products.artemis.properties import Properties
 from momlint.products.artemis.refusals import read_permissions
 from momlint.products.artemis.settings import check_settings, remove_misplaced
 from momlint.products.context import Context
-from momlint.products.form import TOP, Broker, NativeFile, Token
-from momlint.products.placeholders import unknown_names
+from momlint.products.form import Broker, NativeFile
 from momlint.products.xml_syntax import Element
 from momlint.source.files import File
 from momlint.source.origin import Sourced
+from momlint.source.template_variables import unknown_names
 
 #: The default names from `artemis create`, which do not identify a broker.
 _DEFAULT_NAMES: Final = frozenset(("0.0.0.0", "localhost", "127.0.0.1", ""))

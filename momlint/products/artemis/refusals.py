@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
+from momlint.network.locations import Token
 from momlint.products.amqp_keys import TooMany, meet, words_of
 from momlint.products.artemis.config import Config
 from momlint.products.artemis.ends import Brokers
-from momlint.products.form import Link, Token
+from momlint.products.form import Link
 from momlint.products.xml_syntax import Element
 
 

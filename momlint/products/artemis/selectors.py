@@ -10,10 +10,11 @@ from collections import Counter, defaultdict
 from collections.abc import Iterable, Mapping
 from typing import Final, NamedTuple, TypeAlias
 
+from momlint.network.locations import At
 from momlint.products.artemis.config import SELECTOR_NOTE
 from momlint.products.artemis.ends import Brokers, filter_for
 from momlint.products.artemis.model import BY_CLUSTER, Selector
-from momlint.products.form import At, Link, NativeFile
+from momlint.products.form import Link, NativeFile
 
 #: The largest number of named addresses in a deployment whose filters are decided.
 MAX_ADDRESSES: Final = 1_000

@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from typing import Final
 
+from momlint.base.versions import parse_version
 from momlint.products.artemis.config import Config
 from momlint.products.artemis.extensions import is_observer
 from momlint.products.support import support_of
-from momlint.products.versions import parse_version
 from momlint.products.xml_syntax import Element
 
 #: The elements for which the support table lists every child that a release allows, by the name of their parent.

@@ -5,10 +5,10 @@ from __future__ import annotations
 import re
 from typing import Final
 
-from momlint.products.addresses import read_address
-from momlint.products.form import Address, Token
-from momlint.products.placeholders import unknown_names
+from momlint.network.addresses import Address, read_address
+from momlint.network.locations import Token
 from momlint.products.xml_syntax import Element
+from momlint.source.template_variables import unknown_names
 
 #: URI schemes that do not name a host.
 _NO_HOST: Final = ("vm:", "invm:", "udp:", "jgroups:")

@@ -6,12 +6,13 @@ from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from typing import Final, NamedTuple
 
-from momlint.products.context import Request
-from momlint.products.form import NativeFile, Token
-from momlint.products.placeholders import unknown_names
+from momlint.formats.containers import Request
+from momlint.network.locations import Token
+from momlint.products.form import NativeFile
 from momlint.products.properties_syntax import read_properties
 from momlint.source.decoding import Text
 from momlint.source.json_values import parse_json
+from momlint.source.template_variables import unknown_names
 from momlint.source.values import Invalid, Scalar, Source, Table, Value, folder_of
 
 _HALTED: Final = ("PAUSED", "STOPPED")

@@ -6,14 +6,15 @@ import re
 from collections.abc import Sequence
 from typing import Final
 
+from momlint.network.locations import At, Token
 from momlint.products.context import Context
-from momlint.products.form import At, Broker, NativeFile, Token
+from momlint.products.form import Broker, NativeFile
 from momlint.products.kafka.connect_api import Connector
 from momlint.products.kafka.flows import FlowReader, ListValue
 from momlint.products.kafka.hosts import identifiers
-from momlint.products.placeholders import PLACEHOLDER, unknown_names
 from momlint.source.origin import Sourced
 from momlint.source.slicing import Slicer
+from momlint.source.template_variables import PLACEHOLDER, unknown_names
 from momlint.source.values import Invalid, Scalar, Table
 
 #: The largest number of replication connectors that are read from one file or worker.

@@ -12,9 +12,10 @@ from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from typing import Final, NamedTuple, Protocol
 
-from momlint.products.addresses import read_address
+from momlint.network.addresses import Address, read_address
+from momlint.network.locations import At, Token
 from momlint.products.context import Context
-from momlint.products.form import Address, At, Link, NativeFile, Pass, Token
+from momlint.products.form import Link, NativeFile, Pass
 from momlint.products.java_placeholders import fill
 from momlint.products.kafka.globs import covers, without_covered
 from momlint.products.kafka.hosts import NAMESPACE, canonical

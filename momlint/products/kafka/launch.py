@@ -5,7 +5,8 @@ from __future__ import annotations
 import re
 from typing import Final
 
-from momlint.products.context import Container, Context
+from momlint.formats.containers import Container
+from momlint.products.context import Context
 from momlint.products.form import NativeFile
 from momlint.products.kafka import MIRRORMAKER, is_connector, legacy
 from momlint.products.kafka.connect_api import apply_requests

@@ -6,14 +6,15 @@ import re
 from collections.abc import Mapping, Sequence
 from typing import Final
 
-from momlint.products.commands import commands_of
-from momlint.products.form import At, Broker, NativeFile, Token
+from momlint.formats.commands import commands_of
+from momlint.network.locations import At, Token
+from momlint.products.form import Broker, NativeFile
 from momlint.products.kafka.connect_api import properties_table
 from momlint.products.kafka.flows import DECLARE_LINKS, FlowReader, ListValue
-from momlint.products.placeholders import PLACEHOLDER, unknown_names
 from momlint.products.script_launch import ScriptLaunch
 from momlint.products.text import read_text
 from momlint.source.origin import Sourced
+from momlint.source.template_variables import PLACEHOLDER, unknown_names
 from momlint.source.values import Source, folder_of, walk
 
 PROGRAM: Final = r"\bkafka-mirror-maker(?:\.sh)?(?=\s)|\bkafka\.tools\.MirrorMaker\b"

@@ -8,20 +8,21 @@ from itertools import permutations
 from typing import Final
 
 from momlint.findings import Severity
+from momlint.network.locations import TOP, At, Token
 from momlint.products.context import Context
-from momlint.products.form import TOP, At, Broker, NativeFile, Token
+from momlint.products.form import Broker, NativeFile
 from momlint.products.java_placeholders import fill
 from momlint.products.kafka import is_connector
 from momlint.products.kafka.connect_api import connectors_in
 from momlint.products.kafka.connectors import add_connectors
 from momlint.products.kafka.flows import FlowReader
-from momlint.products.placeholders import PLACEHOLDER, unknown_names
 from momlint.products.properties_syntax import Setting, Value, read_properties
 from momlint.products.support import support_of
 from momlint.products.template_masking import RENDER, mask_template
 from momlint.products.text import read_text
 from momlint.source.decoding import Text
 from momlint.source.files import File
+from momlint.source.template_variables import PLACEHOLDER, unknown_names
 
 _FLOW: Final = re.compile(r"(.+?)->(.+)\.([^.]+(?:\.[^>]*)?)")
 #: Flow settings that have an effect even if the flow is disabled.

@@ -6,7 +6,8 @@ from collections.abc import Iterable, Sequence
 
 from momlint.base.regex.automata import automaton_of
 from momlint.base.regex.syntax import Malformed, Unsupported, parse
-from momlint.products.form import NativeFile, Token
+from momlint.network.locations import Token
+from momlint.products.form import NativeFile
 from momlint.products.kafka.globs import enclosing_glob, globs_of
 
 _HELP = {

@@ -7,7 +7,7 @@ from typing import Final, NamedTuple
 
 from momlint.products.form import Link, Pass
 from momlint.products.mqtt.filters import covers, intersection, is_filter, narrowed, overlap, published
-from momlint.products.placeholders import unknown_names
+from momlint.source.template_variables import unknown_names
 
 #: The largest number of filters that one link may have after an ACL is applied.
 MAX_FILTERS: Final = 500

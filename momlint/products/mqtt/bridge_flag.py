@@ -7,15 +7,15 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
+from momlint.base.versions import Version
 from momlint.products.config_tree import Map
 from momlint.products.form import Link, NativeFile
 from momlint.products.mqtt.emqx_echoes import feeds
 from momlint.products.mqtt.hocon_values import is_off, value_of
 from momlint.products.mqtt.server import BridgeFlag, server_of
 from momlint.products.network import Network
-from momlint.products.placeholders import unknown_names
 from momlint.products.support import support_of
-from momlint.products.versions import Version
+from momlint.source.template_variables import unknown_names
 
 
 def record_flag(native: NativeFile, block: Map, links: Sequence[Link], version: Version, *, one_client: bool) -> None:

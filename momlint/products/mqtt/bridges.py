@@ -7,13 +7,15 @@ from dataclasses import dataclass, field, replace
 from itertools import combinations, product
 from typing import Final
 
-from momlint.products.form import Address, At, Client, Link, NativeFile, Pass, Token
+from momlint.network.addresses import Address
+from momlint.network.locations import At, Token
+from momlint.products.form import Client, Link, NativeFile, Pass
 from momlint.products.mqtt.filters import is_filter, overlap
 from momlint.products.mqtt.guarantees import SWITCHES, bridge_guarantees, settings_digest
 from momlint.products.mqtt.samples import record_topic, with_samples
-from momlint.products.placeholders import unknown_names
 from momlint.products.settings import widest_filter
 from momlint.products.template_filling import has_block
+from momlint.source.template_variables import unknown_names
 
 #: For each direction of a topic line: whether it sends, and whether it receives.
 DIRECTIONS: Final = {"out": (True, False), "in": (False, True), "both": (True, True)}

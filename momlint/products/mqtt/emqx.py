@@ -6,9 +6,11 @@ import re
 from collections.abc import Sequence
 from typing import Final
 
-from momlint.products.addresses import ANY_HOST, read_address, read_port
+from momlint.base.hosts import ANY_HOST
+from momlint.formats.containers import Container
+from momlint.network.addresses import read_address, read_port
 from momlint.products.config_tree import Map, Scalar
-from momlint.products.context import Container, Context
+from momlint.products.context import Context
 from momlint.products.executable_launch import Program, Startup, options, report_environment, start
 from momlint.products.form import Broker, NativeFile
 from momlint.products.mqtt import EMQX, NANOMQ
@@ -18,10 +20,10 @@ from momlint.products.mqtt.emqx_settings import read_settings
 from momlint.products.mqtt.hocon_syntax import is_flat, read_hocon
 from momlint.products.mqtt.hocon_values import entry_at, is_set, last_entries, text_of
 from momlint.products.mqtt.server import Access, server_of
-from momlint.products.placeholders import unknown_names
 from momlint.products.settings import NOT_MODELLED, add_text, open_config, report_unread
 from momlint.products.support import support_of
 from momlint.source.files import File
+from momlint.source.template_variables import unknown_names
 
 _EMQX: Final = Program(
     EMQX,

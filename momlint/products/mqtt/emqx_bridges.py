@@ -5,17 +5,18 @@ Bridges to other systems, such as databases, are not links.
 
 from __future__ import annotations
 
-from momlint.products.addresses import is_loopback
+from momlint.base.hosts import is_loopback
+from momlint.network.addresses import Address
+from momlint.network.locations import At
 from momlint.products.config_tree import Entry, Map, Value
 from momlint.products.context import Context
-from momlint.products.form import Address, At, Client, Link, NativeFile, Pass
+from momlint.products.form import Client, Link, NativeFile, Pass
 from momlint.products.mqtt.bridge_flag import record_flag
 from momlint.products.mqtt.emqx_echoes import Session, prevent_echoes
 from momlint.products.mqtt.emqx_guarantees import set_guarantees
 from momlint.products.mqtt.emqx_rules import RuleReader, selected_topics
 from momlint.products.mqtt.hocon_values import entry_at, is_off, is_set, last_entries, map_of, text_of, value_of
 from momlint.products.mqtt.server import server_of
-from momlint.products.placeholders import unknown_names
 from momlint.products.settings import (
     MAX_UNKNOWN,
     peer_address,
@@ -23,6 +24,7 @@ from momlint.products.settings import (
     report_unknown_setting,
 )
 from momlint.products.support import support_of
+from momlint.source.template_variables import unknown_names
 
 
 def read_bridges(native: NativeFile, root: Map, context: Context, *, flat: bool) -> None:

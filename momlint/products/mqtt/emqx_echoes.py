@@ -8,14 +8,15 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import NamedTuple
 
+from momlint.network.locations import At
 from momlint.products.config_tree import Entry, Map
-from momlint.products.form import At, Link, NativeFile
+from momlint.products.form import Link, NativeFile
 from momlint.products.mqtt.filters import overlap, published
 from momlint.products.mqtt.hocon_values import entry_at, is_set, text_of, value_of
 from momlint.products.mqtt.samples import has_sample, may_overlap
 from momlint.products.mqtt.server import server_of
-from momlint.products.placeholders import unknown_names
 from momlint.products.settings import NOT_MODELLED
+from momlint.source.template_variables import unknown_names
 
 
 class Session(NamedTuple):

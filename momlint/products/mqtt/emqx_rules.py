@@ -6,9 +6,10 @@ import re
 from collections.abc import Iterator
 from typing import Final
 
+from momlint.network.locations import At, Token
 from momlint.products.config_tree import Entry, Items, Map, Scalar, Value
 from momlint.products.context import Context
-from momlint.products.form import At, NativeFile, Pass, Token
+from momlint.products.form import NativeFile, Pass
 from momlint.products.mqtt.emqx_topics import TopicReader
 from momlint.products.mqtt.hocon_values import entry_at, is_set, last_entries, map_of, text_of
 from momlint.products.mqtt.server import server_of

@@ -5,9 +5,10 @@ from __future__ import annotations
 import re
 from typing import Final
 
+from momlint.network.locations import At
 from momlint.products.config_tree import Entry, Items, Map
 from momlint.products.context import Context
-from momlint.products.form import At, NativeFile
+from momlint.products.form import NativeFile
 from momlint.products.mqtt.hocon_values import entry_at, is_off, is_set, last_entries, map_of, value_of
 from momlint.products.mqtt.server import Access, server_of
 from momlint.products.settings import MAX_UNKNOWN, NOT_MODELLED, report_unknown_setting

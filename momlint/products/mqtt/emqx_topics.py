@@ -6,20 +6,21 @@ import re
 from collections.abc import Iterator
 from typing import Final
 
+from momlint.network.locations import At, Token
 from momlint.products.config_tree import Entry, Items, Map, Scalar, Value
 from momlint.products.context import Context
-from momlint.products.form import At, NativeFile, Pass, Token
+from momlint.products.form import NativeFile, Pass
 from momlint.products.mqtt.bridges import FILTER_HELP, report_shared
 from momlint.products.mqtt.filters import is_filter
 from momlint.products.mqtt.hocon_values import is_off, last_entries, map_of, text_of
 from momlint.products.mqtt.samples import record_topic, with_samples
-from momlint.products.placeholders import unknown_names
 from momlint.products.settings import (
     NOT_MODELLED,
     refuse,
     widest_filter,
 )
 from momlint.products.template_filling import has_block
+from momlint.source.template_variables import unknown_names
 
 _SHARED: Final = re.compile(r"\$(?:share/([^/]+)|queue)/")
 #: EMQX fills these from each message. An upper-case name is a placeholder that a start script fills.

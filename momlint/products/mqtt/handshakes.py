@@ -5,12 +5,13 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from typing import Final
 
-from momlint.products.addresses import is_loopback
-from momlint.products.form import Address, Client, NativeFile
+from momlint.base.hosts import is_loopback
+from momlint.network.addresses import Address
+from momlint.products.form import Client, NativeFile
 from momlint.products.mqtt.server import Admission, server_of
 from momlint.products.network import Network
-from momlint.products.placeholders import unknown_names
 from momlint.products.refused_links import is_fully_read, report_refused
+from momlint.source.template_variables import unknown_names
 
 _TRUE: Final = ("true", "1")
 _FALSE: Final = ("false", "0")

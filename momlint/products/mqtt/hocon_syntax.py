@@ -10,11 +10,12 @@ import re
 from collections.abc import Mapping, Sequence
 from typing import Final
 
+from momlint.network.locations import TOP, At
 from momlint.products.config_tree import HARMLESS, MAX_DEPTH, BadSyntax, Entry, Items, Map, Parser, Scalar, Value
 from momlint.products.context import Context
-from momlint.products.form import TOP, At, NativeFile
-from momlint.products.placeholders import expand
+from momlint.products.form import NativeFile
 from momlint.products.template_filling import MAX_GROWTH, Rendered, has_hidden, report_gap, reveal
+from momlint.source.template_variables import expand
 
 _BLANK: Final = re.compile(r"(?:[\s,\ufeff]|#[^\n]*|//[^\n]*)+")
 _SPACE: Final = re.compile(r"(?:\s|#[^\n]*|//[^\n]*)+")

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from momlint.network.locations import Token
 from momlint.products.config_tree import Entry, Items, Map, Scalar, Value
-from momlint.products.form import Token
 
 
 def entry_at(block: Map | None, *path: str) -> Entry | None:

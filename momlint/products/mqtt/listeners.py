@@ -4,8 +4,10 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from momlint.products.addresses import is_loopback
-from momlint.products.form import Address, At, Link, NativeFile, Pass
+from momlint.base.hosts import is_loopback
+from momlint.network.addresses import Address
+from momlint.network.locations import At
+from momlint.products.form import Link, NativeFile, Pass
 from momlint.products.mqtt.acl import permissions, restrict
 from momlint.products.mqtt.bridge_flag import apply_flags
 from momlint.products.mqtt.copies import MAX_FILTERS, split_copies

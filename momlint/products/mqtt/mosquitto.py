@@ -5,9 +5,13 @@ from __future__ import annotations
 import re
 from typing import Final
 
-from momlint.products.context import Container, Context
+from momlint.base.versions import parse_version
+from momlint.formats.containers import Container
+from momlint.network.addresses import Address
+from momlint.network.locations import At, Token
+from momlint.products.context import Context
 from momlint.products.executable_launch import Program, Startup, options, start
-from momlint.products.form import Address, At, Broker, NativeFile, Token
+from momlint.products.form import Broker, NativeFile
 from momlint.products.mqtt import MOSQUITTO
 from momlint.products.mqtt.bridges import Connection, add_connection
 from momlint.products.mqtt.mosquitto_examples import report_examples
@@ -17,7 +21,6 @@ from momlint.products.mqtt.mosquitto_syntax import Line, is_bridge_setting, is_k
 from momlint.products.mqtt.mosquitto_topics import read_topic
 from momlint.products.mqtt.mosquitto_values import CHOICES, SINCE_2_1, Refusal
 from momlint.products.mqtt.server import server_of
-from momlint.products.placeholders import unknown_names
 from momlint.products.settings import (
     add_text,
     open_config,
@@ -26,8 +29,8 @@ from momlint.products.settings import (
 )
 from momlint.products.support import support_of
 from momlint.products.template_filling import report_gap
-from momlint.products.versions import parse_version
 from momlint.source.files import File
+from momlint.source.template_variables import unknown_names
 
 _PROGRAM: Final = Program(
     MOSQUITTO,

@@ -6,14 +6,16 @@ import re
 from dataclasses import dataclass, field
 from typing import Final
 
-from momlint.products.addresses import ANY_HOST, is_loopback, read_port
+from momlint.base.hosts import ANY_HOST, is_loopback
+from momlint.network.addresses import read_port
+from momlint.network.locations import Token
 from momlint.products.context import Context
-from momlint.products.form import NativeFile, Token
+from momlint.products.form import NativeFile
 from momlint.products.mqtt.acl import Rule, read_acl
 from momlint.products.mqtt.mosquitto_syntax import Line, section_of
 from momlint.products.mqtt.server import Access, Admission, server_of
-from momlint.products.placeholders import unknown_names
 from momlint.products.support import support_of
+from momlint.source.template_variables import unknown_names
 
 _PLUGINS: Final = ("plugin", "auth_plugin", "global_plugin", "plugin_load", "plugin_use")
 _PER_LISTENER: Final = ("acl_file", "plugin", "auth_plugin")

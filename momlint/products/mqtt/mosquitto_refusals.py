@@ -8,15 +8,15 @@ from dataclasses import replace
 from typing import Final
 
 from momlint.findings import Severity
-from momlint.products.addresses import read_port
+from momlint.network.addresses import read_port
+from momlint.network.locations import At
 from momlint.products.context import Context
 from momlint.products.executable_launch import Startup
-from momlint.products.form import At
 from momlint.products.mqtt.mosquitto_syntax import Line, section_of
 from momlint.products.mqtt.mosquitto_values import RELEASES, SINCE_2_1, Refusal, check_line
-from momlint.products.placeholders import unknown_names
 from momlint.products.settings import MAX_UNKNOWN, refuse, report_unknown_setting
 from momlint.products.support import support_of
+from momlint.source.template_variables import unknown_names
 
 _ALIASES: Final = {"clientid": "remote_clientid", "username": "remote_username", "password": "remote_password"}
 #: The settings that may occur only once for a bridge, a listener or the broker.

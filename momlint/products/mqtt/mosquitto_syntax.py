@@ -7,7 +7,8 @@ from collections.abc import Iterator, Mapping
 from functools import lru_cache
 from typing import Final, NamedTuple
 
-from momlint.products.form import At, NativeFile, Token
+from momlint.network.locations import At, Token
+from momlint.products.form import NativeFile
 from momlint.products.support import support_of
 from momlint.products.template_filling import Rendered, has_hidden, reveal
 

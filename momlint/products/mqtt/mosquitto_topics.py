@@ -4,11 +4,12 @@ from __future__ import annotations
 
 from collections.abc import Callable
 
-from momlint.products.form import NativeFile, Token
+from momlint.network.locations import Token
+from momlint.products.form import NativeFile
 from momlint.products.mqtt.bridges import DIRECTIONS, Topic, has_unknown_options
 from momlint.products.mqtt.mosquitto_syntax import Line
 from momlint.products.mqtt.mosquitto_values import BEFORE_2_1, SINCE_2_1, Refusal, leading_number
-from momlint.products.placeholders import unknown_names
+from momlint.source.template_variables import unknown_names
 
 
 def read_topic(native: NativeFile, line: Line, refuse: Callable[[Refusal], None]) -> Topic | None:

@@ -6,9 +6,9 @@ import re
 from collections.abc import Iterator
 from typing import Final, NamedTuple
 
-from momlint.products.form import At
+from momlint.network.locations import At
 from momlint.products.mqtt.mosquitto_syntax import Line
-from momlint.products.placeholders import unknown_names
+from momlint.source.template_variables import unknown_names
 
 RELEASES: Final = ("1.6", "2.0", "2.1")
 BEFORE_2_1: Final = ("1.6", "2.0")

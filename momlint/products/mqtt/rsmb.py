@@ -4,19 +4,21 @@ from __future__ import annotations
 
 from itertools import combinations
 
-from momlint.products.addresses import ANY_HOST, read_port
+from momlint.base.hosts import ANY_HOST
+from momlint.network.addresses import read_port
+from momlint.network.locations import TOP
 from momlint.products.context import Context
-from momlint.products.form import TOP, Broker, NativeFile
+from momlint.products.form import Broker, NativeFile
 from momlint.products.mqtt.bridges import DIRECTIONS, Connection, Topic, add_connection
 from momlint.products.mqtt.copies import MAX_FILTERS
 from momlint.products.mqtt.filters import is_filter, overlap
 from momlint.products.mqtt.mosquitto_syntax import Line, lines_of
 from momlint.products.mqtt.server import Access, server_of
-from momlint.products.placeholders import unknown_names
 from momlint.products.settings import NOT_MODELLED, open_config, peer_address
 from momlint.products.support import support_of
 from momlint.products.template_filling import report_gap
 from momlint.source.files import File
+from momlint.source.template_variables import unknown_names
 
 
 def read(file: File, context: Context) -> NativeFile:

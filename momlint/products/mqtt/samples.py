@@ -12,10 +12,11 @@ from collections.abc import Iterator, Sequence
 from itertools import count
 from typing import Final
 
-from momlint.products.form import At, Link, NativeFile, Pass
+from momlint.network.locations import At
+from momlint.products.form import Link, NativeFile, Pass
 from momlint.products.mqtt.server import server_of
 from momlint.products.network import Network
-from momlint.products.placeholders import PLACEHOLDER, unknown_names
+from momlint.source.template_variables import PLACEHOLDER, unknown_names
 
 SAMPLE: Final = re.compile(r"<[\w-]+>")
 

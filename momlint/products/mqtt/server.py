@@ -4,7 +4,9 @@ from __future__ import annotations
 
 from dataclasses import dataclass, field
 
-from momlint.products.form import Address, At, NativeFile, Token
+from momlint.network.addresses import Address
+from momlint.network.locations import At, Token
+from momlint.products.form import NativeFile
 from momlint.products.mqtt.acl import Rule
 
 

@@ -9,14 +9,16 @@ from __future__ import annotations
 import re
 from typing import Final
 
-from momlint.products.addresses import ANY_HOST, read_address
-from momlint.products.context import Container, Context
+from momlint.base.hosts import ANY_HOST
+from momlint.formats.containers import Container
+from momlint.network.addresses import read_address
+from momlint.network.locations import At, Token
+from momlint.products.context import Context
 from momlint.products.executable_launch import Program, Startup, report_opaque, start
-from momlint.products.form import At, Broker, NativeFile, Token
+from momlint.products.form import Broker, NativeFile
 from momlint.products.mqtt import VERNEMQ
 from momlint.products.mqtt.bridges import DIRECTIONS, Connection, Topic, add_connection, has_unknown_options
 from momlint.products.mqtt.server import Access, server_of
-from momlint.products.placeholders import unknown_names
 from momlint.products.settings import (
     NOT_MODELLED,
     add_text,
@@ -29,6 +31,7 @@ from momlint.products.settings import (
 from momlint.products.support import support_of
 from momlint.products.template_filling import Rendered, has_hidden, hide, report_gap, reveal
 from momlint.source.files import File
+from momlint.source.template_variables import unknown_names
 
 #: The image uses this file unchanged, and then ignores the settings in the environment.
 _LOCAL: Final = "/etc/vernemq/vernemq.conf.local"

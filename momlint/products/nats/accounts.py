@@ -8,8 +8,9 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass, replace
 
+from momlint.network.locations import At, Token
 from momlint.products.config_tree import Entry, Map
-from momlint.products.form import At, Broker, Link, NativeFile, Pass, Token
+from momlint.products.form import Broker, Link, NativeFile, Pass
 from momlint.products.nats.mappings import read_mappings
 from momlint.products.nats.permissions import UNKNOWN, read_permissions
 from momlint.products.nats.server import User, allows_leaf, require_jwt, server_of

@@ -2,14 +2,14 @@
 
 from __future__ import annotations
 
+from momlint.network.locations import Token
 from momlint.products.config_tree import Map
 from momlint.products.context import Context
-from momlint.products.form import Token
 from momlint.products.nats.accounts import Accounts
 from momlint.products.nats.operator_mode import OPERATOR, RESOLVER, read_operator
 from momlint.products.nats.server import User
 from momlint.products.nats.values import block_of, is_on, known_text, list_of, text_of
-from momlint.products.placeholders import unknown_names
+from momlint.source.template_variables import unknown_names
 
 
 def read_authorization(accounts: Accounts, root: Map, context: Context) -> None:

@@ -12,9 +12,10 @@ import re
 from contextlib import suppress
 from typing import Final
 
+from momlint.network.locations import At, Token
 from momlint.products.config_tree import Entry, Items, Map, Scalar, Value
 from momlint.products.context import Context
-from momlint.products.form import At, NativeFile, Token
+from momlint.products.form import NativeFile
 from momlint.products.nats.permissions import UNKNOWN, Permissions, read_permissions
 from momlint.products.nats.server import AccountClaims, User, UserClaims, allows_leaf
 from momlint.products.nats.values import block_of, list_of, text_of, tokens_of

@@ -7,10 +7,12 @@ from collections.abc import Iterator
 from typing import Final
 from urllib.parse import unquote
 
+from momlint.formats.containers import Container
+from momlint.network.locations import TOP, At
 from momlint.products.config_tree import Entry, Items, Map, Scalar
-from momlint.products.context import Container, Context
+from momlint.products.context import Context
 from momlint.products.executable_launch import Program, options, report_environment, start
-from momlint.products.form import TOP, At, NativeFile
+from momlint.products.form import NativeFile
 from momlint.products.nats import NATS
 from momlint.products.nats.reader import read_server
 from momlint.products.nats.server import server_of

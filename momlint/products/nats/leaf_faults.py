@@ -4,7 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from momlint.products.form import At, NativeFile
+from momlint.network.locations import At
+from momlint.products.form import NativeFile
 from momlint.products.nats.meshes import Meshes, block_at
 from momlint.products.nats.server import Leaf, server_of
 from momlint.products.nats.validation import assumed

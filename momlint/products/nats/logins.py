@@ -8,8 +8,8 @@ from momlint.products.nats.meshes import Meshes
 from momlint.products.nats.permissions import UNKNOWN, UNRESTRICTED
 from momlint.products.nats.server import Leaf, Server, User, UserClaims, require_jwt, server_of
 from momlint.products.nats.validation import assumed
-from momlint.products.placeholders import unknown_names
 from momlint.products.settings import NOT_MODELLED
+from momlint.source.template_variables import unknown_names
 
 
 def log_in(native: NativeFile, leaf: Leaf, hub: NativeFile, meshes: Meshes) -> User | None:

@@ -12,7 +12,9 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Sequence
 
-from momlint.products.form import Address, At, Link, NativeFile, Pass
+from momlint.network.addresses import Address
+from momlint.network.locations import At
+from momlint.products.form import Link, NativeFile, Pass
 from momlint.products.nats.server import server_of
 from momlint.products.network import Network
 from momlint.products.settings import report_wrong_listener

@@ -7,8 +7,9 @@ from dataclasses import dataclass
 from typing import Final
 from urllib.parse import unquote
 
+from momlint.network.locations import Token
 from momlint.products.config_tree import Map
-from momlint.products.form import NativeFile, Token
+from momlint.products.form import NativeFile
 from momlint.products.nats.values import block_of, list_of, text_of
 from momlint.products.refused_links import is_literal
 

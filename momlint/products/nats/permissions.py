@@ -5,11 +5,12 @@ from __future__ import annotations
 from collections.abc import Iterable
 from typing import Final, NamedTuple
 
+from momlint.network.locations import At, Token
 from momlint.products.config_tree import Entry, Map
-from momlint.products.form import At, Pass, Token
+from momlint.products.form import Pass
 from momlint.products.nats.subjects import collide, covers, intersection, is_valid
 from momlint.products.nats.values import is_on, tokens_of
-from momlint.products.placeholders import unknown_names
+from momlint.source.template_variables import unknown_names
 
 #: The largest number of subjects in one set of permissions or mappings that momlint evaluates.
 MAX_SUBJECTS: Final = 200

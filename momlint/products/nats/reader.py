@@ -8,11 +8,13 @@ from __future__ import annotations
 from typing import Final
 from urllib.parse import unquote
 
-from momlint.products.addresses import ANY_HOST, is_loopback, read_address, read_port
+from momlint.base.hosts import ANY_HOST, is_loopback
+from momlint.network.addresses import Address, read_address, read_port
+from momlint.network.locations import TOP, Token
 from momlint.products.config_tree import Entry, Map
 from momlint.products.context import Context
 from momlint.products.executable_launch import Startup
-from momlint.products.form import TOP, Address, Broker, NativeFile, Token
+from momlint.products.form import Broker, NativeFile
 from momlint.products.nats.accounts import Accounts
 from momlint.products.nats.authorization import read_authorization
 from momlint.products.nats.claims import read_claims, user_of
@@ -24,11 +26,11 @@ from momlint.products.nats.subjects import is_valid
 from momlint.products.nats.validation import validate
 from momlint.products.nats.values import block_of, is_on, known_text, maps_of, text_of, tokens_of
 from momlint.products.nats_syntax import read_conf
-from momlint.products.placeholders import unknown_names
 from momlint.products.settings import open_config, peer_address
 from momlint.products.support import support_of
 from momlint.products.template_filling import hide, reveal
 from momlint.source.files import File
+from momlint.source.template_variables import unknown_names
 
 PORTS: Final = {"client": 4222, "cluster": 6222, "leafnodes": 7422, "gateway": 7222}
 

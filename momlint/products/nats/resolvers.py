@@ -12,9 +12,10 @@ from collections.abc import Iterator
 from itertools import islice
 from typing import Final
 
+from momlint.network.locations import At, Token
 from momlint.products.config_tree import Map
 from momlint.products.context import Context
-from momlint.products.form import At, NativeFile, Token
+from momlint.products.form import NativeFile
 from momlint.products.nats.claims import claim, possible_paths, read_claims
 
 #: The largest number of accounts, and of users, that are read from one directory or store.

@@ -5,10 +5,12 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 from typing import NamedTuple
 
+from momlint.base.versions import CURRENT, Version
+from momlint.network.addresses import Address
+from momlint.network.locations import TOP, At, Token
 from momlint.products.config_tree import Map
-from momlint.products.form import TOP, Address, At, NativeFile, Pass, Token
+from momlint.products.form import NativeFile, Pass
 from momlint.products.nats.permissions import UNRESTRICTED, Permissions
-from momlint.products.versions import CURRENT, Version
 
 
 class User(NamedTuple):

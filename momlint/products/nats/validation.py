@@ -6,15 +6,16 @@ import re
 from difflib import get_close_matches
 from typing import Final
 
+from momlint.base.versions import Version, parse_version
+from momlint.network.locations import At
 from momlint.products.config_tree import Entry, Items, Map, Scalar, Value
-from momlint.products.form import At, NativeFile
+from momlint.products.form import NativeFile
 from momlint.products.nats import schema
 from momlint.products.nats.subjects import is_valid, mapping_fault
 from momlint.products.nats.values import block_of, is_on, known_text, list_of, tokens_of
-from momlint.products.placeholders import unknown_names
 from momlint.products.settings import MAX_UNKNOWN, refuse, report_unknown_setting
 from momlint.products.support import support_of
-from momlint.products.versions import Version, parse_version
+from momlint.source.template_variables import unknown_names
 
 _EXPECTED: Final = {
     "integer": "a number without quotes",

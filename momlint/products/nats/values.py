@@ -4,9 +4,10 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from momlint.network.locations import Token
 from momlint.products.config_tree import Entry, Items, Map, Scalar, Value
-from momlint.products.form import NativeFile, Token
-from momlint.products.placeholders import unknown_names
+from momlint.products.form import NativeFile
+from momlint.source.template_variables import unknown_names
 
 
 def text_of(entry: Entry | None) -> Token | None:

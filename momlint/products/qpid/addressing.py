@@ -9,11 +9,11 @@ from itertools import takewhile
 
 from momlint.findings import Severity
 from momlint.products.form import NativeFile
-from momlint.products.placeholders import PLACEHOLDER, unknown_names
 from momlint.products.qpid.model import Diversion, router_of
 from momlint.products.qpid.syntax import Section
 from momlint.products.settings import refuse
 from momlint.products.support import support_of
+from momlint.source.template_variables import PLACEHOLDER, unknown_names
 
 
 def is_enabled(value: str) -> bool:

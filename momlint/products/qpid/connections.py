@@ -5,8 +5,9 @@ from __future__ import annotations
 from collections.abc import Sequence
 from itertools import combinations
 
-from momlint.products.addresses import is_loopback
-from momlint.products.form import Address, Link, NativeFile
+from momlint.base.hosts import is_loopback
+from momlint.network.addresses import Address
+from momlint.products.form import Link, NativeFile
 from momlint.products.network import Network
 from momlint.products.qpid.addressing import report_diversions
 from momlint.products.qpid.model import ROUTER_ROLES, Connector, Listener, router_of

@@ -6,11 +6,13 @@ import re
 from collections.abc import Iterator
 from typing import Final
 
-from momlint.products.commands import commands_of, program_of
+from momlint.formats.commands import commands_of, program_of
+from momlint.formats.containers import Container
+from momlint.network.locations import Token
 from momlint.products.config_tree import MAX_FILES
-from momlint.products.context import Container, Context
+from momlint.products.context import Context
 from momlint.products.executable_launch import Program, report_environment, start
-from momlint.products.form import NativeFile, Token
+from momlint.products.form import NativeFile
 from momlint.products.qpid import QPID
 from momlint.products.qpid.model import router_of
 from momlint.products.qpid.reader import read_router

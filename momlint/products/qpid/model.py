@@ -5,7 +5,9 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 from typing import Final, NamedTuple
 
-from momlint.products.form import Address, At, NativeFile, Token
+from momlint.network.addresses import Address
+from momlint.network.locations import At, Token
+from momlint.products.form import NativeFile
 
 #: The roles that link routers, each with the modes of the connecting router and the listening router.
 ROUTER_ROLES: Final = {

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Sequence
 
-from momlint.products.components import connected
+from momlint.base.components import connected
 from momlint.products.form import Link, NativeFile
 from momlint.products.network import Network
 from momlint.products.qpid.model import ROUTER_ROLES, router_of

@@ -7,17 +7,19 @@ from collections import Counter
 from collections.abc import Sequence
 from typing import Final
 
+from momlint.base.hosts import ANY_HOST, is_loopback
 from momlint.base.phrasing import joined
-from momlint.products.addresses import ANY_HOST, is_loopback, read_address, read_port
+from momlint.network.addresses import Address, read_address, read_port
+from momlint.network.locations import TOP, At, Token
 from momlint.products.context import Context
-from momlint.products.form import TOP, Address, At, Broker, NativeFile, Token
-from momlint.products.placeholders import unknown_names
+from momlint.products.form import Broker, NativeFile
 from momlint.products.qpid.addressing import check_containers, diversions, is_enabled
 from momlint.products.qpid.model import ROUTER_ROLES, Connector, Listener, Router
 from momlint.products.qpid.syntax import Section, parse
 from momlint.products.settings import MAX_UNKNOWN, open_config, peer_address, refuse, report_unknown_setting
 from momlint.products.support import support_of
 from momlint.source.files import File
+from momlint.source.template_variables import unknown_names
 
 _MODES: Final = ("standalone", "interior", "edge")
 _ROLES: Final = ("normal", "route-container", "inter-network", *ROUTER_ROLES)

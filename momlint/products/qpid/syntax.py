@@ -7,8 +7,9 @@ import re
 from collections.abc import Iterator, Mapping
 from typing import Final, NamedTuple
 
+from momlint.network.locations import At, Token
 from momlint.products.config_tree import MAX_DEPTH, BadSyntax
-from momlint.products.form import At, NativeFile, Token
+from momlint.products.form import NativeFile
 from momlint.products.settings import refuse
 from momlint.products.template_filling import Rendered, has_hidden, report_gap, reveal
 

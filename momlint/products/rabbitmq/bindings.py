@@ -9,11 +9,12 @@ from typing import Final
 
 from momlint.base.phrasing import listed
 from momlint.findings import Severity
-from momlint.products.form import NativeFile, Token
-from momlint.products.placeholders import unknown_names
+from momlint.network.locations import Token
+from momlint.products.form import NativeFile
 from momlint.products.rabbitmq.declarations import Vhost
 from momlint.products.rabbitmq.json_objects import JsonObject
 from momlint.products.rabbitmq.model import rabbit, set_severity
+from momlint.source.template_variables import unknown_names
 from momlint.source.values import Table
 
 #: The largest number of name pairs that the search for misspellings compares.

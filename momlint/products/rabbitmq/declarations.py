@@ -7,9 +7,9 @@ from dataclasses import dataclass, field
 from functools import cached_property
 from typing import Final, NamedTuple
 
-from momlint.products.form import At, Token
+from momlint.base.versions import CURRENT, Version
+from momlint.network.locations import At, Token
 from momlint.products.rabbitmq.json_objects import JsonObject
-from momlint.products.versions import CURRENT, Version
 
 #: The source of a version that the definitions state themselves.
 EXPORT: Final = "the export"

@@ -4,9 +4,10 @@ from __future__ import annotations
 
 from typing import Final
 
+from momlint.base.versions import parse_version
+from momlint.network.locations import At, Token
 from momlint.products.context import Context
-from momlint.products.form import At, NativeFile, Token
-from momlint.products.placeholders import unknown_names
+from momlint.products.form import NativeFile
 from momlint.products.rabbitmq.bindings import ignored_header
 from momlint.products.rabbitmq.declarations import (
     EXPORT,
@@ -26,7 +27,7 @@ from momlint.products.rabbitmq.model import Inputs
 from momlint.products.rabbitmq.patterns import compile_pattern
 from momlint.products.rabbitmq.settings import SettingChecks, refuse
 from momlint.products.rabbitmq.store import Store
-from momlint.products.versions import parse_version
+from momlint.source.template_variables import unknown_names
 
 _QUEUES: Final = frozenset(("classic_queues", "quorum_queues", "streams"))
 #: The object types that each `apply-to` value selects.

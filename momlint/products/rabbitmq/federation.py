@@ -5,7 +5,6 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from momlint.products.form import Link, NativeFile
-from momlint.products.placeholders import unknown_names
 from momlint.products.rabbitmq.declarations import Policy, Upstream, Vhost
 from momlint.products.rabbitmq.definitions import limit_of
 from momlint.products.rabbitmq.guarantees import link_guarantees, policy_guarantees
@@ -13,6 +12,7 @@ from momlint.products.rabbitmq.json_objects import JsonObject
 from momlint.products.rabbitmq.model import Federation, What, rabbit
 from momlint.products.rabbitmq.patterns import compile_pattern, example_names
 from momlint.products.rabbitmq.uris import check_vhost_path, first_address
+from momlint.source.template_variables import unknown_names
 
 
 def federate(native: NativeFile, vhost: Vhost) -> None:

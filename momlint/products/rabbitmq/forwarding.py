@@ -6,8 +6,9 @@ from collections.abc import Sequence
 from dataclasses import replace
 from typing import NamedTuple
 
+from momlint.network.locations import TOP, At
 from momlint.products.amqp_keys import Words, covered, normal, quoted, words_of
-from momlint.products.form import TOP, At, Broker, NativeFile, Pass, Subscription
+from momlint.products.form import Broker, NativeFile, Pass, Subscription
 from momlint.products.network import MqttBridge
 from momlint.products.rabbitmq.mixed_types import crossing
 from momlint.products.rabbitmq.model import DECLARE_LINKS, ShovelLink, rabbit

@@ -5,8 +5,8 @@ from __future__ import annotations
 import re
 from collections.abc import Sequence
 
-from momlint.products.addresses import read_address
-from momlint.products.form import Token
+from momlint.network.addresses import read_address
+from momlint.network.locations import Token
 from momlint.source.link_traits import TLS, standby
 
 

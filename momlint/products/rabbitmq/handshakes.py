@@ -5,8 +5,8 @@ from __future__ import annotations
 import re
 from collections.abc import Mapping
 
-from momlint.products.addresses import read_port
-from momlint.products.context import Container
+from momlint.formats.containers import Container
+from momlint.network.addresses import read_port
 from momlint.products.form import NativeFile
 from momlint.products.network import Network
 from momlint.products.rabbitmq.model import rabbit

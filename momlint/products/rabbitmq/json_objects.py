@@ -5,9 +5,10 @@ from __future__ import annotations
 import re
 from collections.abc import Iterator, Mapping
 
-from momlint.products.form import At, NativeFile, Token
-from momlint.products.placeholders import expand, unknown_names
+from momlint.network.locations import At, Token
+from momlint.products.form import NativeFile
 from momlint.source.json_values import JsonTable
+from momlint.source.template_variables import expand, unknown_names
 from momlint.source.values import Scalar, Table, Value
 
 

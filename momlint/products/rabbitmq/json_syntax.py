@@ -7,8 +7,8 @@ import re
 from dataclasses import replace
 from typing import Final
 
-from momlint.products.form import At, NativeFile
-from momlint.products.placeholders import PLACEHOLDER
+from momlint.network.locations import At
+from momlint.products.form import NativeFile
 from momlint.products.rabbitmq.json_objects import Document, JsonObject
 from momlint.products.template_masking import RENDER, mask_template
 from momlint.products.text import read_text
@@ -16,6 +16,7 @@ from momlint.source import read_source
 from momlint.source.decoding import Text
 from momlint.source.files import File
 from momlint.source.json_values import parse_json
+from momlint.source.template_variables import PLACEHOLDER
 from momlint.source.values import Invalid, Scalar, Source, Table, folder_of
 
 #: An export has about ten values for each queue or binding.

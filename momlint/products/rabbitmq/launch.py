@@ -7,10 +7,10 @@ import re
 from collections.abc import Iterator, Mapping
 from typing import Final
 
-from momlint.products.addresses import read_address, read_port
-from momlint.products.context import Container, Context
+from momlint.formats.containers import Container
+from momlint.network.addresses import read_address, read_port
+from momlint.products.context import Context
 from momlint.products.form import NativeFile
-from momlint.products.placeholders import expand, unknown_names
 from momlint.products.rabbitmq import RABBITMQ
 from momlint.products.rabbitmq.handshakes import read_listeners
 from momlint.products.rabbitmq.model import Inputs, NodeSettings, rabbit
@@ -20,6 +20,7 @@ from momlint.products.support import support_of
 from momlint.products.text import read_text
 from momlint.source.files import File
 from momlint.source.origin import Sourced
+from momlint.source.template_variables import expand, unknown_names
 
 _SIGNATURE: Final = Signature(
     image=r"rabbitmq",

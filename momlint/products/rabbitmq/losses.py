@@ -10,8 +10,9 @@ from collections import defaultdict
 from collections.abc import Iterable
 
 from momlint.findings import Related
+from momlint.network.locations import Token
 from momlint.products.amqp_keys import EVERYTHING, TooMany, Words, covered, example, literal, meet
-from momlint.products.form import NativeFile, Token
+from momlint.products.form import NativeFile
 from momlint.products.rabbitmq.bindings import similar_name
 from momlint.products.rabbitmq.dead_letter_cycles import CycleSearch
 from momlint.products.rabbitmq.declarations import Binding, Exchange, Queue, Vhost

@@ -7,8 +7,11 @@ from dataclasses import dataclass, field, replace
 from typing import Final, Literal, NamedTuple, TypeAlias
 
 from momlint.findings import Problem, Severity
-from momlint.products.context import Context, Request
-from momlint.products.form import Address, At, Link, NativeFile, Token
+from momlint.formats.containers import Request
+from momlint.network.addresses import Address
+from momlint.network.locations import At, Token
+from momlint.products.context import Context
+from momlint.products.form import Link, NativeFile
 from momlint.products.rabbitmq.declarations import Definitions, Upstream, Vhost
 from momlint.source.files import File
 from momlint.source.origin import Sourced

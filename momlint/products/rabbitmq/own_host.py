@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 
-from momlint.products.addresses import is_loopback
-from momlint.products.form import Address
+from momlint.base.hosts import is_loopback
+from momlint.network.addresses import Address
 from momlint.products.rabbitmq.declarations import Vhost
 from momlint.products.rabbitmq.model import Rabbit, ShovelLink
 

@@ -7,8 +7,9 @@ import string
 import warnings
 from typing import Final
 
-from momlint.products.form import NativeFile, Token
-from momlint.products.placeholders import unknown_names
+from momlint.network.locations import Token
+from momlint.products.form import NativeFile
+from momlint.source.template_variables import unknown_names
 
 # Nested repetitions, repeated alternatives and back references can take exponential time.
 _SLOW: Final = re.compile(r"[*+}?|][^()]*\)\s*[*+{]|\)\)+[*+{]|\\[1-9]|\(\?(?![:i=!])")

@@ -5,8 +5,10 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from typing import NamedTuple
 
-from momlint.products.addresses import is_loopback
-from momlint.products.form import Address, At, Broker, Link, NativeFile, Token
+from momlint.base.hosts import is_loopback
+from momlint.network.addresses import Address
+from momlint.network.locations import At, Token
+from momlint.products.form import Broker, Link, NativeFile
 from momlint.products.network import MqttBridge, Network, Queue
 from momlint.products.rabbitmq.bindings import check_direct_key
 from momlint.products.rabbitmq.clusters import merge_nodes

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from momlint.products.form import NativeFile
 from momlint.products.network import Network
-from momlint.products.placeholders import unknown_names
 from momlint.products.rabbitmq.model import rabbit, upstream_vhost
+from momlint.source.template_variables import unknown_names
 
 
 def check_permissions(native: NativeFile, network: Network) -> None:

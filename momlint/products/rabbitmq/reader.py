@@ -6,9 +6,9 @@ the topics that cross each link once all brokers are known. The model follows te
 
 from __future__ import annotations
 
+from momlint.network.locations import TOP, Token
 from momlint.products.context import Context
-from momlint.products.form import TOP, Broker, NativeFile, Token
-from momlint.products.placeholders import unknown_names
+from momlint.products.form import Broker, NativeFile
 from momlint.products.rabbitmq.declarations import Vhost
 from momlint.products.rabbitmq.definitions import read_definitions
 from momlint.products.rabbitmq.federation import federate
@@ -18,6 +18,7 @@ from momlint.products.rabbitmq.shovels import read_shovel
 from momlint.products.rabbitmq.static_shovels import read_static_shovels
 from momlint.products.text import read_text
 from momlint.source.files import File
+from momlint.source.template_variables import unknown_names
 
 
 def read(file: File, context: Context) -> NativeFile:

@@ -10,10 +10,10 @@ from __future__ import annotations
 from collections.abc import Iterable
 from typing import Final, NamedTuple, TypeAlias
 
+from momlint.network.locations import At
 from momlint.products.amqp_keys import EVERYTHING, TooMany, Words, covered, literal, matches, shared, words_of
-from momlint.products.form import At
-from momlint.products.placeholders import unknown_names
 from momlint.products.rabbitmq.declarations import Binding, Exchange, Vhost
+from momlint.source.template_variables import unknown_names
 
 #: ``("exchange", name)`` or ``("queue", name)``.
 Node: TypeAlias = tuple[str, str]

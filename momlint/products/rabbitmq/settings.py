@@ -7,12 +7,13 @@ from typing import Final
 
 from momlint.base.phrasing import listed
 from momlint.findings import Severity
-from momlint.products.form import At, NativeFile, Token
-from momlint.products.placeholders import unknown_names
+from momlint.network.locations import At, Token
+from momlint.products.form import NativeFile
 from momlint.products.rabbitmq.declarations import FEDERATION_KEYS, Definitions
 from momlint.products.rabbitmq.json_objects import JsonObject
 from momlint.products.rabbitmq.model import set_severity
 from momlint.products.support import support_of
+from momlint.source.template_variables import unknown_names
 
 _MAX_UNKNOWN_KEYS: Final = 20
 #: JSON has no comments, so people use keys that the broker ignores.

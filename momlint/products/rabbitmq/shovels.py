@@ -6,7 +6,9 @@ import re
 from typing import Final
 from urllib.parse import unquote
 
-from momlint.products.form import Address, Link, NativeFile, Token
+from momlint.network.addresses import Address
+from momlint.network.locations import Token
+from momlint.products.form import Link, NativeFile
 from momlint.products.rabbitmq.declarations import EXPORT, Shovel, Vhost
 from momlint.products.rabbitmq.definitions import queue_of
 from momlint.products.rabbitmq.guarantees import link_guarantees

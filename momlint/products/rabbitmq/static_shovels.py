@@ -5,8 +5,9 @@ from __future__ import annotations
 import zlib
 from dataclasses import replace
 
+from momlint.network.locations import Token
 from momlint.products.context import Context
-from momlint.products.form import NativeFile, Token
+from momlint.products.form import NativeFile
 from momlint.products.rabbitmq import has_static_shovels
 from momlint.products.rabbitmq.declarations import Binding, Definitions, Exchange, Shovel, Vhost
 from momlint.products.rabbitmq.definitions import assume_bound_exchanges, queue_of

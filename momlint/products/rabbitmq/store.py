@@ -6,8 +6,8 @@ from collections.abc import Callable, Iterator, Sequence
 from typing import Final
 from urllib.parse import unquote
 
-from momlint.products.context import Request
-from momlint.products.form import Token
+from momlint.formats.containers import Request
+from momlint.network.locations import Token
 from momlint.products.rabbitmq.json_objects import Document, JsonObject
 from momlint.source.values import Scalar, Table
 

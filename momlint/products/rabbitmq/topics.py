@@ -5,8 +5,9 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from functools import cache
 
+from momlint.network.locations import At
 from momlint.products.amqp_keys import EVERYTHING, Words, covered
-from momlint.products.form import At, Pass
+from momlint.products.form import Pass
 from momlint.products.rabbitmq.declarations import BUILT_IN
 from momlint.products.rabbitmq.routing import Entry, Flow
 

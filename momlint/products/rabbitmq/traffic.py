@@ -5,8 +5,9 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import NamedTuple
 
+from momlint.network.locations import TOP
 from momlint.products.amqp_keys import EVERYTHING, Words, literal
-from momlint.products.form import TOP, Pass
+from momlint.products.form import Pass
 from momlint.products.rabbitmq.model import rabbit
 from momlint.products.rabbitmq.peers import Peers, VhostId
 from momlint.products.rabbitmq.routing import Entry, Flow, Routing

@@ -7,11 +7,12 @@ from collections.abc import Sequence
 from typing import Final
 from urllib.parse import unquote
 
-from momlint.products.addresses import read_address
-from momlint.products.form import Address, NativeFile, Token
-from momlint.products.placeholders import unknown_names
+from momlint.network.addresses import Address, read_address
+from momlint.network.locations import Token
+from momlint.products.form import NativeFile
 from momlint.products.rabbitmq.model import rabbit
 from momlint.products.refused_links import report_refused
+from momlint.source.template_variables import unknown_names
 
 _PORTS: Final = {"amqp": 5672, "amqps": 5671}
 #: AMQP 1.0 names the virtual host in the query.

@@ -22,7 +22,8 @@ from functools import cache
 from typing import TYPE_CHECKING, Literal, NamedTuple, TypeAlias
 
 if TYPE_CHECKING:
-    from momlint.products.form import At, NativeFile
+    from momlint.network.locations import At
+    from momlint.products.form import NativeFile
 
 Status: TypeAlias = Literal["modelled", "irrelevant", "not_modelled"]
 STATUSES: tuple[Status, ...] = ("modelled", "irrelevant", "not_modelled")

@@ -14,7 +14,7 @@ from momlint.formats.kubernetes.manifests import Manifest, Supplied, read_manife
 from momlint.formats.kubernetes.objects import Resource
 from momlint.formats.kubernetes.relevance import references
 from momlint.formats.model import Project
-from momlint.products.placeholders import unknown_names
+from momlint.source.template_variables import unknown_names
 from momlint.source.values import Scalar, folder_of, join
 
 MAX_INSTANCES = 32

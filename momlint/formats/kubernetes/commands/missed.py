@@ -9,7 +9,7 @@ from collections.abc import Iterator, Sequence
 from momlint.formats.scripts.certainty import open_guards
 from momlint.formats.scripts.shell.state import Call
 from momlint.formats.scripts.shell.strings import Str
-from momlint.products.placeholders import unknown_names
+from momlint.source.template_variables import unknown_names
 from momlint.source.values import Source
 
 _FILLS = re.compile(r"\b(?:envsubst|sed|process|new-app)\b")

@@ -7,7 +7,7 @@ from collections.abc import Iterator
 
 from momlint.formats.kubernetes.objects import any_of
 from momlint.formats.scripts.shell.strings import Str, visible
-from momlint.products.placeholders import unknown_names
+from momlint.source.template_variables import unknown_names
 from momlint.source.values import Source
 
 MAX_PLACEHOLDERS = 200

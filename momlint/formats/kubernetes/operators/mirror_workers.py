@@ -9,7 +9,7 @@ from momlint.findings import Severity
 from momlint.formats.kubernetes.cluster import Pod
 from momlint.formats.kubernetes.objects import tables
 from momlint.products.kafka.hosts import canonical
-from momlint.products.placeholders import unknown_names
+from momlint.source.template_variables import unknown_names
 from momlint.source.values import Scalar, Table
 
 _DEFAULT_GROUP: Final = "mirrormaker2-cluster"

@@ -8,8 +8,8 @@ from momlint.formats.kubernetes.cluster import Cluster, Pod, dns_names
 from momlint.formats.kubernetes.objects import Resource, tables
 from momlint.formats.kubernetes.operators.rabbitmq_topology import KINDS, requests_of
 from momlint.formats.model import Setup
-from momlint.products.addresses import read_address, read_port
-from momlint.products.form import TOP
+from momlint.network.addresses import read_address, read_port
+from momlint.network.locations import TOP
 from momlint.source.values import Invalid, Table
 
 _GROUP = "rabbitmq.com"

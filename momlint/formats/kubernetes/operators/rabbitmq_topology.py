@@ -6,9 +6,9 @@ import re
 from collections.abc import Iterator
 from typing import Final, NamedTuple
 
+from momlint.formats.containers import Request
 from momlint.formats.kubernetes.cluster import Cluster
 from momlint.formats.kubernetes.objects import Resource, unknown
-from momlint.products.context import Request
 from momlint.source.values import Invalid, Scalar, Table, Value, table_of
 
 

@@ -5,16 +5,16 @@ from __future__ import annotations
 from collections.abc import Iterator
 from dataclasses import replace
 
+from momlint.formats.containers import Request
 from momlint.formats.kubernetes.cluster import Cluster, Pod
 from momlint.formats.kubernetes.objects import Resource, tables
 from momlint.formats.kubernetes.operators.mirror_drafts import draft_problems
 from momlint.formats.kubernetes.operators.mirror_procedures import replacement_problem
 from momlint.formats.kubernetes.operators.mirror_workers import Workers
-from momlint.products.context import Request
 from momlint.products.kafka.connect_api import merged
 from momlint.products.kafka.hosts import NAMESPACE
 from momlint.products.kafka.legacy import STRIMZI
-from momlint.products.placeholders import unknown_names
+from momlint.source.template_variables import unknown_names
 from momlint.source.values import Invalid, Scalar, Table, table_of
 
 #: The connector setting for each field of a mirror. Later fields win.

@@ -6,14 +6,14 @@ import re
 from collections.abc import Iterator
 from typing import NamedTuple
 
+from momlint.base.versions import Version, image_version, parse_version
+from momlint.formats.commands import artemis_instance, is_harmless
 from momlint.formats.filesystem import below
 from momlint.formats.scripts.shell.state import Call, Guard, Shell, State
 from momlint.formats.scripts.shell.strings import MARKER, UNKNOWN, Str
 from momlint.products.artemis import ARTEMIS
 from momlint.products.artemis.create_options import CreateOptions
 from momlint.products.artemis.created import OUTLINE, outline
-from momlint.products.commands import artemis_instance, is_harmless
-from momlint.products.versions import Version, image_version, parse_version
 
 #: The path of the configuration in an instance folder.
 CONFIG = "/etc/broker.xml"

@@ -9,8 +9,8 @@ from glob import escape
 from typing import NamedTuple
 
 from momlint.base.access import Access
+from momlint.base.labels import VARIANT_WORDS
 from momlint.formats.filesystem import open_source
-from momlint.products.labels import VARIANT_WORDS
 from momlint.source.values import Scalar, folder_of, join
 
 _GENERIC = frozenset(("values", "nats", "helm", "chart", "charts", "k8s", "kubernetes", "deploy", "config", ""))

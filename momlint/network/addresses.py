@@ -3,10 +3,11 @@
 from __future__ import annotations
 
 import re
+from typing import NamedTuple
 from urllib.parse import unquote
 
-from momlint.products.form import Address, At
-from momlint.products.placeholders import PLACEHOLDER
+from momlint.network.locations import At
+from momlint.source.template_variables import PLACEHOLDER
 
 #: Replaces the characters of a placeholder, so that its punctuation does not split the address.
 _MASK = "\0"
@@ -15,10 +16,17 @@ _BRACKETS = re.compile(r"\[([^\]]*)\](?::(.*))?")
 _BEFORE_QUERY = re.compile(r"(?:\[[^\]@]*\]|[\w.\0-]*)(?::[0-9\0]+)?(?:/[^@?]*)?[?;][\w.-]+=")
 _PARTS = re.compile(r"([^/?;]*)(?:/([^?]*))?")
 
-#: Host names of the local machine.
-LOOPBACK = frozenset(("localhost", "127.0.0.1", "::1", "0.0.0.0", "::"))
-#: Bind addresses that mean every interface.
-ANY_HOST = frozenset(("", "0.0.0.0", "::", "*", "0"))
+
+class Address(NamedTuple):
+    """The address of a remote broker. `host` is lower-case, and `path` may name a virtual host."""
+
+    text: str
+    host: str
+    port: int | None
+    at: At
+    path: str = ""
+    #: The host or port contains a placeholder. Such an address never resolves.
+    unknown: bool = False
 
 
 def read_address(written: str, at: At) -> Address:
@@ -46,11 +54,6 @@ def read_address(written: str, at: At) -> Address:
 def read_port(text: str) -> int | None:
     """Return the number in `text` if it has one to five digits, else None."""
     return int(text) if text.isascii() and text.isdigit() and len(text) <= 5 else None
-
-
-def is_loopback(host: str) -> bool:
-    """Return whether `host` names the local machine."""
-    return host in LOOPBACK or host.startswith("127.")
 
 
 def _mask(match: re.Match[str]) -> str:

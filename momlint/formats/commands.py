@@ -7,7 +7,7 @@ import re
 from collections.abc import Sequence
 from typing import Final
 
-from momlint.products.context import Container
+from momlint.formats.containers import Container
 from momlint.source.origin import Sourced
 
 _SERVER: Final = re.compile(

@@ -1,0 +1,17 @@
+"""Host names with a special meaning."""
+
+from __future__ import annotations
+
+#: Host names of the local machine.
+LOOPBACK = frozenset(("localhost", "127.0.0.1", "::1", "0.0.0.0", "::"))
+#: Bind addresses that mean every interface.
+ANY_HOST = frozenset(("", "0.0.0.0", "::", "*", "0"))
+#: The network of the names that work in a whole Kubernetes cluster. Short names are on ``kubernetes/NAMESPACE``.
+CLUSTER_NETWORK = "kubernetes"
+#: Stands for the cluster's domain in the host that OpenShift generates for a route.
+ANY_DOMAIN = "*"
+
+
+def is_loopback(host: str) -> bool:
+    """Return whether `host` names the local machine."""
+    return host in LOOPBACK or host.startswith("127.")

@@ -1,0 +1,71 @@
+"""How a service is started, and the API calls that configure it afterwards."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Mapping, Sequence
+from typing import NamedTuple
+
+from momlint.source.origin import Sourced
+from momlint.source.template_variables import PLACEHOLDER
+from momlint.source.values import Scalar, Value
+
+
+class Request(NamedTuple):
+    """A call to the RabbitMQ management API or the Kafka Connect API.
+
+    Command-line tools, Terraform resources and operator resources are translated to the calls that they make. `method`
+    is upper-case. `path` holds the decoded segments without a prefix such as ``api``: ``policies``, ``/``, ``all``.
+    `body` is the JSON body, and `at` locates the call.
+    """
+
+    method: str
+    path: tuple[Scalar, ...]
+    body: Value
+    at: Scalar
+    #: Pairs each placeholder that stands for a missing value with the reason why it is missing.
+    causes: tuple[tuple[str, str], ...] = ()
+
+
+class Container(NamedTuple):
+    """How a broker is started. A variable without a value remains in these strings as ``${NAME}``.
+
+    `service` is the service's name. `image` is the image, or the base image of a local build; it may be empty.
+    `entrypoint` and `command` are empty where the image's defaults apply. `paths` lists the absolute container paths
+    of the files that the repository provides. `opaque` lists the container paths of mounts whose content is unknown,
+    such as named volumes and missing host folders.
+
+    `product` is the product's kind, if the packaging states it. `requests` configure the broker after it has started.
+    `steps` are the other programs that its start script calls. `edited` maps the path of each file that the script
+    changes in an unknown way to the command that does so.
+    `config` is the path of the main configuration file, if the packaging gives no start command.
+    """
+
+    service: Sourced
+    image: str
+    entrypoint: Sequence[Sourced]
+    command: Sequence[Sourced]
+    environment: Mapping[str, Sourced]
+    paths: Sequence[str]
+    opaque: Sequence[Sourced]
+    product: str = ""
+    requests: Sequence[Request] = ()
+    config: str = ""
+    steps: Sequence[Sequence[Sourced]] = ()
+    edited: Mapping[str, Sourced] = {}
+    #: Whether the repository builds the image, so that build steps may have changed the copied files.
+    is_built: bool = False
+    #: Whether a script prepares its files. Conditional settings for logins and TLS are then only guessed.
+    is_scripted: bool = False
+    #: Whether the container stands for several replicas that form one cluster.
+    is_replicated: bool = False
+
+    @property
+    def repository(self) -> str:
+        """Return the image in lower case, without its tag, digest and placeholders."""
+        return re.sub(r":[^/]*$", "", PLACEHOLDER.sub("", self.image).partition("@")[0]).lower()
+
+    @property
+    def image_name(self) -> str:
+        """Return the last part of `repository`."""
+        return self.repository.rpartition("/")[2]

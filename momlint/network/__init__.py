@@ -1,0 +1,1 @@
+"""The message network: the one model between the readers and the checks. It knows protocols, but no product."""
