@@ -53,14 +53,16 @@ def import_files(
         raise UsageError("--label is for graphs; these are broker configuration files")
     from momlint.analysers.routed.recovery.quoting import yaml_name
     from momlint.lint import Options
-    from momlint.products.language import topology_lines
+    from momlint.network.export import topology_lines
 
     codes = {rule: code for code, rule in Options().names()}
-    documents, problems = [], []
+    documents: list[str] = []
+    problems: list[Problem] = []
     for one in selected:
-        joined = one.opened.joined[one.loaded.index]._replace(problems=_problems(one))
+        joined = one.opened.joined[one.loaded.index]
+        joined = joined._replace(network=replace(joined.network, problems=tuple(_problems(one))))
         if len(selected) == 1:
-            title = name or min(native.family.name for native in joined.wiring.files.values())
+            title = name or min(joined.network.guards)
         else:
             title = f"{name}/{one.topology.name}" if name else one.topology.name
         documents.append("".join(topology_lines(joined, title, lambda text: yaml_name(mask(text)), codes)))

@@ -53,33 +53,33 @@ def manifest(kind: str, paths: Sequence[str], name: str | None, reading: Reading
     from momlint.analysers.routed.recovery.quoting import yaml_name
     from momlint.cli.importing import deployments
     from momlint.flow.topology import unread_input
-    from momlint.products.language import manifest_lines
+    from momlint.network.export import manifest_lines
     from momlint.products.registry import PRODUCTS
 
     if kind not in PRODUCTS:
         raise UsageError(f"--from takes {', '.join(PRODUCTS)}, not {kind}")
     if not paths or "-" in paths:
         raise UsageError("--from needs the files or folders to list in the manifest")
-    wirings = {}
+    networks = {}
     for one in deployments(_open(kind, paths, reading), paths, name):
-        wiring = one.opened.joined[one.loaded.index].wiring
-        natives = wiring.files.values()
-        if all(native.kind != kind for native in natives):
+        network = one.opened.joined[one.loaded.index].network
+        members = network.brokers.values()
+        if all(broker.kind != kind for broker in members):
             continue
-        if len({native.file for native in natives if native.has_config} - {*one.opened.origins}) < len(natives):
+        if len({broker.file for broker in members if broker.has_config} - {*one.opened.origins}) < len(members):
             raise UsageError(
                 f"{one.topology.name}: a manifest needs a separate configuration file for each broker; "
                 "use `momlint import` instead"
             )
         complain(*(f"momlint: note: {gap}" for gap in unread_input([one.opened], [one])))
-        wirings[one.topology.name] = wiring
-    if not wirings:
+        networks[one.topology.name] = network
+    if not networks:
         raise topologies.nothing_found(paths[0], f"{kind} configuration")
-    brokers = [wiring.name_of(native) for wiring in wirings.values() for native in wiring.files.values()]
-    if len(wirings) == 1 or (len({*brokers}) == len(brokers) and not any(map(os.path.isdir, paths))):
-        write("".join(manifest_lines([*wirings.values()], yaml_name)))
+    brokers = [network.peers.name_of(broker) for network in networks.values() for broker in network.brokers.values()]
+    if len(networks) == 1 or (len({*brokers}) == len(brokers) and not any(map(os.path.isdir, paths))):
+        write("".join(manifest_lines([*networks.values()], yaml_name)))
     else:
-        write("---\n".join("".join(manifest_lines([wiring], yaml_name, title)) for title, wiring in wirings.items()))
+        write("---\n".join("".join(manifest_lines([network], yaml_name, title)) for title, network in networks.items()))
 
 
 def _open(kind: str, paths: Sequence[str], reading: Reading) -> list[Opened]:

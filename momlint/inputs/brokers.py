@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 from collections.abc import Sequence
+from dataclasses import replace
 
 from momlint.base.access import Access
 from momlint.base.loading import load
@@ -12,17 +13,17 @@ from momlint.base.versions import CURRENT, Version
 from momlint.formats.env_variables import parse_env
 from momlint.formats.model import Project, Service
 from momlint.formats.scripts.containers import evaluate_containers
+from momlint.inputs.example_values import with_examples
 from momlint.inputs.kinds import FORMATS
 from momlint.inputs.model import Workspace
+from momlint.network.broker import Broker
 from momlint.products.context import Context
-from momlint.products.example_values import mark_examples
-from momlint.products.form import NativeFile
 from momlint.products.reading import read_config, read_container
 from momlint.source.files import File, RecordingFiles, RepositoryFiles
 
 #: What grouping has parsed: projects by package; brokers by file and siblings or package and service.
 PROJECTS: Parsed[Project] = Parsed()
-BROKERS: Parsed[NativeFile] = Parsed()
+BROKERS: Parsed[Broker] = Parsed()
 
 
 def read_loose(
@@ -33,7 +34,7 @@ def read_loose(
     *,
     widen: bool = False,
     version: Version = CURRENT,
-) -> NativeFile:
+) -> Broker:
     """Read a configuration file with the values of the nearest ``.env`` file. Raise `OSError` if either fails."""
     access = workspace.access(file)
     env = _env_file(os.path.dirname(file), workspace.root_of(file))
@@ -41,9 +42,8 @@ def read_loose(
     variables = {**(_env_values(access.read(env)) if env else {}), **workspace.variables}
     files = RecordingFiles(RepositoryFiles(access))
     context = Context(file, files, variables, widen, siblings, version=version)
-    native = read_config(kind, File(file, access.read(file)), context)
-    native.consulted = [*files.names, *filter(None, [env])]
-    return native
+    broker = read_config(kind, File(file, access.read(file)), context)
+    return replace(broker, consulted=(*files.names, *filter(None, [env])))
 
 
 @once_per_run
@@ -77,19 +77,21 @@ def read_projects(format_: str, files: Sequence[str], workspace: Workspace) -> l
     return projects
 
 
-def read_service(project: Project, service: Service, workspace: Workspace, *, widen: bool = False) -> NativeFile | None:
+def read_service(project: Project, service: Service, workspace: Workspace, *, widen: bool = False) -> Broker | None:
     """Read the broker that a service runs, or return None if it runs none."""
     environment = {name: one.value for name, one in service.container.environment.items()}
     variables = {**project.variables, **environment, **workspace.variables}
     files = RecordingFiles(service.files)
     context = Context(f"{project.file}#{service.name}", files, variables, widen)
-    native = read_container(service.container, context)
-    if native is not None:
-        native.consulted = [name for name in files.names if name not in project.origins]
-        native.problems += service.problems
-        native.has_config = all(native.file not in one for one in (project.texts, project.origins, native.origins))
-        native.ports_known &= not service.unmanaged
-        native.has_own_network = not (service.shares_network or service.unmanaged or service.container.config)
-        if project.examples:
-            mark_examples(native, project.examples, service.extra_hosts)
-    return native
+    broker = read_container(service.container, context)
+    if broker is None:
+        return None
+    broker = replace(
+        broker,
+        consulted=tuple(name for name in files.names if name not in project.origins),
+        problems=(*broker.problems, *service.problems),
+        has_config=all(broker.file not in names for names in (project.texts, project.origins, broker.origins)),
+        ports_known=broker.ports_known and not service.unmanaged,
+        has_own_network=not (service.shares_network or service.unmanaged or service.container.config),
+    )
+    return with_examples(broker, project.examples, service.extra_hosts) if project.examples else broker

@@ -13,14 +13,15 @@ from momlint.base.hosts import is_loopback
 from momlint.base.read_cache import real_path
 from momlint.formats.model import Project, Service
 from momlint.inputs.brokers import BROKERS, read_loose, read_service
+from momlint.inputs.endpoints import Endpoint, Placement
 from momlint.inputs.kinds import DOCUMENT, TOPOLOGY
 from momlint.inputs.model import LooseFile, Package, Workspace, attempt, enclosing_folders
 from momlint.inputs.packages import read_packages
-from momlint.products.endpoints import Endpoint, PeerKey, Placement, Resolution
-from momlint.products.form import NativeFile
+from momlint.inputs.resolving import AddressIndex
+from momlint.network.broker import Broker
+from momlint.network.peers import PeerKey, Resolution
 from momlint.products.naming import host_names_of, split_variant, stem_of
 from momlint.products.registry import PRODUCTS, may_be_native
-from momlint.products.resolving import AddressIndex
 from momlint.source.collector import collector_paused
 
 
@@ -62,8 +63,8 @@ def collect(
             readable |= found.projects
             packaged = [*failed, *_packaged(_configured(readable, workspace), claimed, workspace)]
     covered.update(real_path(file) for one in readable.values() for file in one.covers)
-    natives = [one.native for candidate in packaged for one in candidate.endpoints]
-    taken = {*claimed, *covered, *(real_path(file) for native in natives for file, _ in native.texts)}
+    brokers = [one.broker for candidate in packaged for one in candidate.endpoints]
+    taken = {*claimed, *covered, *(real_path(file) for broker in brokers for file, _ in broker.texts)}
     loose = {file: kind for file, kind in kinds.items() if kind in PRODUCTS and real_path(file) not in taken}
     with collector_paused():
         return [*packaged, *_loose(loose, packaged, workspace)], covered
@@ -110,19 +111,19 @@ def _packaged(
             services = tuple(one.name or "" for one in endpoints)
         else:
             continue
-        used = [file for one in endpoints or () for file, _ in one.native.texts if file not in one.native.origins]
+        used = [file for one in endpoints or () for file, _ in one.broker.texts if file not in one.broker.origins]
         names = set(services)
         visible = {file for one in project.services if one.name in names for file in _visible_configs(one)}
         inputs = [
             project.file,
             *project.texts,
             *used,
-            *(file for one in endpoints or () for file in one.native.consulted),
+            *(file for one in endpoints or () for file in one.broker.consulted),
         ]
         inputs = [file for file in inputs if file not in project.origins]
         source = package._replace(services=services)
         for one in endpoints or ():
-            BROKERS.put((package, one.name), workspace, one.native)
+            BROKERS.put((package, one.name), workspace, one.broker)
         yield Candidate(source, project.file, project.variant, inputs, endpoints or [], visible)
 
 
@@ -141,22 +142,22 @@ def _mentions_product(project: Project) -> bool:
 
 def _endpoints(project: Project, claimed: Collection[str], workspace: Workspace) -> list[Endpoint]:
     services = {service.name: service for service in project.services}
-    natives = {name: one for name, service in services.items() if (one := read_service(project, service, workspace))}
-    free = {name: one for name, one in natives.items() if real_path(one.file) not in claimed}
-    if len(free) < len(natives) and not any(
+    brokers = {name: one for name, service in services.items() if (one := read_service(project, service, workspace))}
+    free = {name: one for name, one in brokers.items() if real_path(one.file) not in claimed}
+    if len(free) < len(brokers) and not any(
         one.has_config or one.problems or [*one.addresses()] for one in free.values()
     ):
         return []  # A manifest describes this project.
     others = frozenset(pair for name, one in services.items() if name not in free for pair in _host_names(one))
     folders = enclosing_folders(project.file)
     endpoints = []
-    for name, native in free.items():
+    for name, broker in free.items():
         owner = services.get(services[name].shares_network or "", services[name])
         stack = "host" if owner.shares_network == "host" else f"{project.file}#{owner.name}"
         placement = Placement(_host_names(owner), stack, owner.published, owner.extra_hosts, others, owner.ports)
-        file_names = host_names_of(native.file) if native.has_config else frozenset()
+        file_names = host_names_of(broker.file) if broker.has_config else frozenset()
         file_names |= owner.first_labels
-        endpoints.append(Endpoint(native, project.file, project.variant, folders, file_names, name, [], placement))
+        endpoints.append(Endpoint(broker, project.file, project.variant, folders, file_names, name, [], placement))
     return endpoints
 
 
@@ -165,50 +166,50 @@ def _host_names(service: Service) -> frozenset[tuple[str, str]]:
 
 
 def _loose(kinds: Mapping[str, str], packaged: Sequence[Candidate], workspace: Workspace) -> Iterator[Candidate]:
-    natives: dict[str, NativeFile] = {}
+    brokers: dict[str, Broker] = {}
     for file, kind in kinds.items():
-        native = attempt(partial(_read_and_keep, file, kind, workspace), workspace)
-        if native is None:
+        broker = attempt(partial(_read_and_keep, file, kind, workspace), workspace)
+        if broker is None:
             yield Candidate(LooseFile(file, kind), file, "", [file], [])
         else:
-            natives[file] = native
-    orphans = _orphaned_fragments(_without_fragments(natives))
+            brokers[file] = broker
+    orphans = _orphaned_fragments(_without_fragments(brokers))
     for file, siblings in orphans.items():
         read = partial(_read_and_keep, file, kinds[file], workspace, siblings)
-        natives[file] = attempt(read, workspace) or natives[file]
-    alternatives: dict[tuple[str, str], list[NativeFile]] = defaultdict(list)
-    addressed = {address.host.partition(".")[0] for native in natives.values() for address in native.addresses()}
-    for native in _without_fragments(natives):
-        alternatives[split_variant(native.file, addressed)[0], native.kind].append(native)
-    mounted = {split_variant(one.native.file)[0]: one.slot for candidate in packaged for one in candidate.endpoints}
+        brokers[file] = attempt(read, workspace) or brokers[file]
+    alternatives: dict[tuple[str, str], list[Broker]] = defaultdict(list)
+    addressed = {address.host.partition(".")[0] for broker in brokers.values() for address in broker.addresses()}
+    for broker in _without_fragments(brokers):
+        alternatives[split_variant(broker.file, addressed)[0], broker.kind].append(broker)
+    mounted = {split_variant(one.broker.file)[0]: one.slot for candidate in packaged for one in candidate.endpoints}
     # A fragment answers to the name of its broker's folder, unless a main file in that folder does.
-    occupied = {os.path.dirname(file) for file in (*natives, *mounted)}
+    occupied = {os.path.dirname(file) for file in (*brokers, *mounted)}
     mounting = _mounting_slots(packaged)
     for (base, _), group in alternatives.items():
         are_alternatives = len(group) > 1 and not _connect_to_each_other(group)
-        for native in group:
-            file, names = native.file, {*host_names_of(native.file)}
+        for broker in group:
+            file, names = broker.file, {*host_names_of(broker.file)}
             slot, variant, name = file, "", None
             if base in mounted:  # The project runs another version of this file.
                 slot, variant = mounted[base], os.path.basename(file)
             elif are_alternatives:
-                slot, variant, name = base, split_variant(file, addressed)[1], native.called or stem_of(base)
+                slot, variant, name = base, split_variant(file, addressed)[1], broker.called or stem_of(base)
             if os.path.basename(folder := os.path.dirname(file)) == "conf.d":
-                main = f"{folder}/{native.kind}.conf"
+                main = f"{folder}/{broker.kind}.conf"
                 name = stem_of(main) if file in orphans else name
                 names |= set() if os.path.dirname(folder) in occupied else host_names_of(main)
             if are_alternatives or len(group) == 1:
                 names.add(stem_of(base).lower())
-            endpoint = Endpoint(native, slot, variant, enclosing_folders(file), frozenset(names))
+            endpoint = Endpoint(broker, slot, variant, enclosing_folders(file), frozenset(names))
             endpoint.unused_in = frozenset(mounting.get(file, ()))
-            files = [*(name for name, _ in native.texts if name not in native.origins), *native.consulted]
-            yield Candidate(LooseFile(file, native.kind, name, orphans.get(file, ())), slot, variant, files, [endpoint])
+            files = [*(name for name, _ in broker.texts if name not in broker.origins), *broker.consulted]
+            yield Candidate(LooseFile(file, broker.kind, name, orphans.get(file, ())), slot, variant, files, [endpoint])
 
 
-def _read_and_keep(file: str, kind: str, workspace: Workspace, siblings: tuple[str, ...] = ()) -> NativeFile:
-    native = read_loose(file, kind, workspace, siblings)
-    BROKERS.put((file, siblings), workspace, native)
-    return native
+def _read_and_keep(file: str, kind: str, workspace: Workspace, siblings: tuple[str, ...] = ()) -> Broker:
+    broker = read_loose(file, kind, workspace, siblings)
+    BROKERS.put((file, siblings), workspace, broker)
+    return broker
 
 
 def _mounting_slots(packaged: Sequence[Candidate]) -> dict[str, set[str]]:
@@ -220,13 +221,13 @@ def _mounting_slots(packaged: Sequence[Candidate]) -> dict[str, set[str]]:
     return slots
 
 
-def _orphaned_fragments(natives: Sequence[NativeFile]) -> dict[str, tuple[str, ...]]:
+def _orphaned_fragments(brokers: Sequence[Broker]) -> dict[str, tuple[str, ...]]:
     """Return the first Mosquitto file of each ``conf.d`` folder that nothing includes, with the names of the others."""
-    folders: dict[str, list[NativeFile]] = defaultdict(list)
-    for native in natives:
-        folder = os.path.dirname(native.file)
-        if native.kind == "mosquitto" and os.path.basename(folder) == "conf.d" and not split_variant(native.file)[1]:
-            folders[folder].append(native)
+    folders: dict[str, list[Broker]] = defaultdict(list)
+    for broker in brokers:
+        folder = os.path.dirname(broker.file)
+        if broker.kind == "mosquitto" and os.path.basename(folder) == "conf.d" and not split_variant(broker.file)[1]:
+            folders[folder].append(broker)
     return {
         first.file: tuple(os.path.basename(one.file) for one in others)
         for first, *others in folders.values()
@@ -234,33 +235,33 @@ def _orphaned_fragments(natives: Sequence[NativeFile]) -> dict[str, tuple[str, .
     }
 
 
-def _can_be_one_broker(fragments: Sequence[NativeFile]) -> bool:
+def _can_be_one_broker(fragments: Sequence[Broker]) -> bool:
     """Return whether the fragments have different bridge names and do not connect to each other."""
-    ids = [link.id for one in fragments for link in one.links]
+    ids = [route.id for fragment in fragments for route in fragment.routes]
     return len(set(ids)) == len(ids) and not _connect_to_each_other(fragments)
 
 
-def _without_fragments(natives: Mapping[str, NativeFile]) -> list[NativeFile]:
+def _without_fragments(brokers: Mapping[str, Broker]) -> list[Broker]:
     """Remove the files that another broker includes. Of files that include each other, the first one remains."""
-    includes = {file: {real_path(name) for name, _ in one.texts[1:]} for file, one in natives.items()}
+    includes = {file: {real_path(name) for name, _ in one.texts[1:]} for file, one in brokers.items()}
     included = {name for names in includes.values() for name in names}
     covered: set[str] = set()
     kept = []
-    for file in sorted(natives, key=lambda file: real_path(file) in included):
+    for file in sorted(brokers, key=lambda file: real_path(file) in included):
         if real_path(file) not in covered:
-            kept.append(natives[file])
+            kept.append(brokers[file])
             covered |= includes[file]
     return kept
 
 
-def _connect_to_each_other(group: Sequence[NativeFile]) -> bool:
+def _connect_to_each_other(group: Sequence[Broker]) -> bool:
     """Return whether files that are named like alternatives are really different brokers."""
-    for native in group:
-        own_ports = {port for broker in native.brokers for port in broker.ports}
+    for broker in group:
+        own_ports = broker.ports
         for other in group:
-            names = {stem_of(other.file).lower(), other.called} - {stem_of(native.file).lower(), native.called}
-            ports = {port for broker in other.brokers for port in broker.ports} - own_ports
-            for one in native.addresses():
+            names = {stem_of(other.file).lower(), other.called} - {stem_of(broker.file).lower(), broker.called}
+            ports = other.ports - own_ports
+            for one in broker.addresses():
                 if one.host.partition(".")[0] in names or (is_loopback(one.host) and one.port in ports):
                     return True
     return False

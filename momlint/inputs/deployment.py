@@ -6,19 +6,22 @@ import re
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 from functools import partial
+from typing import NamedTuple
 
 from momlint.base.components import connected
 from momlint.findings import Problem
 from momlint.formats.model import Project
 from momlint.inputs.brokers import BROKERS, PROJECTS, read_loose, read_projects, read_service
+from momlint.inputs.joining import join
 from momlint.inputs.model import Deployment, LooseFile, Package, Workspace
-from momlint.inputs.opened import Assumption, Opened
+from momlint.inputs.opened import Opened
 from momlint.inputs.optional_fragments import has_optional_fragments, without_optional_fragments
 from momlint.inputs.routers import networks
-from momlint.products.comments import LineComments
-from momlint.products.endpoints import PeerKey, Resolution
-from momlint.products.form import NativeFile
-from momlint.products.joining import Joined, join
+from momlint.network.broker import Broker
+from momlint.network.comments import LineComments
+from momlint.network.linking import Assumption
+from momlint.network.lowering import Lowered
+from momlint.network.peers import PeerKey, Resolution
 from momlint.source import Source
 from momlint.source.continuation import continuation
 from momlint.source.decoding import Text, decode
@@ -27,33 +30,49 @@ from momlint.source.utf8 import as_utf8
 from momlint.topology.load import LoadedTopology, load_configuration
 
 
-def open_deployment(
-    deployment: Deployment, workspace: Workspace, assumption: Assumption | None = None, *, skip_optional: bool = False
-) -> Opened:
+class _Read(NamedTuple):
+    """A deployment's brokers, their preferred names by id, and its projects."""
+
+    brokers: Sequence[Broker]
+    names: Mapping[str, str]
+    projects: Sequence[Project]
+
+
+def open_deployment(deployment: Deployment, workspace: Workspace, *, skip_optional: bool = False) -> Opened:
     """Open a deployment. Raise `OSError` if one of its main files cannot be read."""
-    widen = assumption == "open-filters"
-    natives = [_loose_broker(one, workspace, widen) for one in deployment.loose]
-    names = {one.file: one.name for one in deployment.loose if one.name is not None}
+    read = _read(deployment, workspace, widen=False, skip_optional=skip_optional)
+
+    def assuming(assumption: Assumption) -> Opened:
+        # Only the readers know which filters are unknown. The other hypotheses link the same brokers again.
+        widen = assumption == "open-filters"
+        brokers = _read(deployment, workspace, widen=True, skip_optional=skip_optional) if widen else read
+        return _open(deployment, workspace, brokers, assumption)
+
+    opened = _open(deployment, workspace, read, None)
+    opened.assuming = assuming
+    if not skip_optional and any(map(has_optional_fragments, read.projects)):
+        opened.without_optional = partial(open_deployment, deployment, workspace, skip_optional=True)
+    return opened
+
+
+def _read(deployment: Deployment, workspace: Workspace, *, widen: bool, skip_optional: bool) -> _Read:
+    brokers = [_loose_broker(loose, workspace, widen) for loose in deployment.loose]
+    names = {loose.file: loose.name for loose in deployment.loose if loose.name is not None}
     projects = [_project(package, workspace) for package in deployment.packages]
     for package, project in zip(deployment.packages, projects, strict=True):
-        for name, native in _packaged_brokers(package, project, workspace, widen, skip_optional):
-            natives.append(native)
-            names[native.id] = name
-    natives.sort(key=lambda one: (not one.has_config, one.file, one.id))
+        for name, broker in _packaged_brokers(package, project, workspace, widen, skip_optional):
+            brokers.append(broker)
+            names[broker.id] = name
+    brokers.sort(key=lambda broker: (not broker.has_config, broker.file, broker.id))
+    return _Read(brokers, names, projects)
+
+
+def _open(deployment: Deployment, workspace: Workspace, read: _Read, assumption: Assumption | None) -> Opened:
+    brokers, names, projects = read
     peers = dict(deployment.peers)
-    parts = [
-        join(
-            part,
-            peers,
-            names,
-            join_similar=assumption == "similar-names",
-            blocked=assumption == "blocked-links",
-            check_external=assumption == "external-subscribers",
-        )
-        for part in _parts(natives, peers)
-    ]
+    parts = [join(part, peers, names, None, assumption) for part in _parts(brokers, peers)]
     origins = {name: origin for project in projects for name, origin in project.origins.items()}
-    origins.update(item for native in natives for item in native.origins.items())
+    origins.update(item for broker in brokers for item in broker.origins.items())
     read_only = {*origins, *(file for project in projects for file in project.texts)}
     topologies = []
     for index, joined in enumerate(parts):
@@ -65,29 +84,25 @@ def open_deployment(
         for loaded in topologies:
             if loaded.topology is not None and loaded.topology.protocol != "relay":
                 loaded.topology.incomplete |= {"links"}  # Unread packaging may link the routers.
-    assuming = partial(open_deployment, deployment, workspace, skip_optional=skip_optional)
-    opened = Opened(topologies[0].source, topologies, [], deployment, dict(enumerate(parts)), origins, assuming)
-    if not skip_optional and any(map(has_optional_fragments, projects)):
-        opened.without_optional = partial(assuming, skip_optional=True)
-    return opened
+    return Opened(topologies[0].source, topologies, [], deployment, dict(enumerate(parts)), origins)
 
 
-def _loose_broker(loose: LooseFile, workspace: Workspace, widen: bool) -> NativeFile:
+def _loose_broker(loose: LooseFile, workspace: Workspace, widen: bool) -> Broker:
     parsed = None if widen else BROKERS.take((loose.file, loose.siblings), workspace)
     return parsed or read_loose(loose.file, loose.kind, workspace, loose.siblings, widen=widen)
 
 
 def _packaged_brokers(
     package: Package, project: Project, workspace: Workspace, widen: bool, skip_optional: bool
-) -> Iterator[tuple[str, NativeFile]]:
+) -> Iterator[tuple[str, Broker]]:
     """Yield the service name and configuration of each of a package's brokers."""
     names, key = set(package.services), package._replace(services=())
     for service in project.services:
         if service.name in names:
             parsed = None if widen or skip_optional else BROKERS.take((key, service.name), workspace)
             running = without_optional_fragments(service) if skip_optional else service
-            if native := parsed or read_service(project, running, workspace, widen=widen):
-                yield service.name, native
+            if broker := parsed or read_service(project, running, workspace, widen=widen):
+                yield service.name, broker
 
 
 def _project(package: Package, workspace: Workspace) -> Project:
@@ -104,24 +119,25 @@ def _project(package: Package, workspace: Workspace) -> Project:
     raise OSError("it changed while it was being read")
 
 
-def _parts(natives: Sequence[NativeFile], peers: Mapping[PeerKey, Resolution]) -> Iterator[list[NativeFile]]:
-    """Group brokers by link protocol, but keep those together that an MQTT bridge connects."""
-    family = {native.id: native.family.name for native in natives}
+def _parts(brokers: Sequence[Broker], peers: Mapping[PeerKey, Resolution]) -> Iterator[list[Broker]]:
+    """Group brokers by link protocol, but keep the bridged ones together that an address connects."""
+    family = {broker.id: broker.family.name for broker in brokers}
+    routed = {broker.id for broker in brokers if broker.family.routed}
     edges = [
         (family[source], family[target])
         for (source, _, _), resolution in peers.items()
         for target in resolution.targets
-        if source in family and target in family
+        if source in family and target in family and routed.isdisjoint((source, target))
     ]
     for names in connected(family.values(), edges):
-        part = [native for native in natives if native.family.name in names]
+        part = [broker for broker in brokers if broker.family.name in names]
         yield from networks(part, peers) if part[0].family.routed else [part]
 
 
-def _part_name(joined: Joined, parts: Sequence[Joined]) -> str:
+def _part_name(joined: Lowered, parts: Sequence[Lowered]) -> str:
     """Name a topology after its link protocol, or after its first router if there are several router networks."""
     is_one_of_many = joined.routed and sum(one.routed for one in parts) > 1
-    return min(joined.wiring.names.values() if is_one_of_many else joined.wiring.guards)
+    return min(joined.network.peers.names.values() if is_one_of_many else joined.network.guards)
 
 
 def _packaging(

@@ -5,24 +5,24 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Sequence
 from itertools import pairwise
 
+from momlint.inputs.endpoints import Endpoint
+from momlint.network.broker import Broker
 from momlint.products.discovery import Member, segments
-from momlint.products.endpoints import Endpoint
-from momlint.products.form import NativeFile
 from momlint.products.naming import stem_of
 
 
 def discovery_edges(endpoints: Iterable[Endpoint]) -> Iterator[tuple[str, str]]:
     """Yield the pairs of slots whose brokers share a discovery group."""
-    loose = [one for one in endpoints if one.placement is None and isinstance(one.native.server, Member)]
-    for kind in sorted({one.native.kind for one in loose}):
-        brokers = {one.slot: one.native for one in loose if one.native.kind == kind}
-        slots = {native.id: slot for slot, native in brokers.items()}
+    loose = [one for one in endpoints if one.placement is None and isinstance(one.broker.settings, Member)]
+    for kind in sorted({one.broker.kind for one in loose}):
+        brokers = {one.slot: one.broker for one in loose if one.broker.kind == kind}
+        slots = {broker.id: slot for slot, broker in brokers.items()}
         for members in _distinct_segments([*brokers.values()]):
             yield from pairwise(slots[one.id] for one in members)
 
 
-def _distinct_segments(natives: Sequence[NativeFile]) -> Iterator[list[NativeFile]]:
+def _distinct_segments(brokers: Sequence[Broker]) -> Iterator[list[Broker]]:
     """Yield the segments, except those whose files all have the same name and content. Such files are copies."""
-    for members in segments(natives):
+    for members in segments(brokers):
         if len({(stem_of(one.file), *(text.text for _, text in one.texts)) for one in members}) > 1:
             yield members

@@ -10,9 +10,10 @@ from itertools import pairwise
 
 from momlint.base.labels import VARIANT_WORDS
 from momlint.inputs.discovery_edges import discovery_edges
+from momlint.inputs.endpoints import Endpoint
 from momlint.inputs.model import Workspace, enclosing_folders
 from momlint.inputs.routers import router_peers, takes_part
-from momlint.products.endpoints import Endpoint, PeerKey, Resolution
+from momlint.network.peers import PeerKey, Resolution
 from momlint.products.naming import stem_of
 
 Peers = Mapping[Endpoint, Mapping[PeerKey, Resolution]]
@@ -20,7 +21,7 @@ Peers = Mapping[Endpoint, Mapping[PeerKey, Resolution]]
 
 def joined_slots(peers: Peers, workspace: Workspace) -> list[tuple[str, str]]:
     """Return the pairs of projects or standalone files that are checked together (see `Candidate`)."""
-    peers = {one: router_peers(one.native, own) if one.native.family.routed else own for one, own in peers.items()}
+    peers = {one: router_peers(one.broker, own) if one.broker.family.routed else own for one, own in peers.items()}
     return [
         *_router_edges(peers),
         *_address_edges(peers, workspace),
@@ -32,7 +33,7 @@ def joined_slots(peers: Peers, workspace: Workspace) -> list[tuple[str, str]]:
 
 def _address_edges(peers: Peers, workspace: Workspace) -> Iterator[tuple[str, str]]:
     """Yield the pairs of projects or standalone files that a broker address connects."""
-    by_id = {one.native.id: one for one in peers}
+    by_id = {one.broker.id: one for one in peers}
     first_client: dict[tuple[object, ...], str] = {}
     for source, resolutions in peers.items():
         for (_, host, port), (kind, targets, _) in resolutions.items():
@@ -41,8 +42,8 @@ def _address_edges(peers: Peers, workspace: Workspace) -> Iterator[tuple[str, st
                 yield source.slot, by_id[targets[0]].slot
             elif kind == "external" and source.placement is None:
                 # Files in one folder, or named together, can loop or clash through the same external broker.
-                folder = source.folders[0] if workspace.searched_folder(source.native.file) else None
-                yield source.slot, first_client.setdefault((folder, source.native.family.name, host, port), source.slot)
+                folder = source.folders[0] if workspace.searched_folder(source.broker.file) else None
+                yield source.slot, first_client.setdefault((folder, source.broker.family.name, host, port), source.slot)
 
 
 def _site_edges(peers: Peers) -> Iterator[tuple[str, str]]:
@@ -53,9 +54,9 @@ def _site_edges(peers: Peers) -> Iterator[tuple[str, str]]:
     """
     sites: dict[tuple[object, ...], dict[str, str]] = defaultdict(dict)
     for source, resolutions in peers.items():
-        native = source.native
+        broker = source.broker
         external = {(host, port) for (_, host, port), one in resolutions.items() if one.kind == "external"}
-        if not external or len(external) < len(resolutions) or (folder := own_folder(native.file)) is None:
+        if not external or len(external) < len(resolutions) or (folder := own_folder(broker.file)) is None:
             continue
         parent, name = os.path.split(folder)
         words = re.findall(r"\d+|[^\W\d_]+", name.lower())
@@ -63,8 +64,8 @@ def _site_edges(peers: Peers) -> Iterator[tuple[str, str]]:
             shared = frozenset(one for one in external if re.search(r"\.[a-z]", one[0]))  # Other names may be local.
             keys: list[object] = [(words[0], one) for one in shared if len(words) > 1]
             for key in [*keys, shared] if len(shared) > 1 else keys:
-                content = "".join(text.text for _, text in native.texts)
-                sites[parent, native.family.name, key].setdefault(content, source.slot)
+                content = "".join(text.text for _, text in broker.texts)
+                sites[parent, broker.family.name, key].setdefault(content, source.slot)
     for slots in sites.values():
         yield from pairwise(slots.values())
 
@@ -76,13 +77,13 @@ def _router_edges(peers: Peers) -> Iterator[tuple[str, str]]:
     """
     siblings: dict[str, list[Endpoint]] = defaultdict(list)
     for one in peers:
-        native = one.native
-        is_router = native.family.routed and one.placement is None and not native.fragment and takes_part(native)
-        if is_router and VARIANT_WORDS.isdisjoint(re.split(r"[\W_]", stem_of(native.file).lower())):
-            siblings[os.path.dirname(own_folder(native.file) or os.path.abspath(native.file))].append(one)
+        broker = one.broker
+        is_router = broker.family.routed and one.placement is None and not broker.fragment and takes_part(broker)
+        if is_router and VARIANT_WORDS.isdisjoint(re.split(r"[\W_]", stem_of(broker.file).lower())):
+            siblings[os.path.dirname(own_folder(broker.file) or os.path.abspath(broker.file))].append(one)
     for group in siblings.values():
-        files = {one.native.id for one in group}
-        has_unique_ids = len({one.native.called or one.slot for one in group}) == len(group)
+        files = {one.broker.id for one in group}
+        has_unique_ids = len({one.broker.called or one.slot for one in group}) == len(group)
         if has_unique_ids and any(files.issuperset(each.targets) for one in group for each in peers[one].values()):
             yield from pairwise(one.slot for one in group)
 
@@ -98,9 +99,9 @@ def _shared_cluster_edges(endpoints: Sequence[Endpoint]) -> Iterator[tuple[str, 
     uses = [
         (one, host)
         for one in endpoints
-        if one.native.shares_brokers
-        for broker in one.native.brokers
-        for host in broker.hosts
+        if one.broker.shares_nodes
+        for node in one.broker.nodes
+        for host in node.hosts
         if one.placement is None or all(host.partition(":")[0] != name for _, name in one.placement.other_services)
     ]
     users: dict[tuple[str, str], list[Endpoint]] = defaultdict(list)
@@ -136,5 +137,7 @@ def _are_numbered_alternatives(endpoints: Sequence[Endpoint], folder: str) -> bo
 
 
 def _flows(endpoint: Endpoint) -> set[tuple[frozenset[str], frozenset[str]]]:
-    hosts = {broker.key: frozenset(broker.hosts) for broker in endpoint.native.brokers}
-    return {(hosts[link.broker], hosts[link.other[1]]) for link in endpoint.native.links if link.other is not None}
+    hosts = {node.key: node.hosts for node in endpoint.broker.nodes}
+    return {
+        (hosts[route.local.key], hosts[route.remote.key]) for route in endpoint.broker.routes if route.remote.broker
+    }

@@ -16,11 +16,12 @@ from momlint.base.labels import VARIANT_WORDS, reserve
 from momlint.base.read_cache import real_path
 from momlint.inputs.candidates import Candidate, collect, resolve
 from momlint.inputs.edges import Peers, joined_slots, own_folder
+from momlint.inputs.endpoints import Endpoint
 from momlint.inputs.ignored import IGNORED
 from momlint.inputs.kinds import FORMATS, UNREAD
 from momlint.inputs.model import Deployment, LooseFile, Package, Workspace, attempt, enclosing_folders
-from momlint.products.endpoints import Endpoint, Resolution
-from momlint.products.form import NativeFile
+from momlint.network.broker import Broker
+from momlint.network.peers import Resolution
 from momlint.products.naming import COMMON_WORDS, host_names_of, stem_of, unique_names
 from momlint.products.registry import PRODUCTS
 
@@ -45,7 +46,7 @@ def deployments_of(kinds: Mapping[str, str], claimed: Collection[str], workspace
         for group in connected(slots, edges)
         for variant, chosen in _variants(_with_folder_variants([slots[slot] for slot in group], peers))
     ]
-    read = {*claimed, *(real_path(one.native.file) for one in endpoints if one.native.has_config)}
+    read = {*claimed, *(real_path(one.broker.file) for one in endpoints if one.broker.has_config)}
     unread = [
         file
         for file, kind in kinds.items()
@@ -68,18 +69,18 @@ def _link_targets(peers: Peers) -> set[Endpoint]:
         return {target for resolution in peers[source].values() for target in resolution.targets}
 
     loose = [one for one in peers if one.placement is None]
-    links = {one for one in loose if os.path.islink(one.native.file)}
+    links = {one for one in loose if os.path.islink(one.broker.file)}
     if not links:
         return set()
     reached: dict[str, set[str]] = defaultdict(set)
     for link in links:
-        reached[real_path(link.native.file)] |= targets(link)
+        reached[real_path(link.broker.file)] |= targets(link)
     addressed = {target for one in peers for target in targets(one)}
-    originals = {one: real_path(one.native.file) for one in loose if one not in links}
+    originals = {one: real_path(one.broker.file) for one in loose if one not in links}
     return {
         one
         for one, path in originals.items()
-        if path in reached and one.native.id not in addressed and targets(one) <= reached[path]
+        if path in reached and one.broker.id not in addressed and targets(one) <= reached[path]
     }
 
 
@@ -94,19 +95,19 @@ def _with_claimed_peers(peers: Peers, kinds: Mapping[str, str], claimed: Collect
 
     if not claimed:
         return peers
-    folders = {one.native.id: {*one.folders, *enclosing_folders(one.native.file)} for one in peers}
+    folders = {one.broker.id: {*one.folders, *enclosing_folders(one.broker.file)} for one in peers}
     listed = {
         (parent(file), PRODUCTS[kind].family.name, stem_of(file).lower()): Resolution("claimed", (file,))
         for file, kind in kinds.items()
         if kind in PRODUCTS and real_path(file) in claimed and stem_of(file) not in COMMON_WORDS
     }
 
-    def marked(native: NativeFile, host: str, resolution: Resolution) -> Resolution:
-        if resolution.kind == "private" or any(parent(native.file) in folders[one] for one in resolution.targets):
+    def marked(broker: Broker, host: str, resolution: Resolution) -> Resolution:
+        if resolution.kind == "private" or any(parent(broker.file) in folders[one] for one in resolution.targets):
             return resolution
-        return listed.get((parent(native.file), native.family.name, host.partition(".")[0]), resolution)
+        return listed.get((parent(broker.file), broker.family.name, host.partition(".")[0]), resolution)
 
-    return {one: {key: marked(one.native, key[1], value) for key, value in own.items()} for one, own in peers.items()}
+    return {one: {key: marked(one.broker, key[1], value) for key, value in own.items()} for one, own in peers.items()}
 
 
 def _with_ignored_peers(peers: Peers, kinds: Mapping[str, str], candidates: Sequence[Candidate]) -> Peers:
@@ -163,7 +164,7 @@ def _deployment(variant: str, chosen: Sequence[Candidate], peers: Peers, former:
         tuple(one.source for one in chosen if isinstance(one.source, LooseFile)),
         tuple(one.source for one in chosen if isinstance(one.source, Package)),
         peers=tuple(item for one in endpoints for item in peers[one].items()),
-        former_names=tuple((one.native.id, former[one.native.file]) for one in endpoints if one.native.has_config),
+        former_names=tuple((one.broker.id, former[one.broker.file]) for one in endpoints if one.broker.has_config),
     )
 
 
@@ -172,9 +173,9 @@ def _former_names(endpoints: Sequence[Endpoint]) -> dict[str, str]:
 
     In that version, all brokers with the same link protocol formed one topology.
     """
-    families: dict[str, dict[str, NativeFile]] = defaultdict(dict)
-    for native in sorted((one.native for one in endpoints if one.native.has_config), key=lambda one: one.file):
-        families[native.family.name][native.file] = replace(native, id=native.file)
+    families: dict[str, dict[str, Broker]] = defaultdict(dict)
+    for broker in sorted((one.broker for one in endpoints if one.broker.has_config), key=lambda one: one.file):
+        families[broker.family.name][broker.file] = replace(broker, id=broker.file)
     return {file: name for one in families.values() for file, name in unique_names([*one.values()], {}).items()}
 
 

@@ -5,30 +5,36 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping
 from dataclasses import replace
 from functools import partial
+from typing import TypeAlias
 
 from momlint.base.access import Refused
 from momlint.base.versions import Version, parse_version
 from momlint.findings import Place
 from momlint.inputs.brokers import read_loose
+from momlint.inputs.endpoints import Endpoint, endpoint_of
+from momlint.inputs.joining import join
 from momlint.inputs.model import Workspace
-from momlint.inputs.opened import Assumption
 from momlint.inputs.packaged_peers import packaged_peers
+from momlint.inputs.resolving import resolve_among
 from momlint.network.addresses import read_address
+from momlint.network.broker import Broker
+from momlint.network.linking import Assumption
 from momlint.network.locations import TOP
-from momlint.products.endpoints import Endpoint, Resolution
-from momlint.products.form import NativeFile
-from momlint.products.joining import Joined, endpoint_of, join, resolve_among
-from momlint.products.network import Queue
+from momlint.network.lowering import Lowered
+from momlint.network.peers import Manifest, Queue, Resolution
+from momlint.network.protocols import Syntax
 from momlint.products.registry import PRODUCTS, kind_of
-from momlint.products.wiring import Manifest
 from momlint.topology.files import directory, is_address
 from momlint.topology.files import join as join_path
 from momlint.topology.load import LoadedTopology, Reject, config_place, version_place
 
+#: The brokers that were read, by file, version, filter mode and product. A hypothesis links them again.
+ReadBrokers: TypeAlias = dict[tuple[str, Version, bool, str], Broker]
+
 
 def join_manifest(
-    loaded: LoadedTopology, reject: Reject, workspace: Workspace, assumption: Assumption | None
-) -> Joined | None:
+    loaded: LoadedTopology, reject: Reject, workspace: Workspace, known: ReadBrokers, assumption: Assumption | None
+) -> Lowered | None:
     """Join the files in the brokers' ``config`` keys. Return None if none of them can be read."""
     endpoints: dict[str, Endpoint] = {}
     prefixes: dict[str, str] = {}
@@ -45,15 +51,15 @@ def join_manifest(
             place = config_place(number, name)
             file = join_path(directory(loaded.documents[number][0].file), entry.config)
             version = _version(entry.version, version_place(number, name), reject)
-            read = partial(read_loose, file, workspace=workspace, widen=assumption == "open-filters", version=version)
+            read = partial(_read_once, known, workspace, file, version, assumption == "open-filters")
             if file in endpoints:
                 message = f"`{entry.config}` is the file of `{endpoints[file].name}` too"
                 reject(place, message, "give each broker its own file")
-            elif native := _read(file, entry.kind, loaded, read, partial(reject, place)):
-                if conflict := _routing_conflict(native, next(iter(endpoints.values()), None), loaded):
+            elif broker := _read(file, entry.kind, loaded, read, partial(reject, place)):
+                if conflict := _routing_conflict(broker, next(iter(endpoints.values()), None), loaded):
                     reject(place, *conflict)
                     continue
-                endpoints[file] = replace(endpoint_of(native), name=name, hosts=hosts)
+                endpoints[file] = replace(endpoint_of(broker), name=name, hosts=hosts)
                 if entry.prefix is not None:
                     prefixes[file] = entry.prefix
     if not endpoints:
@@ -62,25 +68,25 @@ def join_manifest(
     for id_, host, port in peers:
         if other := declared.get((host, port)) or declared.get((host, None)):
             peers[id_, host, port] = Resolution("declared", (other,))
-    natives = [one.native for one in endpoints.values()]
-    return join(
-        natives,
-        {**peers, **packaged_peers(natives, peers, workspace)},
-        {file: one.name or "" for file, one in endpoints.items()},
-        _settings(loaded, tuple(others), prefixes),
-        join_similar=assumption == "similar-names",
-        check_external=assumption == "external-subscribers",
-        blocked=assumption == "blocked-links",
-    )
+    brokers, packaged = packaged_peers([endpoint.broker for endpoint in endpoints.values()], peers, workspace)
+    names = {file: endpoint.name or "" for file, endpoint in endpoints.items()}
+    return join(brokers, {**peers, **packaged}, names, _settings(loaded, tuple(others), prefixes), assumption)
 
 
-def _routing_conflict(native: NativeFile, first: Endpoint | None, loaded: LoadedTopology) -> tuple[str, str] | None:
+def _read_once(known: ReadBrokers, workspace: Workspace, file: str, version: Version, widen: bool, kind: str) -> Broker:
+    key = file, version, widen, kind
+    if key not in known:
+        known[key] = read_loose(file, kind, workspace, widen=widen, version=version)
+    return known[key]
+
+
+def _routing_conflict(broker: Broker, first: Endpoint | None, loaded: LoadedTopology) -> tuple[str, str] | None:
     """Return a message and advice if a broker routes differently from the manifest or from its `first` broker."""
-    if first is not None and first.native.family.routed != native.family.routed:
+    if first is not None and first.broker.family.routed != broker.family.routed:
         return "one manifest cannot list both routers and bridged brokers", "write a separate manifest for the routers"
     stated = (one.model.routing for one in loaded.checked if one.model and "routing.protocol" in one.order)
-    if native.family.routed and any(one and one.protocol != "shortest-path" for one in stated):
-        return f"`{native.file}` configures a router, which uses shortest paths", "remove `routing.protocol`"
+    if broker.family.routed and any(one and one.protocol != "shortest-path" for one in stated):
+        return f"`{broker.file}` configures a router, which uses shortest paths", "remove `routing.protocol`"
     return None
 
 
@@ -95,9 +101,9 @@ def _read(
     file: str,
     kind: str | None,
     loaded: LoadedTopology,
-    read: Callable[[str], NativeFile],
+    read: Callable[[str], Broker],
     reject: Callable[[str, str], None],
-) -> NativeFile | None:
+) -> Broker | None:
     relative = "paths are relative to the manifest"
     if is_address(file):
         reject(f"`{file}` is a URL, but `config` needs a file", relative)
@@ -121,12 +127,15 @@ def _settings(loaded: LoadedTopology, others: tuple[str, ...], prefixes: Mapping
     models = [checked.model for checked in loaded.checked if checked.model is not None]
     routing = [(one.order, one.model.routing) for one in loaded.checked if one.model and one.model.routing]
     keys = ("protocol", "syntax", "guard")
+    subscriptions: dict[str, list[tuple[str, Syntax | None]]] = {}
+    for entry in (entry for model in models for entry in model.subscriptions or ()):
+        subscriptions.setdefault(entry.at, []).append((entry.filter, entry.syntax))
     return Manifest(
         routing=frozenset(key for key in keys if any(f"routing.{key}" in present for present, _ in routing)),
         syntax=next((one.syntax for present, one in routing if "routing.syntax" in present), None),
         others=others,
         closed=any(model.closed for model in models),
-        subscriptions=tuple((one.at, one.filter, one.syntax) for model in models for one in model.subscriptions or ()),
+        subscriptions=subscriptions,
         declares_interest=any(model.subscriptions is not None or model.topics for model in models),
         prefixes=prefixes,
         topics=tuple(name for model in models for name in model.topics or ()),

@@ -13,7 +13,7 @@ from momlint.base.globs import matches
 from momlint.base.read_cache import once_per_run
 
 if TYPE_CHECKING:
-    from momlint.products.endpoints import PeerKey, Resolution
+    from momlint.network.peers import PeerKey, Resolution
 
 T = TypeVar("T")
 

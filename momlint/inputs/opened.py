@@ -5,20 +5,17 @@ from __future__ import annotations
 import os
 from collections.abc import Callable, Sequence
 from dataclasses import field
-from typing import TYPE_CHECKING, Literal, TypeAlias
+from typing import TYPE_CHECKING
 
 from momlint.base.records import dataclass
 
 if TYPE_CHECKING:
     from momlint.inputs.model import Deployment
-    from momlint.products.joining import Joined
+    from momlint.network.linking import Assumption
+    from momlint.network.lowering import Lowered
     from momlint.source import Source
     from momlint.source.origin import Origin
     from momlint.topology.load import LoadedTopology
-
-#: A hypothesis about incomplete input: unknown filters pass everything, unevaluated access control blocks all that it
-#: can, similar names are the same broker, or external brokers have subscribers like the checked ones.
-Assumption: TypeAlias = Literal["open-filters", "blocked-links", "similar-names", "external-subscribers"]
 
 
 @dataclass(slots=True)
@@ -34,7 +31,7 @@ class Opened:
     topologies: list[LoadedTopology]
     wanted: list[str] = field(default_factory=list)
     deployment: Deployment | None = None
-    joined: dict[int, Joined] = field(default_factory=dict)
+    joined: dict[int, Lowered] = field(default_factory=dict)
     origins: dict[str, Origin] = field(default_factory=dict)
     assuming: Callable[[Assumption], Opened] | None = None
     #: Opens the unit again without its optional config fragments. It is None if there are none.

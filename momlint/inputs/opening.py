@@ -12,14 +12,16 @@ from momlint.base.errors import UsageError
 from momlint.base.read_cache import Parsed
 from momlint.inputs.kinds import TOPOLOGY, classify
 from momlint.inputs.model import Unit, Workspace
-from momlint.inputs.opened import Assumption, Opened
+from momlint.inputs.opened import Opened
 from momlint.products.registry import kind_of
 from momlint.source.collector import collector_paused
 from momlint.source.readers import Reader, read_any
 from momlint.topology.load import LoadedTopology, Reject, load_source
 
 if TYPE_CHECKING:
-    from momlint.products.joining import Joined
+    from momlint.inputs.manifest import ReadBrokers
+    from momlint.network.linking import Assumption
+    from momlint.network.lowering import Lowered
     from momlint.source import Source
 
 #: Loads a topology's recovery tables. It returns a URL that must be fetched first, or None.
@@ -83,24 +85,29 @@ def open_bytes(
             raise UsageError(f"{file}: it defines {len(deployments)} deployments; check its folder instead")
         return open_unit(deployments[0], workspace)
     opened = _MANIFESTS.take(file, (data, reader, workspace))
-    opened = opened or _open_topology(reader(data, file), access, workspace, reader, None)
+    opened = opened or _open_topology(reader(data, file), access, workspace, reader, {}, None)
     if complete is not None:
         opened.wanted = [url for loaded in opened.topologies if (url := complete(loaded)) is not None]
     return opened
 
 
 def _open_topology(
-    source: Source, access: Access, workspace: Workspace, reader: Reader, assumption: Assumption | None
+    source: Source,
+    access: Access,
+    workspace: Workspace,
+    reader: Reader,
+    read: ReadBrokers,
+    assumption: Assumption | None,
 ) -> Opened:
     opened = Opened(source, [])
 
-    def configure(loaded: LoadedTopology, reject: Reject) -> Joined | None:
+    def configure(loaded: LoadedTopology, reject: Reject) -> Lowered | None:
         from momlint.inputs.manifest import join_manifest
 
-        joined = join_manifest(loaded, reject, workspace, assumption)
+        joined = join_manifest(loaded, reject, workspace, read, assumption)
         if joined is not None:
             opened.joined[loaded.index] = joined
-            opened.assuming = partial(_open_topology, source, access, workspace, reader)
+            opened.assuming = partial(_open_topology, source, access, workspace, reader, read)
         return joined
 
     opened.topologies = load_source(source, lambda name: reader(access.read(name), name), None, access, configure)

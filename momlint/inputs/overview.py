@@ -122,11 +122,11 @@ def broker_infos(opened: Opened, loaded: LoadedTopology) -> Iterator[BrokerInfo]
     """Describe the brokers of one topology."""
     configured: dict[str, tuple[str, list[str]]] = {}
     if loaded.index in opened.joined:
-        wiring = opened.joined[loaded.index].wiring
-        for native in wiring.files.values():
-            files = [real for file, _ in native.texts for real in real_files(opened, file)]
-            for broker in native.brokers:
-                configured.setdefault(wiring.name(native.id, broker.key), (native.kind, []))[1].extend(files)
+        network = opened.joined[loaded.index].network
+        for broker in network.brokers.values():
+            files = [real for file, _ in broker.texts for real in real_files(opened, file)]
+            for node in broker.nodes:
+                configured.setdefault(network.peers.name(broker.id, node.key), (broker.kind, []))[1].extend(files)
     for one in loaded.topology.brokers if loaded.topology is not None else ():
         declared_in = [] if one.external else [real_location(opened, *loaded.locate(one.place)[:2])[0]]
         kind, files = configured.get(one.id) or (None, declared_in)

@@ -6,55 +6,60 @@ import contextlib
 import os
 from collections import defaultdict
 from collections.abc import Mapping, Sequence
+from dataclasses import replace
 
 from momlint.base.read_cache import real_path
 from momlint.inputs.candidates import collect, resolve
 from momlint.inputs.kinds import FORMATS, classify
 from momlint.inputs.model import Workspace
+from momlint.network.broker import Broker
+from momlint.network.gaps import gap, is_unread
 from momlint.network.locations import TOP
-from momlint.products.endpoints import PeerKey, Resolution
-from momlint.products.form import NativeFile
+from momlint.network.peers import PeerKey, Resolution
 
 
 def packaged_peers(
-    natives: Sequence[NativeFile], peers: Mapping[PeerKey, Resolution], workspace: Workspace
-) -> dict[PeerKey, Resolution]:
-    """Return better resolutions for unresolved `peers`, and add the files that supplied them to `consulted`.
+    brokers: Sequence[Broker], peers: Mapping[PeerKey, Resolution], workspace: Workspace
+) -> tuple[list[Broker], dict[PeerKey, Resolution]]:
+    """Return better resolutions for unresolved `peers`, after the brokers, which record the files that supplied them.
 
     A manifest reads files without their containers. Links that only a container adds are reported as MOM816.
     """
     unresolved = {key for key, one in peers.items() if one.kind in ("external", "similar", "ambiguous")}
-    packaged = resolve(collect(_packaging_files(natives, workspace), (), workspace)[0])
-    by_path = {real_path(one.file): one for one in natives}
-    listed = {one: by_path[path] for one in packaged if (path := real_path(one.native.file)) in by_path}
+    packaged = resolve(collect(_packaging_files(brokers, workspace), (), workspace)[0])
+    by_path = {real_path(one.file): one for one in brokers}
+    listed = {one: by_path[path] for one in packaged if (path := real_path(one.broker.file)) in by_path}
     ids: dict[str, set[str]] = defaultdict(set)
-    for endpoint, native in listed.items():
-        ids[endpoint.native.id].add(native.id)
+    for endpoint, broker in listed.items():
+        ids[endpoint.broker.id].add(broker.id)
     found: dict[PeerKey, Resolution] = {}
-    for endpoint, native in listed.items():
-        added = any((native.id, *address) not in peers for address in endpoint.addresses)
-        if added and all(one.code != "MOM816" for one in native.problems):
+    updated = {broker.id: broker for broker in brokers}
+    for endpoint, original in listed.items():
+        broker = updated[original.id]
+        added = any((broker.id, *address) not in peers for address in endpoint.addresses)
+        if added and not any(map(is_unread, broker.problems)):
             message = f"the service `{endpoint.name}` gives this broker links that the manifest does not read"
-            native.incomplete(TOP, message, f"run `momlint check {endpoint.slot}`, or move the links to this file")
-        native.consulted.append(endpoint.slot)
+            help_ = f"run `momlint check {endpoint.slot}`, or move the links to this file"
+            broker = broker.with_problems(gap(TOP.span, message, help_, file=broker.file))
+        updated[broker.id] = replace(broker, consulted=(*broker.consulted, endpoint.slot))
         for (_, host, port), (kind, services, _) in packaged[endpoint].items():
-            key = native.id, host, port
-            targets = {id_ for service in services for id_ in ids[service]} - {native.id}
-            if key in unresolved and targets and kind in ("found", "closed"):
+            key = broker.id, host, port
+            targets = {id_ for service in services for id_ in ids[service]} - {broker.id}
+            if key in unresolved and targets and kind in ("found", "closed", "foreign"):
                 targets.update(found[key].targets if key in found else ())
                 found[key] = Resolution(kind if len(targets) == 1 else "ambiguous", tuple(sorted(targets)))
-    return found
+    return [*updated.values()], found
 
 
-def _packaging_files(natives: Sequence[NativeFile], workspace: Workspace) -> dict[str, str]:
+def _packaging_files(brokers: Sequence[Broker], workspace: Workspace) -> dict[str, str]:
     """Return the kind of each packaging file in a folder between a configuration file and its root.
 
     Only files that are named after their format are opened, because a folder may hold thousands of manifests.
     """
     folders: set[str] = set()
-    for native in natives:
-        root = workspace.root_of(native.file)
-        parts = os.path.relpath(native.file, root).split(os.sep)
+    for broker in brokers:
+        root = workspace.root_of(broker.file)
+        parts = os.path.relpath(broker.file, root).split(os.sep)
         folders.update(os.path.join(root, *parts[:depth]) for depth in range(len(parts)))
     suffixes = tuple(suffix for one in FORMATS.values() for suffix in one.suffixes)
     kinds = {}

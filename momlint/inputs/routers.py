@@ -7,12 +7,12 @@ from itertools import pairwise
 
 from momlint.base.components import connected
 from momlint.base.hosts import is_loopback
-from momlint.products.endpoints import EXTERNAL, PeerKey, Resolution
-from momlint.products.form import NativeFile
+from momlint.network.broker import Broker
+from momlint.network.peers import EXTERNAL, PeerKey, Resolution
 from momlint.products.qpid.model import ROUTER_ROLES, router_of
 
 
-def networks(routers: Sequence[NativeFile], peers: Mapping[PeerKey, Resolution]) -> Iterator[list[NativeFile]]:
+def networks(routers: Sequence[Broker], peers: Mapping[PeerKey, Resolution]) -> Iterator[list[Broker]]:
     """Split the routers of a deployment into networks.
 
     All routers that take part in routing form one network. They stay apart if one router connects to another as it
@@ -39,18 +39,18 @@ def networks(routers: Sequence[NativeFile], peers: Mapping[PeerKey, Resolution])
         yield [one for one in routers if one.id in part]
 
 
-def _is_own_mesh(native: NativeFile) -> bool:
+def _is_own_mesh(native: Broker) -> bool:
     """Return whether a router links only to its own replicas, which is why it is in interior mode."""
     router = router_of(native)
     return router.mesh is not None and all(one.role not in ROUTER_ROLES for one in router.connectors)
 
 
-def takes_part(native: NativeFile) -> bool:
+def takes_part(native: Broker) -> bool:
     """Return whether a router may be meant to link to other routers."""
     return router_of(native).mode != "standalone"
 
 
-def router_peers(native: NativeFile, peers: Mapping[PeerKey, Resolution]) -> dict[PeerKey, Resolution]:
+def router_peers(native: Broker, peers: Mapping[PeerKey, Resolution]) -> dict[PeerKey, Resolution]:
     """Keep the addresses that are evidence of a shared network. A shared broker or external host is not."""
     linking = {(one.address.host, one.address.port) for one in router_of(native).connectors if one.role in ROUTER_ROLES}
     return {

@@ -8,12 +8,12 @@ from typing import NamedTuple
 
 from momlint.formats.model import Project
 from momlint.formats.request_bodies import plain_value, remote_hosts, uri_hosts
+from momlint.inputs.endpoints import Endpoint
 from momlint.inputs.kinds import DOCUMENT
 from momlint.inputs.model import Package, Workspace, attempt, enclosing_folders
 from momlint.inputs.packages import read_packages
 from momlint.inputs.setup_targets import attachments
 from momlint.inputs.setups import defines_links
-from momlint.products.endpoints import Endpoint
 from momlint.source.template_variables import unknown_names
 from momlint.source.utf8 import as_utf8
 
@@ -31,12 +31,12 @@ def instructions(
     """Select the documents that link nearby RabbitMQ brokers which no other file links."""
     found = Instructions({}, set())
     for file in documents:
-        brokers = [one for one in endpoints if one.native.kind == "rabbitmq" and _is_near(file, one)]
+        brokers = [one for one in endpoints if one.broker.kind == "rabbitmq" and _is_near(file, one)]
         if not brokers or os.path.basename(file).lower().startswith(("changelog", "changes", "history")):
             continue
         text = _text(file, workspace)
         several = [one for one in brokers if any(one.slot == it.slot and one.name != it.name for it in brokers)]
-        if any(one.native.links or one.native.peers for one in brokers):
+        if any(one.broker.routes or one.broker.peers for one in brokers):
             if _adds_federation(text, several):
                 found.unread.add(file)
             continue
@@ -58,7 +58,7 @@ def _adds_federation(text: str, brokers: Sequence[Endpoint]) -> bool:
         return False
     from momlint.products.rabbitmq.model import Rabbit
 
-    servers = [one.native.server for one in brokers if isinstance(one.native.server, Rabbit)]
+    servers = [one.broker.settings for one in brokers if isinstance(one.broker.settings, Rabbit)]
     return any(one.shovels for one in servers) and not any(one.federations for one in servers)
 
 

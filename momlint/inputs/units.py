@@ -69,7 +69,10 @@ def _parts(topology: str, workspace: Workspace) -> list[str]:
     if any(key in data for key in (b"include", b"config", b"recovery")):
         opened = preview_topology(topology, workspace)
         files += [
-            file for one in opened.joined.values() for native in one.wiring.files.values() for file in native.consulted
+            file
+            for one in opened.joined.values()
+            for broker in one.network.brokers.values()
+            for file in broker.consulted
         ]
         for loaded in opened.topologies:
             files += [source.file for source in loaded.sources]

@@ -39,12 +39,12 @@ def finish_deployment(result: FileResult, opened: Opened, deployment: Deployment
 def _former_names(opened: Opened, deployment: Deployment) -> Iterator[tuple[str, str]]:
     """Yield (former name, current name). A broker was named after its file, or after its address if it had none."""
     for joined in opened.joined.values():
-        wiring = joined.wiring
-        yield from ((name, wiring.names[id_]) for id_, name in deployment.former_names if id_ in wiring.names)
-        yield from wiring.spellings.items()
-        for native in wiring.files.values():
-            for address in native.addresses():
-                if name := wiring.name_at(native, address):
+        peers = joined.network.peers
+        yield from ((name, peers.names[id_]) for id_, name in deployment.former_names if id_ in peers.names)
+        yield from joined.network.spellings.items()
+        for broker in peers.brokers.values():
+            for address in broker.addresses():
+                if name := peers.name_at(broker, address):
                     yield from ((address.text, name), (f"{address.host}:{address.port}", name))
 
 

@@ -13,15 +13,16 @@ from momlint.findings import (
     Severity,
     Span,
 )
-from momlint.inputs.opened import Assumption
 from momlint.inputs.overview import gaps
 from momlint.lint.checks import run_checks
 from momlint.lint.options import Options
 from momlint.lint.results import FileResult
+from momlint.network.gaps import Effect, has_effect, may_hide_route
 from momlint.report.baseline import NEVER
 
 if TYPE_CHECKING:
     from momlint.inputs.opened import Opened
+    from momlint.network.linking import Assumption
 
 
 #: Findings that say a path is missing. An unread link could be that path.
@@ -41,31 +42,31 @@ def account_for_gaps(result: FileResult, opened: Opened, options: Options, servi
         return
     result.summary.complete = False
     result.proof.may_loop = 1
-    parts = opened.joined.values()
-    filters = {one for part in parts for native in part.wiring.files.values() for one in native.unknown_filters}
-    topics = {one for part in parts for native in part.wiring.files.values() for one in native.unknown_topics}
+    networks = [part.network for part in opened.joined.values()]
+    brokers = [(network.peers, broker) for network in networks for broker in network.brokers.values()]
+    filters = {gap for _, broker in brokers for gap in broker.problems if has_effect(gap, Effect.FILTER)}
+    topics = {gap for _, broker in brokers for gap in broker.problems if has_effect(gap, Effect.TOPIC)}
     similar = {
-        (native.texts[address.at.text][0], address.at.span)
-        for part in parts
-        for native in part.wiring.files.values()
-        for address in native.addresses()
-        if part.wiring.resolution(native, address).kind == "similar"
+        (broker.file_of(address.at), address.at.span)
+        for peers, broker in brokers
+        for address in broker.addresses()
+        if peers.resolution(broker, address).kind == "similar"
     }
-    for part in parts:
-        unknown = (one for one in part.problems if one.code in ("MOM815", "MOM816") and one not in filters)
-        if any((one.file, one.span) not in similar for one in unknown):
-            _withdraw_missing_paths(result, FileResult())
+    hiding = (gap for network in networks for gap in network.problems if may_hide_route(gap))
+    if any((gap.file, gap.span) not in similar for gap in hiding):
+        _withdraw_missing_paths(result, FileResult())
     if similar:
         joined = _check_assuming("similar-names", opened, options, services)
         _warn_of_hidden_finding(result, joined)
         _withdraw_missing_paths(result, joined)
-    if any(part.wiring.blockable for part in parts) and result.proof.codes & _EXTRA_COPIES:
+    is_blockable = any(route.certain is not None for _, broker in brokers for route in broker.routes)
+    if is_blockable and result.proof.codes & _EXTRA_COPIES:
         possible = _keep_certain_copies(result, _check_assuming("blocked-links", opened, options, services))
         _raise_to_warnings(result, _notes_of(result, filters - topics), possible, "that would cause")
         _raise_to_warnings(result, _notes_of(result, topics - filters), possible, "a typical value would cause")
     if topics:
         _withdraw_sample_findings(result, topics)
-        decided = {one for part in parts if part.is_loop_free for one in part.problems}
+        decided = {problem for network in networks if network.is_loop_free for problem in network.problems}
         if all(one in decided and one in topics for loaded in opened.topologies for one in loaded.problems):
             result.proof.may_loop = int(bool(result.summary.undecided or result.proof.codes & _LOOPS))
     if filters:

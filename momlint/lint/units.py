@@ -117,7 +117,7 @@ def lint_opened(opened: Opened, options: Options, services: FleetServices = _ALO
     account_for_gaps(result, opened, options, services)
     add_external_copies(result, opened, options, services)
     result = account_for_optional_fragments(result, opened, options, services)
-    checked = [one for part in opened.joined.values() for one in part.wiring.checked_queues]
+    checked = [one for part in opened.joined.values() for one in part.network.checked_queues]
     if queues := sum(bool(one.producers and one.consumers) for one in checked):
         result.proof.claims[Claim("queue reaches its consumers", "queues reach their consumers")] = queues
     if options.certificate_folder is not None:

@@ -8,8 +8,8 @@ from dataclasses import dataclass, field
 from typing import ClassVar, Final, TypeAlias
 
 from momlint.network.locations import At
+from momlint.products.builder import BrokerBuilder
 from momlint.products.context import Context
-from momlint.products.form import NativeFile
 from momlint.products.settings import add_text, refuse, report_unread
 from momlint.products.template_filling import Rendered, report_gap, reveal
 from momlint.source.template_variables import expand, unknown_names
@@ -88,12 +88,12 @@ class Parser(ABC):
     title: ClassVar[str]
     own_variables: ClassVar[str]
 
-    def __init__(self, native: NativeFile, number: int, context: Context | None) -> None:
-        self.native = native
+    def __init__(self, broker: BrokerBuilder, number: int, context: Context | None) -> None:
+        self.broker = broker
         self.context = context
-        self.file, self.text = native.texts[number]
+        self.file, self.text = broker.texts[number]
         self.variables = context.variables if context else {}
-        self.rendered = Rendered(native, number, self.variables, HARMLESS.match, self.own_variables)
+        self.rendered = Rendered(broker, number, self.variables, HARMLESS.match, self.own_variables)
         self.source = self.rendered.source
         self.place = self.rendered.place
         self.is_template = self.rendered.has_blocks
@@ -112,13 +112,13 @@ class Parser(ABC):
             self.document(into)
         except BadSyntax as error:
             into.partial = True
-            self.native.ports_known = False
+            self.broker.ports_known = False
             if self.is_template or unknown_names(self.text.line(error.at.line)):
                 message = "the rest of this template cannot be read until it is rendered"
-                self.native.incomplete(error.at, message, "check the rendered file instead")
+                self.broker.incomplete(error.at, message, "check the rendered file instead")
             else:
                 message = f"invalid {self.title}: {error.why}"
-                self.native.report("MOM101", error.at, message, "fix the syntax; the rest of the file was not read")
+                self.broker.report("MOM101", error.at, message, "fix the syntax; the rest of the file was not read")
 
     def here(self) -> At:
         """Return the location of the next character."""
@@ -143,31 +143,31 @@ class Parser(ABC):
     def gap(self, into: Map, key: str, at: At) -> None:
         """Report a placeholder in the position of a key."""
         into.partial = self.is_template = True
-        self.native.ports_known = False
-        report_gap(self.native, reveal(key), at)
+        self.broker.ports_known = False
+        report_gap(self.broker, reveal(key), at)
 
     def include(self, into: Map, path: str, at: At) -> None:
         """Parse an included file into a map, or report why it was not read."""
         if self.context is None:
             return
         path = expand(reveal(path), self.variables)
-        if len(self.native.texts) > MAX_FILES:
+        if len(self.broker.texts) > MAX_FILES:
             into.partial = True
-            self.native.incomplete(at, "too many includes; this one is not read", f"include at most {MAX_FILES} files")
+            self.broker.incomplete(at, "too many includes; this one is not read", f"include at most {MAX_FILES} files")
             return
         try:
             file = self.context.files.read(self.file, path)
         except (OSError, ValueError) as error:
             into.partial = True
-            report_unread(self.native, at, path[:80], error)
+            report_unread(self.broker, at, path[:80], error)
             return
         if file.name in self.chain:
             self.report_cycle(path, at)
-        elif (number := add_text(self.native, file)) is not None:
-            inner = type(self)(self.native, number, self.context)
+        elif (number := add_text(self.broker, file)) is not None:
+            inner = type(self)(self.broker, number, self.context)
             inner.chain, inner.depth = [*self.chain, file.name], self.depth + 1
             inner.parse(into)
 
     def report_cycle(self, path: str, at: At) -> None:
         """Report a file that includes itself."""
-        refuse(self.native, at, f"`{path}` includes itself", "remove this include")
+        refuse(self.broker, at, f"`{path}` includes itself", "remove this include")

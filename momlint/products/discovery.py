@@ -12,16 +12,20 @@ from collections import Counter, defaultdict
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, field
 from pathlib import PurePath
+from typing import TypeVar
 
 from momlint.base.labels import VARIANT_WORDS
 from momlint.network.addresses import Address
+from momlint.network.broker import BrokerView, Settings
 from momlint.network.locations import At
-from momlint.products.form import NativeFile
+from momlint.products.builder import BrokerBuilder
+
+B = TypeVar("B", bound=BrokerView)
 
 
 @dataclass(slots=True)
-class Member:
-    """How a broker takes part in discovery. A product's `NativeFile.server` extends this class."""
+class Member(Settings):
+    """How a broker takes part in discovery. A product's settings extend this class."""
 
     #: The groups that the broker announces itself on and listens to.
     broadcasts: set[str] = field(default_factory=set)
@@ -32,52 +36,52 @@ class Member:
     backup: At | None = None
 
 
-def _member(native: NativeFile) -> Member:
-    return native.server if isinstance(native.server, Member) else Member()
+def _member(broker: BrokerView) -> Member:
+    return broker.settings if isinstance(broker.settings, Member) else Member()
 
 
-def segments(natives: Sequence[NativeFile]) -> Iterator[list[NativeFile]]:
+def segments(brokers: Sequence[B]) -> Iterator[list[B]]:
     """Yield the sets of standalone brokers that use one discovery group on one network."""
-    active = Counter(folder for one in natives if _member(one).backup is None for folder in _folders(one))
-    backups = {folder for one in natives if _member(one).backup is not None for folder in _folders(one)}
-    users: dict[tuple[str, str], list[NativeFile]] = defaultdict(list)
-    for native in natives:
-        for group in sorted(_member(native).broadcasts | _member(native).discovers):
-            for folder in _folders(native):
+    active = Counter(folder for one in brokers if _member(one).backup is None for folder in _folders(one))
+    backups = {folder for one in brokers if _member(one).backup is not None for folder in _folders(one)}
+    users: dict[tuple[str, str], list[B]] = defaultdict(list)
+    for broker in brokers:
+        for group in sorted(_member(broker).broadcasts | _member(broker).discovers):
+            for folder in _folders(broker):
                 if active[folder] > 1 or folder in backups:
-                    users[group, folder].append(native)
+                    users[group, folder].append(broker)
                 if active[folder] > 1 or os.path.basename(folder).lower() in VARIANT_WORDS:
                     break
     for members in users.values():
         # Brokers that announce the same address are copies or alternatives.
-        advertised = [one for native in members for one in _member(native).advertised]
+        advertised = [one for broker in members for one in _member(broker).advertised]
         if len(members) > 1 and len(advertised) == len(set(advertised)):
             yield members
 
 
-def _folders(native: NativeFile) -> list[str]:
-    return [str(one) for one in PurePath(os.path.abspath(native.file)).parents]
+def _folders(broker: BrokerView) -> list[str]:
+    return [str(one) for one in PurePath(os.path.abspath(broker.file)).parents]
 
 
 class Discovery:
     """Resolves the discovery groups of one deployment."""
 
-    def __init__(self, files: Sequence[NativeFile]) -> None:
+    def __init__(self, files: Sequence[BrokerBuilder]) -> None:
         self._files = files
         self._near: dict[str, set[str]] = defaultdict(set)
         for members in segments([one for one in files if not _project(one)]):
-            for native in members:
-                self._near[native.id].update(one.id for one in members)
+            for broker in members:
+                self._near[broker.id].update(one.id for one in members)
 
-    def announcers(self, native: NativeFile, group: Address) -> list[NativeFile]:
-        """Return the other brokers that `native` hears, with backups last. Report those that it may also hear."""
-        every = [one for one in self._files if one is not native and group.host in _member(one).broadcasts]
-        if own := _namespaces(native):
+    def announcers(self, broker: BrokerBuilder, group: Address) -> list[BrokerBuilder]:
+        """Return the other brokers that `broker` hears, with backups last. Report those that it may also hear."""
+        every = [one for one in self._files if one is not broker and group.host in _member(one).broadcasts]
+        if own := _namespaces(broker):
             every = [one for one in every if own.issuperset(_namespaces(one))]
-        project = _project(native)
-        near = [one for one in every if (_project(one) == project if project else one.id in self._near[native.id])]
+        project = _project(broker)
+        near = [one for one in every if (_project(one) == project if project else one.id in self._near[broker.id])]
         if near and len(near) < len(every):
-            native.incomplete(
+            broker.incomplete(
                 group.at,
                 "brokers in another folder or project use this discovery group; momlint assumes separate networks",
                 "give each cluster its own group, or list the brokers statically",
@@ -85,11 +89,11 @@ class Discovery:
         return sorted(near or every, key=lambda one: _member(one).backup is not None)
 
 
-def _namespaces(native: NativeFile) -> set[str]:
+def _namespaces(broker: BrokerView) -> set[str]:
     """Return the Kubernetes namespaces in a broker's own addresses. Discovery there uses a Service of one namespace."""
-    return {name for host, _ in _member(native).advertised for name in re.findall(r"\.([^.]+)\.svc\b", host)}
+    return {name for host, _ in _member(broker).advertised for name in re.findall(r"\.([^.]+)\.svc\b", host)}
 
 
-def _project(native: NativeFile) -> str:
+def _project(broker: BrokerView) -> str:
     """Return the packaging file that starts a broker, or an empty string."""
-    return native.id.rpartition("#")[0]
+    return broker.id.rpartition("#")[0]

@@ -13,8 +13,8 @@ from typing import Final, NamedTuple
 from momlint.formats.commands import commands_of, is_harmless, program_of
 from momlint.formats.containers import Container
 from momlint.network.locations import TOP, At
+from momlint.products.builder import BrokerBuilder
 from momlint.products.context import Context
-from momlint.products.form import NativeFile
 from momlint.products.product import Product
 from momlint.products.settings import open_config, report_unread
 from momlint.source.files import File
@@ -54,11 +54,11 @@ class Program(NamedTuple):
 class Startup(NamedTuple):
     """A broker that is ready to be read. `at` locates it.
 
-    `has_config` says that the first text of `native` is its configuration. `built_in` says that it runs a stock image's
+    `has_config` says that the first text of `broker` is its configuration. `built_in` says that it runs a stock image's
     own file. `uncertain` says that its configuration is unread, or is changed when the container starts.
     """
 
-    native: NativeFile
+    broker: BrokerBuilder
     has_config: bool
     at: At = TOP
     arguments: Sequence[Sourced] = ()
@@ -101,30 +101,30 @@ def start(program: Program, container: Container, context: Context) -> Startup |
         return None
 
     if file is None:
-        native = NativeFile(program.product.kind, [(container.service.file, container.service.text)], id=context.id)
-        has_config, at = False, native.at(container.service)
+        broker = BrokerBuilder(program.product.kind, [(container.service.file, container.service.text)], id=context.id)
+        has_config, at = False, broker.at(container.service)
     else:
-        (native, has_config), at = open_config(program.product.kind, file, context), TOP
-    reported = len(native.problems)
+        (broker, has_config), at = open_config(program.product.kind, file, context), TOP
+    reported = len(broker.problems)
     wanted = [posixpath.join("/", path) for path in paths] or (list(program.paths) if loads_default else [])
     built_in = file is None and stock and any(path in program.paths for path in wanted)
     if changes:
         message = "the container's start command may change the broker's configuration"
-        native.incomplete(native.at(changes[0]), message, "mount the finished file and start the broker directly")
-    elif file is None and not report_opaque(native, container, wanted):
+        broker.incomplete(broker.at(changes[0]), message, "mount the finished file and start the broker directly")
+    elif file is None and not report_opaque(broker, container, wanted):
         if error is not None and not (built_in and isinstance(error, FileNotFoundError)):
-            report_unread(native, native.at(selected or container.service), paths[0], error)
+            report_unread(broker, broker.at(selected or container.service), paths[0], error)
         elif provided:
             message = f"the container has `{posixpath.basename(provided[0].name)}`, but its command does not load it"
             help_ = f"pass it with `-{program.flags[0]}`" if program.needs_flag else f"mount it at `{program.paths[0]}`"
-            native.incomplete(at, message, help_)
+            broker.incomplete(at, message, help_)
         elif loads_default and not stock:
             message = "the broker's configuration is inside a custom image"
-            native.incomplete(at, message, f"mount the file at `{program.paths[0]}`")
-    _report_unknown_arguments(native, arguments or ())
-    uncertain = len(native.problems) > reported
-    native.ports_known = not uncertain
-    return Startup(native, has_config, at, arguments or (), built_in and not uncertain, uncertain)
+            broker.incomplete(at, message, f"mount the file at `{program.paths[0]}`")
+    _report_unknown_arguments(broker, arguments or ())
+    uncertain = len(broker.problems) > reported
+    broker.ports_known = not uncertain
+    return Startup(broker, has_config, at, arguments or (), built_in and not uncertain, uncertain)
 
 
 def options(arguments: Sequence[Sourced]) -> Iterator[tuple[str, Sourced]]:
@@ -139,31 +139,31 @@ def options(arguments: Sequence[Sourced]) -> Iterator[tuple[str, Sourced]]:
                 yield flag, following
 
 
-def report_opaque(native: NativeFile, container: Container, paths: Sequence[str]) -> bool:
+def report_opaque(broker: BrokerBuilder, container: Container, paths: Sequence[str]) -> bool:
     """Report a mount with unknown content that holds one of `paths`. Return whether there is one."""
     for mount in container.opaque:
         if any(f"{path}/".startswith(mount.value.rstrip("/") + "/") for path in paths):
             message = f"the configuration is on the mount `{mount.value}`, whose content is not in the repository"
-            native.incomplete(native.at(mount), message, "mount the configuration from the repository")
+            broker.incomplete(broker.at(mount), message, "mount the configuration from the repository")
             return True
     return False
 
 
-def report_environment(native: NativeFile, container: Container, pattern: str) -> None:
+def report_environment(broker: BrokerBuilder, container: Container, pattern: str) -> None:
     """Report the non-empty environment variables whose names match `pattern` as unread routing settings."""
     for name, value in container.environment.items():
         if value.value and re.match(pattern, name, re.IGNORECASE) and not re.search("PASSWORD|USERNAME", name):
             message = f"the environment variable `{name}` can affect routing and is not read"
-            native.incomplete(native.at(value), message, "move the setting to the configuration file")
+            broker.incomplete(broker.at(value), message, "move the setting to the configuration file")
 
 
-def _report_unknown_arguments(native: NativeFile, arguments: Sequence[Sourced]) -> None:
+def _report_unknown_arguments(broker: BrokerBuilder, arguments: Sequence[Sourced]) -> None:
     """Report placeholders that are not the value of a flag, because they may hold more flags."""
     before = ""
     for word in arguments:
         is_value = re.fullmatch(r"--?(?!(?:js|jetstream|[DVvd]+)$)\w+", before)
         if not is_value and PLACEHOLDER.match(word.value):
-            native.is_unknown(word.value, native.at(word), "command line")
+            broker.is_unknown(word.value, broker.at(word), "command line")
         before = word.value
 
 

@@ -7,7 +7,7 @@ from collections.abc import Container, Mapping, Sequence
 from typing import Final
 
 from momlint.base.labels import VARIANT_WORDS, reserve
-from momlint.products.form import NativeFile
+from momlint.network.broker import Broker
 from momlint.products.registry import PRODUCTS, SUFFIXES, without_template_suffix
 
 #: Parts of a file name that describe the file and not its broker.
@@ -85,18 +85,18 @@ def split_variant(file: str, addressed: Container[str] = ()) -> tuple[str, str]:
     return file, ""
 
 
-def unique_names(files: Sequence[NativeFile], preferred: Mapping[str, str]) -> dict[str, str]:
+def unique_names(brokers: Sequence[Broker], preferred: Mapping[str, str]) -> dict[str, str]:
     """Return a unique name for each broker id. `preferred` has the names from a manifest or a packaging file."""
     names: dict[str, str] = {}
     taken: set[str] = set()
-    for native in sorted(files, key=lambda one: one.id not in preferred):
-        name = preferred.get(native.id) or native.called or stem_of(native.file)
+    for broker in sorted(brokers, key=lambda one: one.id not in preferred):
+        name = preferred.get(broker.id) or broker.called or stem_of(broker.file)
         # The name of an embedded text continues after "#" with a path that the repository does not have.
-        file = native.file.partition("#")[0] if native.id != native.file else native.file
+        file = broker.file.partition("#")[0] if broker.id != broker.file else broker.file
         folders = [part for part in file.replace("\\", "/").split("/")[:-1] if part not in ("", ".", "..")]
         while name in taken and folders:
             name = f"{folders.pop()}/{name}"
-        names[native.id] = reserve(name, taken)
+        names[broker.id] = reserve(name, taken)
     return names
 
 

@@ -12,9 +12,9 @@ from collections.abc import Iterator, Mapping
 from typing import Final
 
 from momlint.network.locations import TOP, At
+from momlint.products.builder import BrokerBuilder
 from momlint.products.config_tree import BadSyntax, Entry, Items, Map, Parser, Scalar, Value
 from momlint.products.context import Context
-from momlint.products.form import NativeFile
 from momlint.products.settings import refuse
 from momlint.products.template_filling import has_hidden, reveal
 from momlint.source.decoding import Text
@@ -37,13 +37,13 @@ _ESCAPES: Final = {"t": "\t", "n": "\n", "r": "\r", '"': '"', "\\": "\\"}
 _VARIABLE: Final = re.compile(r"\$[A-Za-z_][\w-]*")
 
 
-def read_conf(native: NativeFile, context: Context | None) -> tuple[Map, set[str]]:
-    """Parse the first text of `native`. Return its entries and the names of the variables that it uses.
+def read_conf(broker: BrokerBuilder, context: Context | None) -> tuple[Map, set[str]]:
+    """Parse the first text of `broker`. Return its entries and the names of the variables that it uses.
 
     A variable without a value remains in the tree as ``${NAME}``.
     """
     root = Map(TOP)
-    _Parser(native, 0, context).parse(root)
+    _Parser(broker, 0, context).parse(root)
     used: set[str] = set()
     _look_up(root, [], used, context.variables if context else {})
     return root, used
@@ -87,7 +87,7 @@ class _Parser(Parser):
             return
         if key[3] is not None and self.peek() in ("{", "[") and not has_hidden(name):
             what = f"the server reads `{self.peek()}` as part of this key"
-            refuse(self.native, at, what, "add a space or a colon after the key")
+            refuse(self.broker, at, what, "add a space or a colon after the key")
         gap = _TO_VALUE.match(self.source, self.at)
         assert gap is not None
         self.at = gap.end()
@@ -105,7 +105,7 @@ class _Parser(Parser):
         # Only inside a map may a line break follow the separator.
         needs_same_line = self.depth == 0 and bool(gap.strip())
         if needs_same_line and "\n" in gap and not re.match(r"\s*\{", self.source):
-            refuse(self.native, at, "a line break follows the separator of this key", "start the value on this line")
+            refuse(self.broker, at, "a line break follows the separator of this key", "start the value on this line")
         if not has_value:
             later = None if needs_same_line else _TO_NEXT_LINE.match(self.source, self.at)
             if later is None or later.end() == len(self.source):
@@ -223,7 +223,7 @@ def _variable(reference: Scalar, scopes: list[Map], variables: Mapping[str, str]
     if name not in variables:
         return Scalar(f"${name}" if name in ("G", "SYS") else f"${{{name}}}", False, reference.at)
     # The server parses an environment variable as a value, so it may hold a list or a map.
-    scratch = NativeFile("nats", [("", Text(f"value: {variables[name]}"))])
+    scratch = BrokerBuilder("nats", [("", Text(f"value: {variables[name]}"))])
     root, _ = read_conf(scratch, None)
     if scratch.problems or len(root.entries) != 1:
         return Scalar(variables[name], True, reference.at)

@@ -3,38 +3,21 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Callable, Mapping
-from typing import Literal, NamedTuple, TypeAlias
+from collections.abc import Callable
+from typing import NamedTuple
 
-Syntax: TypeAlias = Literal["mqtt", "amqp", "nats", "jms", "kafka"]
-
-
-class Family(NamedTuple):
-    """Products that link to each other with one protocol.
-
-    `guard` is the protocol's loop prevention, in the topology language. `accepts_mqtt` says whether an MQTT bridge can
-    connect. `mqtt_prefix` is the dotted prefix under which such a broker stores MQTT topics. `connect` names a function
-    ``(files: Sequence[NativeFile], network: Network) -> None`` that adds the links that depend on several files.
-    `routed` products forward along least-cost paths, and the others are bridged.
-    """
-
-    name: str
-    syntax: Syntax
-    guard: Mapping[str, object]
-    accepts_mqtt: bool = True
-    mqtt_prefix: str = ""
-    connect: str | None = None
-    routed: bool = False
+from momlint.network.protocols import Family
 
 
 class Product(NamedTuple):
     """A broker product. Functions are named as ``module:function``, so that a reader loads only when it is needed.
 
     `kind` is the product's name in a manifest. `names` are file names that always belong to it. `detect` receives the
-    UTF-8 content of any other file that has one of the `suffixes`. `comments` are the signs that start a comment.
+    UTF-8 content of any other file that has one of the `suffixes`. `comments` are the signs that start a comment;
+    ``<!--`` among them says that a file may be XML.
 
-    `read` names ``(file: File, context: Context) -> NativeFile``. `launch` names ``(container: Container, context:
-    Context) -> NativeFile | None``, which returns None if the container does not run this product.
+    `read` names ``(file: File, context: Context) -> BrokerBuilder``. `launch` names ``(container: Container, context:
+    Context) -> BrokerBuilder | None``, which returns None if the container does not run this product.
     `images` is a regular expression for the names of the images whose tags are versions of the product.
     """
 

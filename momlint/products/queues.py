@@ -12,8 +12,9 @@ from typing import NamedTuple, TypeAlias
 
 from momlint.base.phrasing import counted
 from momlint.network.locations import At
-from momlint.products.form import NativeFile
-from momlint.products.network import Network, Queue
+from momlint.network.peers import Queue
+from momlint.products.builder import BrokerBuilder
+from momlint.products.linker import Linker
 
 #: A broker, as (id, key).
 BrokerId: TypeAlias = tuple[str, str]
@@ -28,7 +29,7 @@ class QueueRoute(NamedTuple):
 
     source: BrokerId
     target: BrokerId
-    native: NativeFile
+    native: BrokerBuilder
     at: At
     max_hops: int | None = None
     demand_hops: int | None = None
@@ -68,7 +69,7 @@ class Routes:
 
 
 def check_queues(
-    files: Sequence[NativeFile], network: Network, routes: Callable[[str], Iterable[QueueRoute]], *, advice: str = ""
+    files: Sequence[BrokerBuilder], network: Linker, routes: Callable[[str], Iterable[QueueRoute]], *, advice: str = ""
 ) -> None:
     """Check the declared queues whose clients all use `files`. `routes` returns the hops that carry a queue.
 
@@ -100,7 +101,7 @@ def check_queues(
         )
 
 
-def has_unread_routes(native: NativeFile) -> bool:
+def has_unread_routes(native: BrokerBuilder) -> bool:
     """Return whether a broker may have routes that were not read."""
     return any(one.code in ("MOM816", "MOM101") and one not in native.unknown_filters for one in native.problems)
 
@@ -117,7 +118,7 @@ def _message(queue: Queue, missing: Sequence[tuple[str, str]]) -> str:
     return f"messages sent to the queue `{queue.name}` at `{producer}` never reach its consumer at `{consumer}`{more}"
 
 
-def report_unchecked(files: Sequence[NativeFile], network: Network) -> None:
+def report_unchecked(files: Sequence[BrokerBuilder], network: Linker) -> None:
     """Report the declared queues that no product has checked."""
     for queue in network.queues:
         if queue not in network.checked_queues:

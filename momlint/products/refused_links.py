@@ -5,40 +5,33 @@ from __future__ import annotations
 import re
 
 from momlint.base.hosts import is_loopback
-from momlint.findings import Problem, Related, Severity
+from momlint.findings import Related, Severity
 from momlint.network.addresses import Address
+from momlint.network.broker import BrokerView
 from momlint.network.locations import At
-from momlint.products.form import NativeFile
-from momlint.products.network import Network
+from momlint.products.builder import BrokerBuilder
+from momlint.products.linker import Linker
 from momlint.source.template_variables import PLACEHOLDER
 
 
-def report_refused(native: NativeFile, at: At, message: str, help_: str, *related: Related) -> None:
+def report_refused(broker: BrokerBuilder, at: At, message: str, help_: str, *related: Related) -> None:
     """Report MOM808 as a warning, because a proxy or a later change may let the link connect.
 
     The link stays in the topology, so that a loop through it is still found.
     """
-    file = native.texts[at.text][0]
-    native.problems.append(
-        Problem("MOM808", at.span, message, help_, related, file, "connection fails", severity=Severity.WARNING)
-    )
+    broker.report("MOM808", at, message, help_, label="connection fails", related=related, severity=Severity.WARNING)
 
 
-def is_fully_read(native: NativeFile) -> bool:
-    """Return whether no unread input can add settings to a broker."""
-    return not any(one.code in ("MOM101", "MOM813", "MOM816") for one in native.problems)
-
-
-def direct_peer(native: NativeFile, address: Address, network: Network) -> NativeFile | None:
+def direct_peer(broker: BrokerBuilder, address: Address, linker: Linker) -> BrokerBuilder | None:
     """Return the broker at an address, if both ends are fully read and the host does not look like a proxy."""
-    peer = network.file_at(native, address)
-    if peer is None or not (peer.ports_known and is_fully_read(native) and is_fully_read(peer)):
+    peer = linker.broker_at(broker, address)
+    if peer is None or not (peer.ports_known and broker.is_fully_read and peer.is_fully_read):
         return None
-    if not is_internal(address) and network.port_at(native, address) != address.port:
+    if not is_internal(address) and linker.peers.port_at(broker, address) != address.port:
         return None
-    are_containers = native.has_own_network and peer.has_own_network and is_internal(address)
-    is_own_name = address.host.partition(".")[0] == network.name_of(peer).lower()
-    is_own_host = is_loopback(address.host) or any(address.host in broker.hosts for broker in peer.brokers)
+    are_containers = broker.has_own_network and peer.has_own_network and is_internal(address)
+    is_own_name = address.host.partition(".")[0] == linker.peers.name_of(peer).lower()
+    is_own_host = is_loopback(address.host) or any(address.host in node.hosts for node in peer.nodes)
     return peer if are_containers or is_own_name or is_own_host else None
 
 
@@ -48,9 +41,9 @@ def is_internal(address: Address) -> bool:
     return is_loopback(host) or host.endswith((".svc", ".svc.cluster.local")) or not re.search("[.:]", host)
 
 
-def is_literal(native: NativeFile, at: At, text: str = "") -> bool:
+def is_literal(broker: BrokerView, at: At, text: str = "") -> bool:
     """Return whether the source lines at a location contain `text` and no variable, even one that has a value."""
-    source = native.texts[at.text][1]
+    source = broker.texts[at.text][1]
     lines = "\n".join(source.line(number) for number in range(at.line, at.end_line + 1))
     has_placeholder = any(not one["angled"] for one in PLACEHOLDER.finditer(lines))  # `<name>` may be an XML tag.
     return text in lines and "$" not in lines and not has_placeholder

@@ -12,8 +12,9 @@ from typing import Final, NamedTuple
 
 from momlint.formats.commands import commands_of
 from momlint.formats.containers import Container
+from momlint.network.model import Node
+from momlint.products.builder import BrokerBuilder
 from momlint.products.context import Context
-from momlint.products.form import Broker, NativeFile
 from momlint.products.product import Product
 from momlint.source.decoding import decode
 from momlint.source.files import File
@@ -163,13 +164,13 @@ class ScriptLaunch:
         """Record unread input, which `finish` reports as MOM816."""
         self._gaps.append((at, message, help_))
 
-    def stock(self) -> NativeFile:
+    def stock(self) -> BrokerBuilder:
         """Return a broker that runs the image's default configuration."""
-        native = NativeFile(self.product.kind, [], id=self.context.id, ports_known=False)
-        native.brokers.append(Broker("", native.at(self.container.service)))
-        return native
+        broker = BrokerBuilder(self.product.kind, [], id=self.context.id, ports_known=False)
+        broker.nodes.append(Node("", broker.at(self.container.service)))
+        return broker
 
-    def finish(self, native: NativeFile, *, has_config: bool, has_gap: bool = False) -> NativeFile:
+    def finish(self, broker: BrokerBuilder, *, has_config: bool, has_gap: bool = False) -> BrokerBuilder:
         """Report the scripts and mounts that could change the broker's configuration, and return the broker.
 
         `has_gap` says that the caller has already reported the missing configuration.
@@ -188,5 +189,5 @@ class ScriptLaunch:
         if not (has_config or has_gap or self._gaps or _STOCK_IMAGE.fullmatch(self.container.repository)):
             self.gap(self.container.service, "the broker's configuration is inside a custom image")
         for at, message, help_ in self._gaps:
-            native.incomplete(native.at(at), message, help_)
-        return native
+            broker.incomplete(broker.at(at), message, help_)
+        return broker

@@ -9,8 +9,8 @@ from typing import Final
 from momlint.findings import Problem, Severity
 from momlint.network.addresses import Address, read_address
 from momlint.network.locations import At
+from momlint.products.builder import BrokerBuilder
 from momlint.products.context import Context
-from momlint.products.form import NativeFile
 from momlint.products.template_filling import hide, reveal
 from momlint.products.text import read_text
 from momlint.source.files import File
@@ -29,40 +29,40 @@ _IN_ADDRESS: Final = re.compile(
 )
 
 
-def open_config(kind: str, file: File, context: Context) -> tuple[NativeFile, bool]:
+def open_config(kind: str, file: File, context: Context) -> tuple[BrokerBuilder, bool]:
     """Return an empty `NativeFile` for a main configuration file, and whether the file is text."""
     text, problems, is_text = read_text(file.data, file.name, latin1=kind in _ACCEPT_LATIN1)
-    native = NativeFile(kind, [(file.name, text)], problems=problems, id=context.id)
-    _check_byte_order_mark(native, file)
-    return native, is_text
+    broker = BrokerBuilder(kind, [(file.name, text)], problems=problems, id=context.id)
+    _check_byte_order_mark(broker, file)
+    return broker, is_text
 
 
-def add_text(native: NativeFile, file: File) -> int | None:
-    """Add an included file to `native`. Return its text number, or None if it is not text."""
-    text, problems, is_text = read_text(file.data, file.name, latin1=native.kind in _ACCEPT_LATIN1)
-    native.texts.append((file.name, text))
-    native.problems += problems
-    _check_byte_order_mark(native, file)
-    return len(native.texts) - 1 if is_text else None
+def add_text(broker: BrokerBuilder, file: File) -> int | None:
+    """Add an included file to `broker`. Return its text number, or None if it is not text."""
+    text, problems, is_text = read_text(file.data, file.name, latin1=broker.kind in _ACCEPT_LATIN1)
+    broker.texts.append((file.name, text))
+    broker.problems += problems
+    _check_byte_order_mark(broker, file)
+    return len(broker.texts) - 1 if is_text else None
 
 
-def _check_byte_order_mark(native: NativeFile, file: File) -> None:
+def _check_byte_order_mark(broker: BrokerBuilder, file: File) -> None:
     """Report a byte order mark in the last text. Mosquitto 2.0.11 reads it as part of a setting's name."""
-    if native.kind == "mosquitto" and file.data.startswith(b"\xef\xbb\xbf"):
-        at = At(0, 0, 0, 0, len(native.texts) - 1)
-        refuse(native, at, "the file starts with a byte order mark", "save it as UTF-8 without a byte order mark")
+    if broker.kind == "mosquitto" and file.data.startswith(b"\xef\xbb\xbf"):
+        at = At(0, 0, 0, 0, len(broker.texts) - 1)
+        refuse(broker, at, "the file starts with a byte order mark", "save it as UTF-8 without a byte order mark")
 
 
-def peer_address(native: NativeFile, text: str, at: At, what: str, variables: Mapping[str, str]) -> Address:
+def peer_address(broker: BrokerBuilder, text: str, at: At, what: str, variables: Mapping[str, str]) -> Address:
     """Parse the address of another broker, and report it if it depends on an unknown value."""
     marked = _IN_ADDRESS.sub(lambda match: expand(f"${{{match[1] or match[2] or match[3]}}}", variables), hide(text))
     address = read_address(reveal(marked), at)
     if address.unknown:
-        native.is_unknown(address.text, at, what)
-    elif address.port is None and re.search(r"://[^\[/:,]*:[^:]*$", address.text) and native.kind != "mosquitto":
+        broker.is_unknown(address.text, at, what)
+    elif address.port is None and re.search(r"://[^\[/:,]*:[^:]*$", address.text) and broker.kind != "mosquitto":
         # The URL may have been cut off inside its password, so none of it is kept. Mosquitto refuses such a port.
         help_ = "correct the port, or quote the URL and percent-encode its password"
-        native.incomplete(at, f"the {what} has no valid port", help_)
+        broker.incomplete(at, f"the {what} has no valid port", help_)
         return Address("invalid address", "invalid address", None, at, unknown=True)
     return address
 
@@ -77,29 +77,29 @@ def widest_filter(text: str, separator: str, wildcard: str) -> str:
     return separator.join([*levels, wildcard])
 
 
-def report_unread(native: NativeFile, at: At, path: str, error: OSError | ValueError) -> None:
+def report_unread(broker: BrokerBuilder, at: At, path: str, error: OSError | ValueError) -> None:
     """Report a file or folder that could not be read. It may declare listeners, so the ports become unknown."""
-    native.ports_known = False
-    if not native.is_unknown(path, at, "path"):
+    broker.ports_known = False
+    if not broker.is_unknown(path, at, "path"):
         why = getattr(error, "strerror", None) or "the path is not valid"
         help_ = getattr(error, "help", "") or "add it to the repository, mount it, or generate it before the check"
-        native.incomplete(at, f"`{path}` is not read: {why[:1].lower() + why[1:]}", help_)
+        broker.incomplete(at, f"`{path}` is not read: {why[:1].lower() + why[1:]}", help_)
 
 
-def report_unknown_setting(native: NativeFile, at: At, key: str, where: str = "", help_: str = "") -> None:
+def report_unknown_setting(broker: BrokerBuilder, at: At, key: str, where: str = "", help_: str = "") -> None:
     """Report an unknown setting name (MOM814). `where` continues the message: " of a bridge"."""
     message = f"momlint does not know the setting `{key[:80]}`{where}"
-    native.report("MOM814", at, message, help_ or "check the spelling; momlint ignores this setting")
+    broker.report("MOM814", at, message, help_ or "check the spelling; momlint ignores this setting")
 
 
-def refuse(native: NativeFile, at: At, what: str, help_: str) -> None:
+def refuse(broker: BrokerBuilder, at: At, what: str, help_: str) -> None:
     """Report a setting that stops the broker from starting (MOM813)."""
-    native.report("MOM813", at, f"{what}; the broker refuses this file", help_)
+    broker.report("MOM813", at, f"{what}; the broker refuses this file", help_)
 
 
-def report_wrong_listener(native: NativeFile, address: Address, message: str, help_: str) -> None:
+def report_wrong_listener(broker: BrokerBuilder, address: Address, message: str, help_: str) -> None:
     """Report an address whose listener speaks another protocol. It is a warning, because a proxy may sit in between."""
-    file, data = native.texts[address.at.text][0], {"broker": address.text}
+    file, data = broker.texts[address.at.text][0], {"broker": address.text}
     problem = Problem("MOM808", address.at.span, message, help_, (), file, "wrong kind of port", data, Severity.WARNING)
-    if problem not in native.problems:
-        native.problems.append(problem)
+    if problem not in broker.problems:
+        broker.problems.append(problem)

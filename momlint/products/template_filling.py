@@ -14,7 +14,7 @@ from collections.abc import Callable, Iterator, Mapping
 from typing import TYPE_CHECKING, Final
 
 from momlint.network.locations import At
-from momlint.products.form import NativeFile
+from momlint.products.builder import BrokerBuilder
 from momlint.products.template_tags import TAG, code_of, depth_change
 from momlint.source.decoding import Text
 from momlint.source.template_variables import PLACEHOLDER, expand
@@ -38,7 +38,7 @@ _INCLUDES: Final = re.compile(r"(?:include|extends)\b")
 class Rendered:
     """A configuration file with its template filled in, and a map back to the original positions.
 
-    `source` is the text with index `number` in `native`, as a parser sees it.
+    `source` is the text with index `number` in `broker`, as a parser sees it.
 
     `harmless` says whether a stripped line cannot affect routing; a block of such lines is removed. `keep` names the
     group of `PLACEHOLDER` that is the broker's own variable syntax, which the parser resolves.
@@ -46,19 +46,19 @@ class Rendered:
 
     def __init__(
         self,
-        native: NativeFile,
+        broker: BrokerBuilder,
         number: int,
         variables: Mapping[str, str],
         harmless: Callable[[str], object],
         keep: str | None = None,
     ) -> None:
-        self._text: Text = native.texts[number][1]
+        self._text: Text = broker.texts[number][1]
         self._number = number
         self._pieces: list[str] = []
         #: For each replacement: its start and end in `source`, then its start and end in the original.
         self._edits = [(0, 0, 0, 0)]
         original = self._text.text
-        self._jinja = _render_jinja(native, number, variables)
+        self._jinja = _render_jinja(broker, number, variables)
         if self._jinja is not None:
             original = self._jinja.text
         self._input = original
@@ -96,8 +96,8 @@ class Rendered:
         return self._input[slice(*self._range(start, end))]
 
 
-def _render_jinja(native: NativeFile, number: int, variables: Mapping[str, str]) -> Output | None:
-    file, text = native.texts[number]
+def _render_jinja(broker: BrokerBuilder, number: int, variables: Mapping[str, str]) -> Output | None:
+    file, text = broker.texts[number]
     if not file.endswith((".j2", ".jinja", ".jinja2")):
         return None
     from momlint.source.jinja.standalone import Output
@@ -105,7 +105,7 @@ def _render_jinja(native: NativeFile, number: int, variables: Mapping[str, str])
     try:
         return Output(Source(file, text, ""), variables)
     except Invalid as error:
-        native.problems.append(error.problem)
+        broker.problems.append(error.problem)
         return None
 
 
@@ -129,12 +129,12 @@ def has_block(text: str) -> bool:
     return _BLOCK in text
 
 
-def report_gap(native: NativeFile, text: str, at: At) -> None:
+def report_gap(broker: BrokerBuilder, text: str, at: At) -> None:
     """Report a placeholder or template block that takes the place of whole settings."""
-    if condition := _UNKNOWN_CONDITION.search(text + native.texts[at.text][1].line(at.line)):
-        native.is_unknown(f"${{{condition[1]}}}", at, "template block")
-    elif _BLOCK in text or not native.is_unknown(text, at, "setting"):
-        native.incomplete(at, "this template block was not evaluated", "check the rendered file instead")
+    if condition := _UNKNOWN_CONDITION.search(text + broker.texts[at.text][1].line(at.line)):
+        broker.is_unknown(f"${{{condition[1]}}}", at, "template block")
+    elif _BLOCK in text or not broker.is_unknown(text, at, "setting"):
+        broker.incomplete(at, "this template block was not evaluated", "check the rendered file instead")
 
 
 def _blocks(text: str, harmless: Callable[[str], object]) -> Iterator[tuple[int, int, str]]:

@@ -8,7 +8,7 @@ from __future__ import annotations
 import re
 
 from momlint.network.locations import At
-from momlint.products.form import NativeFile
+from momlint.products.builder import BrokerBuilder
 from momlint.products.template_tags import TAG, code_of, depth_change
 
 RENDER = "render the template, and check the rendered file"
@@ -16,13 +16,13 @@ RENDER = "render the template, and check the rendered file"
 _TAG_OR_EXPRESSION = re.compile(TAG.pattern + r"|(?P<expression><%=[^\n]{1,500}?%>|\{\{[^{}\n]{1,200}\}\})", TAG.flags)
 
 
-def mask_template(native: NativeFile, number: int) -> tuple[str, bool]:
+def mask_template(broker: BrokerBuilder, number: int) -> tuple[str, bool]:
     """Return a configuration file's text without template statements, and whether it had any.
 
     Each statement is reported as MOM816. The content of a condition or loop is blanked too, because it may not be
     rendered. An expression becomes a ``{{ }}`` placeholder without quotes or angle brackets.
     """
-    text = native.texts[number][1]
+    text = broker.texts[number][1]
     pieces: list[str] = []
     done, depth, has_statements = 0, 0, False
     for tag in _TAG_OR_EXPRESSION.finditer(text.text):
@@ -38,7 +38,7 @@ def mask_template(native: NativeFile, number: int) -> tuple[str, bool]:
         if not depth:
             has_statements = True
             at = At(*text.place(tag.start()), *text.place(tag.end()), number)
-            native.incomplete(at, "this template statement and its content are not evaluated", RENDER)
+            broker.incomplete(at, "this template statement and its content are not evaluated", RENDER)
         depth = max(depth + depth_change(code), 0)
         pieces.append(_blank(tag[0]))
     return "".join(pieces) + text.text[done:], has_statements

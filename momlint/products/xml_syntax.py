@@ -11,7 +11,7 @@ from dataclasses import dataclass, field
 from xml.parsers import expat
 
 from momlint.network.locations import At, Token
-from momlint.products.form import NativeFile
+from momlint.products.builder import BrokerBuilder
 from momlint.products.template_masking import RENDER, mask_template
 from momlint.source.template_variables import PLACEHOLDER
 
@@ -74,20 +74,20 @@ class _Refused(Exception):
         self.opening = opening
 
 
-def read_xml(native: NativeFile, number: int = 0) -> Element:
+def read_xml(broker: BrokerBuilder, number: int = 0) -> Element:
     """Parse one of a broker's XML files, and return a nameless element that holds the root.
 
     The first syntax error is reported, and the elements before it are kept. The result is `closed` if all was read.
     """
-    return _Reader(native, number).run()
+    return _Reader(broker, number).run()
 
 
 class _Reader:
-    def __init__(self, native: NativeFile, number: int) -> None:
-        self.native = native
+    def __init__(self, broker: BrokerBuilder, number: int) -> None:
+        self.broker = broker
         self.number = number
-        self.text = native.texts[number][1]
-        self.source, self.has_statements = mask_template(native, number)
+        self.text = broker.texts[number][1]
+        self.source, self.has_statements = mask_template(broker, number)
         self.data = self.source.encode("utf-8", "replace")
         self.is_plain = len(self.data) == len(self.source)
         #: The last byte offset that `index` converted, and its result.
@@ -122,9 +122,9 @@ class _Reader:
         is_tag = self.source.startswith("<", index) and not in_attribute
         is_open_placeholder = not self.open[-1].attributes and _PLACEHOLDER_NAME.search(self.open[-1].name)
         if self.has_statements or is_open_placeholder or (not is_tag and PLACEHOLDER.match(self.source, index)):
-            self.native.incomplete(at, "the rest of this XML template cannot be read until it is rendered", RENDER)
+            self.broker.incomplete(at, "the rest of this XML template cannot be read until it is rendered", RENDER)
         else:
-            self.native.report("MOM101", at, message, "fix this error; the rest of the file is not read")
+            self.broker.report("MOM101", at, message, "fix this error; the rest of the file is not read")
 
     def start(self, name: str, attributes: dict[str, str]) -> None:
         if len(self.open) > _MAX_DEPTH:

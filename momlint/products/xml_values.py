@@ -6,9 +6,10 @@ import re
 from collections.abc import Mapping
 from typing import ClassVar, Final
 
+from momlint.network.gaps import Effect
 from momlint.network.locations import At, Token
+from momlint.products.builder import BrokerBuilder
 from momlint.products.context import Context
-from momlint.products.form import NativeFile
 from momlint.products.java_placeholders import fill
 from momlint.products.template_masking import RENDER
 from momlint.products.text import read_text
@@ -35,8 +36,8 @@ class XmlConfig:
     true: ClassVar[frozenset[str]]
     false: ClassVar[frozenset[str]]
 
-    def __init__(self, native: NativeFile, context: Context) -> None:
-        self.native = native
+    def __init__(self, broker: BrokerBuilder, context: Context) -> None:
+        self.broker = broker
         self.context = context
         #: Whether unread input may declare more elements, so that a missing name is not an error.
         self.partial = False
@@ -49,10 +50,10 @@ class XmlConfig:
         declared = _SINGLE_BYTE.match(file.data)
         data = file.data.decode(declared[1].decode(), "replace").encode() if declared else file.data
         text, problems, is_text = read_text(data, file.name)
-        number = len(self.native.texts)
-        self.native.texts.append((file.name, text))
-        self.native.problems += problems
-        root = read_xml(self.native, number) if is_text else Element("", At(0, 0, 0, 0, number), {})
+        number = len(self.broker.texts)
+        self.broker.texts.append((file.name, text))
+        self.broker.problems += problems
+        root = read_xml(self.broker, number) if is_text else Element("", At(0, 0, 0, 0, number), {})
         self.partial |= not root.closed
         return root
 
@@ -62,15 +63,15 @@ class XmlConfig:
         # Artemis resolves a relative path against its working folder, which is above the configuration folder.
         for name in dict.fromkeys((written, re.sub(r"^(?:\.\.?/)?etc/", "", written))):
             try:
-                return self.context.files.read(self.native.texts[path.at.text][0], name)
+                return self.context.files.read(self.broker.texts[path.at.text][0], name)
             except (OSError, ValueError):
                 continue
         return None
 
     def include(self, element: Element, path: Token) -> None:
         """Replace `element` with the root of the file at `path`. Report MOM816 if that is not possible."""
-        file = self.resource(path) if len(self.native.texts) < _MAX_FILES else None
-        if file is None or "xpointer" in element.attributes or any(file.name == name for name, _ in self.native.texts):
+        file = self.resource(path) if len(self.broker.texts) < _MAX_FILES else None
+        if file is None or "xpointer" in element.attributes or any(file.name == name for name, _ in self.broker.texts):
             self.partial = True
             help_ = "put the file next to this one or mount it, and include the whole file only once"
             self.incomplete(element.at, "the included file is not read", help_)
@@ -113,12 +114,12 @@ class XmlConfig:
 
     def invalid(self, key: str, value: Token, expected: str) -> None:
         """Report a value that is not what the broker expects: MOM816 for a placeholder, else MOM813."""
-        if self.native.is_unknown(value.text, value.at, f"`{key}` setting") or (
+        if self.broker.is_unknown(value.text, value.at, f"`{key}` setting") or (
             self.partial and not value.text.strip()
         ):
             return
         message = f"`{value.text[:80]}` is not {expected}; the broker refuses this file"
-        self.native.report("MOM813", value.at, message, f"`{key}` takes {expected}", label=f"not {expected}")
+        self.broker.report("MOM813", value.at, message, f"`{key}` takes {expected}", label=f"not {expected}")
 
     def uri_of(self, element: Element, what: str, example: str) -> Token | None:
         """Return the element's `uri` attribute. Report MOM813 if it is missing."""
@@ -127,7 +128,7 @@ class XmlConfig:
             return uri
         if not self.partial:
             message = f"this {what} has no `uri`; the broker refuses this file"
-            self.native.report("MOM813", element.at, message, f'add `uri="{example}"`', label="no address")
+            self.broker.report("MOM813", element.at, message, f'add `uri="{example}"`', label="no address")
         return None
 
     def unknown_setting(self, name: str, at: At, where: str) -> None:
@@ -135,13 +136,13 @@ class XmlConfig:
         if name not in self._unknown_settings and len(self._unknown_settings) < _MAX_NOTES:
             self._unknown_settings.add(name)
             help_ = "check the spelling; momlint ignores this setting"
-            self.native.report("MOM814", at, f"unknown attribute or element `{name[:80]}` in {where}", help_)
+            self.broker.report("MOM814", at, f"unknown attribute or element `{name[:80]}` in {where}", help_)
 
     def incomplete(self, at: At, message: str, help_: str = DECLARE_LINKS, *, is_filter: bool = False) -> None:
         """Report MOM816 once for a location, even if several links use it."""
         if (at, message) not in self._reported:
             self._reported.add((at, message))
-            self.native.incomplete(at, message, help_, is_filter=is_filter)
+            self.broker.incomplete(at, message, help_, effect=Effect.FILTER if is_filter else Effect.ROUTE)
 
     def unique_id(self, preferred: str) -> str:
         """Return an unused link id, adding a number to `preferred` if necessary."""

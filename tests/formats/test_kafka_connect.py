@@ -5,7 +5,7 @@ import json
 import pytest
 
 from momlint.formats.containers import Request
-from momlint.products.form import NativeFile
+from momlint.products.builder import BrokerBuilder
 from momlint.products.kafka import connectors
 from momlint.products.kafka.connect_api import apply_requests
 from momlint.source.decoding import Text
@@ -129,7 +129,7 @@ def test_second_request(method, path, body, expected):
         return Request(method, tuple(map(at.with_value, path.split("/"))), parse_json(at), at)
 
     calls = [request("PUT", "connectors/n/config", config("a", "b")), request(method, path, body)]
-    found = apply_requests(NativeFile("mm2", [], id="worker"), calls)
+    found = apply_requests(BrokerBuilder("mm2", [], id="worker"), calls)
     assert [one.config.string("topics") for one in found if one.running] == expected
 
 

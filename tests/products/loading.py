@@ -7,19 +7,27 @@ from collections.abc import Mapping
 
 from momlint.base.access import Access
 from momlint.inputs.brokers import read_loose
+from momlint.inputs.endpoints import endpoint_of
+from momlint.inputs.joining import join
 from momlint.inputs.model import Workspace
-from momlint.products.form import NativeFile
-from momlint.products.joining import join
+from momlint.inputs.resolving import resolve_among
+from momlint.network.broker import Broker
+from momlint.network.lowering import Lowered
 from momlint.products.registry import kind_of
 from momlint.topology.load import LoadedTopology, load_configuration
 
 
-def read_files(files: Mapping[str, bytes], kind: str | None = None) -> list[NativeFile]:
+def read_files(files: Mapping[str, bytes], kind: str | None = None) -> list[Broker]:
     """Read files as `kind`, or detect their products."""
     workspace = Workspace(contents={os.path.realpath(file): data for file, data in files.items()})
     return [read_loose(file, kind or kind_of(file, files[file]) or "", workspace) for file in sorted(files)]
 
 
+def join_brokers(brokers: list[Broker]) -> Lowered:
+    """Resolve the brokers' addresses among themselves, and link them."""
+    return join(brokers, resolve_among([endpoint_of(broker) for broker in brokers]), {})
+
+
 def load_files(files: Mapping[str, bytes], kind: str | None = None) -> LoadedTopology:
     """Join files into one topology."""
-    return load_configuration(join(read_files(files, kind)), Access.of(min(files)), "brokers")
+    return load_configuration(join_brokers(read_files(files, kind)), Access.of(min(files)), "brokers")

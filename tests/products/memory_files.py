@@ -6,8 +6,8 @@ import errno
 import posixpath
 from collections.abc import Mapping
 
+from momlint.products.builder import BrokerBuilder
 from momlint.products.context import Context
-from momlint.products.form import NativeFile
 from momlint.products.reading import read_config
 from momlint.source.files import File
 
@@ -31,6 +31,6 @@ class MemoryFiles:
         return [self.read(parent, name) for name in names if name.endswith(suffix)]
 
 
-def read_bytes(kind: str, data: bytes, name: str) -> NativeFile:
+def read_bytes(kind: str, data: bytes, name: str) -> BrokerBuilder:
     """Read one file that has no includes and no variables."""
     return read_config(kind, File(name, data), Context(name, MemoryFiles({}), {}))

@@ -12,7 +12,7 @@ import pytest
 from momlint.analysers.bridged.form import Need
 from momlint.findings import Severity
 from momlint.lint import Options, lint_bytes, lint_files
-from momlint.products.form import NativeFile
+from momlint.products.builder import BrokerBuilder
 from momlint.products.registry import kind_of
 from tests.budget import examples
 from tests.products.judging import copies, relay_of_files
@@ -50,12 +50,12 @@ def mixed(key: str, destinations: list[tuple[str, str]]) -> str:
     return f"<{key}>{inside}</{key}>"
 
 
-def read(connectors: str) -> NativeFile:
+def read(connectors: str) -> BrokerBuilder:
     """Read a broker with these connectors."""
     return read_bytes("activemq", broker("edge", connectors).encode(), "edge.xml")
 
 
-def passes(native: NativeFile) -> list[tuple[str, int | None, list[tuple[str, bool]]]]:
+def passes(native: BrokerBuilder) -> list[tuple[str, int | None, list[tuple[str, bool]]]]:
     return [(link.id, link.max_hops, [(one.filter, one.denied) for one in link.passes]) for link in native.links]
 
 

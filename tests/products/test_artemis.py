@@ -11,7 +11,7 @@ import pytest
 from momlint.cli import main
 from momlint.findings import Finding, Severity
 from momlint.lint import Options, lint_files
-from momlint.products.form import NativeFile
+from momlint.products.builder import BrokerBuilder
 from momlint.products.registry import kind_of
 from tests.budget import examples
 from tests.products.artemis_model import HEAD, delivered, files_of, random_address, random_topology
@@ -104,7 +104,7 @@ def all_findings(files: dict[str, str], folder: Path) -> list[Finding]:
     return told_in(folder, list(files))
 
 
-def read(body: str, *peers: str) -> NativeFile:
+def read(body: str, *peers: str) -> BrokerBuilder:
     return read_bytes("artemis", broker("edge", body, *peers).encode(), "edge.xml")
 
 

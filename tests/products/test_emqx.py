@@ -8,10 +8,11 @@ from pathlib import Path
 from typing import NamedTuple
 
 import pytest
+from momlint.products.form import Kind
 
 from momlint.lint import Options, lint_files
+from momlint.products.builder import BrokerBuilder
 from momlint.products.config_tree import Items, Map, Scalar, Value
-from momlint.products.form import Kind, NativeFile
 from momlint.products.mqtt.hocon_syntax import read_hocon
 from momlint.products.text import read_text
 from tests.bridged.brute import matches
@@ -21,7 +22,7 @@ from tests.products.memory_files import read_bytes
 from tests.products.told import codes, verdict
 
 
-def read(text: str, kind: Kind = "nanomq") -> NativeFile:
+def read(text: str, kind: Kind = "nanomq") -> BrokerBuilder:
     return read_bytes(kind, text.encode(), "a.conf")
 
 
@@ -33,11 +34,11 @@ def plain(value: Value) -> object:
 
 
 def hocon(text: str) -> object:
-    native = NativeFile("emqx", [("a.conf", read_text(text.encode(), "a.conf")[0])])
+    native = BrokerBuilder("emqx", [("a.conf", read_text(text.encode(), "a.conf")[0])])
     return plain(read_hocon(native, None))
 
 
-def passes(native: NativeFile) -> list[tuple[str, list[tuple[str, str, str]]]]:
+def passes(native: BrokerBuilder) -> list[tuple[str, list[tuple[str, str, str]]]]:
     return [(link.id, [one[:3] for one in link.passes]) for link in native.links]
 
 
@@ -83,13 +84,13 @@ def test_hocon(text: str, expected: object) -> None:
     ],
 )
 def test_syntax_errors_have_locations(text: str, place: tuple[int, int], kept: object) -> None:
-    native = NativeFile("emqx", [("a.conf", read_text(text.encode(), "a.conf")[0])])
+    native = BrokerBuilder("emqx", [("a.conf", read_text(text.encode(), "a.conf")[0])])
     assert plain(read_hocon(native, None)) == kept
     assert codes(native) == [("MOM101", *place)]
 
 
 def test_values_have_locations() -> None:
-    native = NativeFile("emqx", [("a.conf", read_text('ü { b = [ x,\r\n  "yz" ] }'.encode(), "a.conf")[0])])
+    native = BrokerBuilder("emqx", [("a.conf", read_text('ü { b = [ x,\r\n  "yz" ] }'.encode(), "a.conf")[0])])
     root = read_hocon(native, None)
     outer = root.entries[0].value
     assert isinstance(outer, Map)

@@ -11,7 +11,7 @@ import pytest
 
 from momlint.base.regex.syntax import Malformed, Unsupported, parse
 from momlint.lint import Options, lint_files
-from momlint.products.form import NativeFile
+from momlint.products.builder import BrokerBuilder
 from momlint.products.kafka.globs import covers, globs_of
 from momlint.products.properties_syntax import read_properties
 from momlint.source.decoding import Text
@@ -32,11 +32,11 @@ def flow(source: str, target: str, more: str = "") -> str:
     return f"{source}->{target}.enabled = true\n" + more
 
 
-def read(text: str) -> NativeFile:
+def read(text: str) -> BrokerBuilder:
     return read_bytes("mm2", text.encode(), "mm2.properties")
 
 
-def accepted(native: NativeFile) -> list[tuple[str, list[tuple[str, str]]]]:
+def accepted(native: BrokerBuilder) -> list[tuple[str, list[tuple[str, str]]]]:
     return [(link.id, [(one.filter, one.add) for one in link.passes if not one.denied]) for link in native.links]
 
 

@@ -6,23 +6,24 @@ from pathlib import Path
 
 import pytest
 
+from momlint.network.model import Filter
+from momlint.products.builder import BrokerBuilder
 from momlint.products.context import Context
-from momlint.products.form import NativeFile, Pass
 from momlint.products.reading import read_config
 from momlint.source.files import File
 from tests.brokers.processes import free_ports, program, refusal
 from tests.products.memory_files import MemoryFiles, read_bytes
 
 
-def read(text: str) -> NativeFile:
+def read(text: str) -> BrokerBuilder:
     return read_bytes("mosquitto", text.encode(), "edge/mosquitto.conf")
 
 
-def passes(native: NativeFile) -> list[tuple[str, list[tuple[str, str, str]]]]:
+def passes(native: BrokerBuilder) -> list[tuple[str, list[tuple[str, str, str]]]]:
     return [(link.id, [one[:3] for one in link.passes]) for link in native.links]
 
 
-def codes(native: NativeFile) -> list[tuple[str, int, int]]:
+def codes(native: BrokerBuilder) -> list[tuple[str, int, int]]:
     return [(one.code, one.span.start.line, one.span.start.column) for one in native.problems]
 
 
@@ -46,7 +47,7 @@ def test_default_direction_is_out_and_two_quotes_are_empty() -> None:
 def test_lines_that_rename_go_first_and_keep_their_order() -> None:
     native = read("connection up\naddress h\ntopic # out\ntopic a/# out 0 p/ q/\ntopic a/b out 0 r/ s/\n")
     assert [one[0] for one in passes(native)[0][1]] == ["p/a/#", "r/a/b", "#"]
-    assert isinstance(native.links[0].passes[0], Pass)
+    assert isinstance(native.links[0].passes[0], Filter)
     # The link is located at its first line in the file.
     assert native.links[0].at.span.start.line == 3
 

@@ -8,9 +8,9 @@ from pathlib import Path
 import pytest
 
 from momlint.lint import Options, lint_files
+from momlint.products.builder import BrokerBuilder
 from momlint.products.config_tree import Items, Map, Scalar, Value
 from momlint.products.context import Context
-from momlint.products.form import NativeFile
 from momlint.products.nats.server import Server
 from momlint.products.nats.subjects import collide, covers, renaming
 from momlint.products.nats_syntax import read_conf
@@ -22,13 +22,13 @@ from tests.products.judging import copies, relay_of_files
 from tests.products.memory_files import MemoryFiles, read_bytes
 
 
-def read(text: str) -> NativeFile:
+def read(text: str) -> BrokerBuilder:
     return read_bytes("nats", text.encode(), "n.conf")
 
 
 def plain(text: str) -> object:
     content, _, _ = read_text(text.encode(), "n.conf")
-    native = NativeFile("nats", [("n.conf", content)])
+    native = BrokerBuilder("nats", [("n.conf", content)])
     root, _ = read_conf(native, None)
     assert native.problems == []
     return _plain(root)

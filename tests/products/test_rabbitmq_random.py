@@ -9,13 +9,13 @@ import random
 from collections import Counter
 
 import pytest
+from momlint.products.joining import join
 
 from momlint.analysers.bridged.classes import Classes
 from momlint.analysers.bridged.form import relay_of
 from momlint.analysers.bridged.graph import compute_outcome
 from momlint.analysers.routed.recovery.quoting import yaml_name
-from momlint.products.joining import join
-from momlint.products.language import topology_lines
+from momlint.network.export import topology_lines
 from tests.bridged import brute
 from tests.budget import ALL
 from tests.products.loading import load_files, read_files

@@ -9,8 +9,8 @@ from pathlib import Path
 import pytest
 
 from momlint.formats.containers import Container
+from momlint.products.builder import BrokerBuilder
 from momlint.products.context import Context
-from momlint.products.form import NativeFile
 from momlint.products.reading import read_container
 from momlint.source.decoding import Text
 from momlint.source.origin import Sourced
@@ -29,7 +29,7 @@ def sourced(value: str) -> Sourced:
     return Sourced(value, "compose.yaml", text, text.span(0, 1))
 
 
-def launch(line: str, files: Strings, environment: Strings, *opaque: str) -> NativeFile | None:
+def launch(line: str, files: Strings, environment: Strings, *opaque: str) -> BrokerBuilder | None:
     """Read a container whose image and command are the words of `line`."""
     image, *command = map(sourced, shlex.split(line))
     variables = {name: sourced(value) for name, value in environment.items()}

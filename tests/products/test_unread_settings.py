@@ -10,8 +10,8 @@ from pathlib import Path
 import pytest
 
 import momlint
+from momlint.products.builder import BrokerBuilder
 from momlint.products.context import Context
-from momlint.products.form import NativeFile
 from momlint.products.kafka.globs import enclosing_glob
 from momlint.products.reading import read_config
 from momlint.products.registry import kind_of
@@ -31,15 +31,15 @@ PLACEHOLDERS = ["${X}", "$X", "{{ X }}", "<%= X %>"]
 
 def read(
     kind: str, text: str, files: dict[str, str] | None = None, *, widen: bool = False, **values: str
-) -> NativeFile:
+) -> BrokerBuilder:
     return read_config(kind, File("main", text.encode()), Context("id", MemoryFiles(files or {}), values, widen))
 
 
-def codes(native: NativeFile) -> set[str]:
+def codes(native: BrokerBuilder) -> set[str]:
     return {one.code for one in native.problems}
 
 
-def links(native: NativeFile) -> list[object]:
+def links(native: BrokerBuilder) -> list[object]:
     return [
         (link.max_hops, [one.text for one in link.addresses], [one.filter for one in link.passes])
         for link in native.links

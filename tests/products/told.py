@@ -7,10 +7,10 @@ from pathlib import Path
 from momlint.cli.importing import import_files
 from momlint.findings import Finding, Severity
 from momlint.lint import Options, lint_files
-from momlint.products.form import NativeFile
+from momlint.products.builder import BrokerBuilder
 
 
-def codes(native: NativeFile) -> list[tuple[str, int, int]]:
+def codes(native: BrokerBuilder) -> list[tuple[str, int, int]]:
     return [(one.code, one.span.start.line, one.span.start.column) for one in native.problems]
 
 

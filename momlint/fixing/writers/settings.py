@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 
 from momlint.fixing.writers.form import Site, Writer
-from momlint.products.form import NativeFile
+from momlint.products.builder import BrokerBuilder
 from momlint.products.properties_syntax import Setting, read_properties
 from momlint.products.xml_syntax import Element, read_xml
 from momlint.source.patching import Patches, Unpatchable
@@ -16,7 +16,7 @@ class ActiveMQWriter(Writer):
 
     def __init__(self, patches: Patches) -> None:
         super().__init__(patches)
-        self.root = read_xml(NativeFile("activemq", [("", patches.text)]))
+        self.root = read_xml(BrokerBuilder("activemq", [("", patches.text)]))
 
     def remove_forwarding(self, site: Site) -> None:
         """Remove a one-way connector, or the reverse direction of a duplex connector."""

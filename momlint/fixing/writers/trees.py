@@ -11,7 +11,7 @@ from typing import ClassVar
 
 from momlint.fixing.writers.form import Site, Writer
 from momlint.network.locations import At
-from momlint.products.form import NativeFile
+from momlint.products.builder import BrokerBuilder
 from momlint.products.mqtt.hocon_syntax import read_hocon
 from momlint.products.nats_syntax import Items, Map, Value, read_conf
 from momlint.source import read_source
@@ -287,9 +287,9 @@ class _ConfWriter(TreeWriter):
         """Return the start and end offsets of a location."""
         return self.patches.index(at.line, at.column), self.patches.index(at.end_line, at.end_column)
 
-    def native(self, kind: str) -> NativeFile:
+    def native(self, kind: str) -> BrokerBuilder:
         """Wrap the text for a parser, without its includes."""
-        return NativeFile("nats" if kind == "nats" else "emqx", [("", self.patches.text)])
+        return BrokerBuilder("nats" if kind == "nats" else "emqx", [("", self.patches.text)])
 
     def item_around(self, site: Site) -> tuple[Part, int] | None:
         """Find the innermost list item that is a map and contains a source location.

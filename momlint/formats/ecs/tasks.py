@@ -16,8 +16,8 @@ from momlint.formats.ecs.containers import service_of
 from momlint.formats.ecs.host_names import HostName, host_names, with_attributes
 from momlint.formats.ecs.resources import AwsResource, Resources, integer, known, tables
 from momlint.formats.model import Project, Service
+from momlint.network.broker import Broker
 from momlint.products.context import Context
-from momlint.products.form import NativeFile
 from momlint.products.reading import read_container
 from momlint.source.values import Invalid, Scalar, Table, walk
 
@@ -163,12 +163,12 @@ def _aliases(definition: Table, siblings: Sequence[Table]) -> frozenset[str]:
     return frozenset(["/", *(link[-1] for link in links if link[0] == name)])
 
 
-def _broker(service: Service) -> NativeFile | None:
+def _broker(service: Service) -> Broker | None:
     environment = {name: one.value for name, one in service.container.environment.items()}
     return read_container(service.container, Context(service.name, service.files, environment))
 
 
-def _is_configured(service: Service, native: NativeFile) -> bool:
+def _is_configured(service: Service, native: Broker) -> bool:
     """Return false for a private image that starts unchanged. Its configuration is checked where it is built."""
     container = service.container
     is_private = "dkr.ecr." in container.image or container.image.startswith("${")

@@ -10,14 +10,14 @@ import re
 from collections.abc import Iterable, Sequence
 
 from momlint.inputs.pipelines.reader import End, Pipeline
-from momlint.products.form import NativeFile
+from momlint.network.broker import Broker
 from momlint.products.mqtt.filters import overlap
 
 
 class Brokers:
     """What the configured brokers may do with a message."""
 
-    def __init__(self, natives: Iterable[NativeFile]) -> None:
+    def __init__(self, natives: Iterable[Broker]) -> None:
         #: The protocols whose topics may be renamed, and those whose brokers may also accept MQTT.
         self._renaming, self._with_mqtt = {"amqp"}, {"mqtt"}
         for native in natives:
@@ -39,14 +39,14 @@ class Brokers:
         return bool(protocols & self._renaming) or overlap(one.topic, other.topic)
 
 
-def _mentions(native: NativeFile, pattern: str) -> bool:
+def _mentions(native: Broker, pattern: str) -> bool:
     lines = (line for _, text in native.texts for line in text.lines if not line.lstrip().startswith("#"))
     return any(re.search(pattern, line, re.IGNORECASE) for line in lines)
 
 
-def _may_rename(native: NativeFile) -> bool:
+def _may_rename(native: Broker) -> bool:
     """Return whether a broker may rename topics. Local rules become links only later or never, so search the text."""
-    has_prefix = any(one.strip != one.add for link in native.links for one in link.passes)
+    has_prefix = any(one.strip != one.add for route in native.routes for one in route.filters)
     return has_prefix or _mentions(native, r"\b(?:mappings|maps|imports)\b|repub|rewrite|mount_?point")
 
 

@@ -7,17 +7,17 @@ from collections.abc import Collection, Iterator, Mapping, Sequence
 from typing import NamedTuple
 
 from momlint.base.components import connected
+from momlint.inputs.endpoints import Endpoint
 from momlint.inputs.model import Deployment, enclosing_folders
 from momlint.inputs.pipelines.reader import End
-from momlint.products.endpoints import Endpoint
-from momlint.products.form import NativeFile
+from momlint.network.broker import Broker
 
 
 class Site(NamedTuple):
     """A deployment's files and brokers. `names` are its own host names, and `peers` are those that it connects to."""
 
     files: Collection[str]
-    brokers: Sequence[NativeFile]
+    brokers: Sequence[Broker]
     names: set[str]
     peers: set[str]
 
@@ -30,14 +30,14 @@ def site_of(deployment: Deployment, slots: Mapping[str, Sequence[Endpoint]]) -> 
     for one in endpoints:
         services = one.placement.names | one.placement.other_services if one.placement else ()
         names.update(one.file_names, (name for _, name in services))
-        hosts = (host for broker in one.native.brokers for host in broker.hosts)
+        hosts = (host for node in one.broker.nodes for host in node.hosts)
         peers.update(map(_label, (*hosts, *(host for host, _ in one.addresses))))
-    return Site(deployment.files, [one.native for one in endpoints], names, peers)
+    return Site(deployment.files, [one.broker for one in endpoints], names, peers)
 
 
 def groups(
     ends: Mapping[str, Sequence[End]], sites: Sequence[Site], topologies: Sequence[str]
-) -> Iterator[tuple[list[str], list[NativeFile]]]:
+) -> Iterator[tuple[list[str], list[Broker]]]:
     """Yield the pipeline files and brokers of each group. `ends` holds the inputs and outputs of each file.
 
     Skip a group that has no broker or may include a topology file, because its brokers' behaviour is unknown.

@@ -14,14 +14,14 @@ from momlint.base.read_cache import real_path
 from momlint.formats.commands import commands_of
 from momlint.formats.filesystem import open_source
 from momlint.formats.model import Service
+from momlint.inputs.endpoints import Endpoint
 from momlint.inputs.kinds import TOPOLOGY
 from momlint.inputs.model import Deployment, Workspace, attempt
 from momlint.inputs.packages import read_packages
 from momlint.inputs.pipelines.copies import Brokers, suspects
 from momlint.inputs.pipelines.groups import groups, site_of
 from momlint.inputs.pipelines.reader import Pipeline, read_pipeline
-from momlint.products.endpoints import Endpoint
-from momlint.products.form import NativeFile
+from momlint.network.broker import Broker
 from momlint.source.values import Invalid, Source, folder_of
 
 #: The largest number of input and output topics that are compared in one group.
@@ -50,13 +50,13 @@ def harmless_pipelines(
     ends = {file: [end for _, one in own for end in (*one.inputs, *one.outputs)] for file, own in found.items()}
     slots = defaultdict(list)
     for endpoint in endpoints:
-        slots[endpoint.slot if endpoint.placement else endpoint.native.file].append(endpoint)
+        slots[endpoint.slot if endpoint.placement else endpoint.broker.file].append(endpoint)
     sites = [site_of(one, slots) for one in deployments]
     related = groups(ends, sites, [file for file, kind in kinds.items() if kind == TOPOLOGY])
     return {file for files, natives in related for file in _harmless({one: found[one] for one in files}, natives)}
 
 
-def _harmless(found: Mapping[str, Sequence[tuple[object, Pipeline]]], natives: Sequence[NativeFile]) -> set[str]:
+def _harmless(found: Mapping[str, Sequence[tuple[object, Pipeline]]], natives: Sequence[Broker]) -> set[str]:
     """Return the harmless files of one group, given the processes that run each."""
     # The same pipeline in another project or folder belongs to another environment.
     places: dict[object, Counter[Pipeline]] = defaultdict(Counter)

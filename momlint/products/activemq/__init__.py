@@ -1,6 +1,7 @@
 """Describes ActiveMQ Classic for the product registry."""
 
-from momlint.products.product import Family, Product, has
+from momlint.network.protocols import Family
+from momlint.products.product import Product, has
 from momlint.products.xml_detection import outline
 
 
@@ -14,7 +15,7 @@ def _detect(data: bytes) -> bool:
 
 
 # A message records the brokers that it has visited. Only one of several bridges to a broker forwards it.
-_FAMILY = Family("jms", "jms", {"visited": "broker", "once": True}, connect=f"{__name__}.links:connect")
+_FAMILY = Family("jms", "jms", {"visited": "broker", "once": True}, link=f"{__name__}.links:connect")
 ACTIVEMQ = Product(
     "activemq",
     "ActiveMQ Classic",

@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 from momlint.products.activemq.model import Settings
+from momlint.products.builder import BrokerBuilder
 from momlint.products.context import Context
-from momlint.products.form import NativeFile
 from momlint.products.xml_syntax import Element
 from momlint.products.xml_values import XmlConfig
 
@@ -15,7 +15,7 @@ class Config(XmlConfig):
     true = frozenset(("true", "on", "yes", "1"))
     false = frozenset(("false", "off", "no", "0"))
 
-    def __init__(self, native: NativeFile, context: Context) -> None:
+    def __init__(self, native: BrokerBuilder, context: Context) -> None:
         super().__init__(native, context)
         self.settings = native.server = Settings()
 

@@ -10,14 +10,14 @@ from itertools import islice
 from momlint.findings import Problem, Severity
 from momlint.products.activemq.model import KINDS, Bridge
 from momlint.products.amqp_keys import TooMany, Words, example
-from momlint.products.network import Network
+from momlint.products.linker import Linker
 from momlint.products.queues import BrokerId, QueueRoute, Routes
 
 #: The number of destination names of each kind that are tried.
 _MAX_NAMES = 32
 
 
-def check_default_ttl(bridges: Sequence[Bridge], network: Network) -> None:
+def check_default_ttl(bridges: Sequence[Bridge], network: Linker) -> None:
     """Report the first pair of brokers that would exchange a destination if the default TTLs were unlimited."""
     bridges = [one for one in bridges if one.source[0] and one.target[0]]
     if not any(one.connector.defaults for one in bridges):
@@ -61,7 +61,7 @@ def _raised(bridge: Bridge, route: QueueRoute) -> QueueRoute:
     )
 
 
-def _report(path: Sequence[QueueRoute], kind: str, name: Words, network: Network) -> None:
+def _report(path: Sequence[QueueRoute], kind: str, name: Words, network: Linker) -> None:
     names = [network.name(*path[0].source), *(network.name(*one.target) for one in path)]
     route = next((one for one in path[1:] if one.max_hops is None), None)
     route = route or next(one for one in path if one.demand_hops is None)

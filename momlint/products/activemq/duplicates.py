@@ -13,13 +13,13 @@ from itertools import product
 from momlint.network.locations import At
 from momlint.products.activemq.model import Bridge, common_name, patterns
 from momlint.products.amqp_keys import TooMany, Words
-from momlint.products.network import Network
+from momlint.products.linker import Linker
 from momlint.products.queues import BrokerId
 
 _SEPARATE = "give the two connectors topics that do not overlap"
 
 
-def check_duplicates(bridges: Sequence[Bridge], network: Network, *, has_subscriptions: bool) -> None:
+def check_duplicates(bridges: Sequence[Bridge], network: Linker, *, has_subscriptions: bool) -> None:
     """Report MOM804 at most once for each connector. The topic engine counts the copies for declared subscriptions."""
     parallel: dict[tuple[BrokerId, BrokerId], list[Bridge]] = defaultdict(list)
     reported: set[tuple[str, At]] = set()
@@ -46,7 +46,7 @@ def _subscriptions(bridge: Bridge) -> Iterator[tuple[list[Words], bool]]:
         yield patterns(lists.dynamic), bridge.connector.suppresses_duplicates
 
 
-def _check_parallel(bridge: Bridge, earlier: Sequence[Bridge], network: Network) -> bool:
+def _check_parallel(bridge: Bridge, earlier: Sequence[Bridge], network: Linker) -> bool:
     for other in (one for one in earlier if one.connector is not bridge.connector):
         excluded = [*bridge.excluded("topic"), *other.excluded("topic")]
         for (ours, merged), (theirs, also_merged) in product(_subscriptions(bridge), _subscriptions(other)):

@@ -7,8 +7,8 @@ from typing import Final
 from momlint.network.addresses import Address
 from momlint.products.activemq.model import settings_of
 from momlint.products.activemq.uris import scheme_of
-from momlint.products.form import NativeFile
-from momlint.products.network import Network
+from momlint.products.builder import BrokerBuilder
+from momlint.products.linker import Linker
 from momlint.products.refused_links import direct_peer, is_literal, report_refused, tls_fault
 
 #: The parts of the schemes that carry OpenWire over a socket, such as ``auto+nio+ssl``.
@@ -16,7 +16,7 @@ _OPENWIRE: Final = frozenset(("tcp", "nio", "ssl", "auto"))
 _OTHER_PROTOCOLS: Final = frozenset(("stomp", "mqtt", "amqp"))
 
 
-def check_transports(native: NativeFile, network: Network) -> None:
+def check_transports(native: BrokerBuilder, network: Linker) -> None:
     """Compare each address of each connector with the only listener on its port."""
     for address in dict.fromkeys(native.peers):
         peer = direct_peer(native, address, network)

@@ -9,8 +9,8 @@ from momlint.formats.containers import Container
 from momlint.products.activemq import ACTIVEMQ
 from momlint.products.activemq.model import settings_of
 from momlint.products.activemq.reader import read
+from momlint.products.builder import BrokerBuilder
 from momlint.products.context import Context
-from momlint.products.form import NativeFile
 from momlint.products.script_launch import ScriptLaunch, Signature
 
 _SIGNATURE: Final = Signature(
@@ -22,7 +22,7 @@ _SIGNATURE: Final = Signature(
 )
 
 
-def launch(container: Container, context: Context) -> NativeFile | None:
+def launch(container: Container, context: Context) -> BrokerBuilder | None:
     """Read the broker that a container runs, or return None if it does not run ActiveMQ Classic."""
     startup = ScriptLaunch(ACTIVEMQ, _SIGNATURE, container, context)
     if not startup.runs_product():

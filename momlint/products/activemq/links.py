@@ -8,6 +8,7 @@ from dataclasses import replace
 from momlint.base.labels import reserve
 from momlint.network.addresses import Address
 from momlint.network.locations import At
+from momlint.network.model import Route
 from momlint.products.activemq.connectors import DECLARE_PEERS
 from momlint.products.activemq.default_ttl import check_default_ttl
 from momlint.products.activemq.duplicates import check_duplicates
@@ -18,14 +19,14 @@ from momlint.products.activemq.permissions import allows
 from momlint.products.activemq.topic_links import ALSO_QUEUES, topic_links
 from momlint.products.activemq.virtual import check_forwards
 from momlint.products.amqp_keys import literal
+from momlint.products.builder import BrokerBuilder
 from momlint.products.discovery import Discovery
-from momlint.products.form import Link, NativeFile
-from momlint.products.network import Network
+from momlint.products.linker import Linker
 from momlint.products.queues import BrokerId, check_queues, has_unread_routes
 from momlint.products.xml_values import DECLARE_LINKS
 
 
-def connect(files: Sequence[NativeFile], network: Network) -> None:
+def connect(files: Sequence[BrokerBuilder], network: Linker) -> None:
     """Remove the links that carry nothing, and check TTLs, duplicates, queues and broker settings."""
     brokers = _Brokers(files, network)
     brokers.discover()
@@ -52,7 +53,7 @@ def connect(files: Sequence[NativeFile], network: Network) -> None:
 
 
 class _Brokers:
-    def __init__(self, files: Sequence[NativeFile], network: Network) -> None:
+    def __init__(self, files: Sequence[BrokerBuilder], network: Linker) -> None:
         self.files = {native.id: native for native in files}
         self.network = network
         self.discovered: dict[tuple[str, At], list[BrokerId]] = {}
@@ -79,7 +80,7 @@ class _Brokers:
                 name = reserve(f"{connector.name.text} to {self.network.name(*remote)}", taken)
                 native.links += (replace(link, other=remote) for link in topic_links(connector, name, ()))
 
-    def at(self, native: NativeFile, address: Address) -> BrokerId:
+    def at(self, native: BrokerBuilder, address: Address) -> BrokerId:
         """Return the broker at an address. The port selects one of several brokers in a file."""
         there = self.network.file_at(native, address)
         if there is None:
@@ -89,7 +90,7 @@ class _Brokers:
     def no_advisories(self, broker: BrokerId) -> At | None:
         return settings_of(self.files[broker[0]]).no_advisories.get(broker[1]) if broker[0] else None
 
-    def bridges(self, native: NativeFile, connector: Connector) -> Iterator[Bridge]:
+    def bridges(self, native: BrokerBuilder, connector: Connector) -> Iterator[Bridge]:
         local = native.id, connector.broker
         failovers = [[self.at(native, one) for one in addresses] for addresses in connector.remotes]
         failovers += ([one] for one in self.discovered.get((native.id, connector.at), ()))
@@ -116,7 +117,7 @@ class _Brokers:
         for id_, key in plugins.keys() - restricting:
             del settings_of(self.files[id_]).authorisation[key]
 
-    def keep(self, native: NativeFile, link: Link) -> bool:
+    def keep(self, native: BrokerBuilder, link: Route) -> bool:
         """Return whether a link can carry messages."""
         local = native.id, link.broker
         # A broker skips its own address, so all brokers can share one list (confirmed on ActiveMQ 5.17.2).

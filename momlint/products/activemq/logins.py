@@ -7,8 +7,8 @@ from collections.abc import Mapping, Sequence
 from momlint.network.locations import At
 from momlint.products.activemq.config import attribute
 from momlint.products.activemq.model import Bridge, settings_of
-from momlint.products.form import NativeFile
-from momlint.products.network import Network
+from momlint.products.builder import BrokerBuilder
+from momlint.products.linker import Linker
 from momlint.products.refused_links import is_fully_read, report_refused
 from momlint.products.xml_syntax import Element
 from momlint.source.template_variables import unknown_names
@@ -29,7 +29,7 @@ def read_logins(broker: Element) -> tuple[At, set[str]] | None:
     return plugins[0].at, users
 
 
-def check_logins(files: Mapping[str, NativeFile], bridges: Sequence[Bridge], network: Network) -> None:
+def check_logins(files: Mapping[str, BrokerBuilder], bridges: Sequence[Bridge], network: Linker) -> None:
     """Check the user of each connector at both ends, because a connector also logs in to its own broker."""
     for bridge in bridges:
         native, connector = bridge.native, bridge.connector

@@ -10,8 +10,8 @@ from typing import Final, NamedTuple
 from momlint.network.addresses import Address
 from momlint.network.locations import At, Token
 from momlint.products.amqp_keys import EVERYTHING, Words, example, matches, normal, quoted, shared
+from momlint.products.builder import BrokerBuilder
 from momlint.products.discovery import Member
-from momlint.products.form import NativeFile
 from momlint.products.queues import BrokerId, QueueRoute
 
 KINDS: Final[tuple[str, ...]] = ("topic", "queue")
@@ -141,7 +141,7 @@ class Settings(Member):
     unmodelled: dict[str, list[tuple[At, str]]] = field(default_factory=dict)
 
 
-def settings_of(native: NativeFile) -> Settings:
+def settings_of(native: BrokerBuilder) -> Settings:
     """Return the settings of a file. A stock broker has none."""
     return native.server if isinstance(native.server, Settings) else Settings()
 
@@ -152,7 +152,7 @@ class Bridge(NamedTuple):
     `sees_demand` says whether the target announces its consumers. `is_standby` marks a failover address.
     """
 
-    native: NativeFile
+    native: BrokerBuilder
     connector: Connector
     source: BrokerId
     target: BrokerId

@@ -8,6 +8,7 @@ from typing import Final
 from momlint.base.hosts import ANY_HOST
 from momlint.network.addresses import read_address
 from momlint.network.locations import TOP, Token
+from momlint.network.model import ClientId, Node
 from momlint.products.activemq.config import Config, attribute
 from momlint.products.activemq.connectors import DECLARE_PEERS, read_connector
 from momlint.products.activemq.forwards import read_forwards
@@ -19,8 +20,8 @@ from momlint.products.activemq.settings import check_names, unmodelled
 from momlint.products.activemq.spring import load_context
 from momlint.products.activemq.topic_links import topic_links
 from momlint.products.activemq.uris import scheme_of
+from momlint.products.builder import BrokerBuilder
 from momlint.products.context import Context
-from momlint.products.form import Broker, Client, NativeFile
 from momlint.products.xml_syntax import Element
 from momlint.source.files import File
 from momlint.source.template_variables import unknown_names
@@ -29,9 +30,9 @@ from momlint.source.template_variables import unknown_names
 UNNAMED: Final = "localhost"
 
 
-def read(file: File, context: Context) -> NativeFile:
+def read(file: File, context: Context) -> BrokerBuilder:
     """Read an ``activemq.xml`` and its imports. Bad content becomes a problem, never an exception."""
-    native = NativeFile("activemq", [], id=context.id)
+    native = BrokerBuilder("activemq", [], id=context.id)
     config = Config(native, context)
     root = load_context(config, file)
     found = [one for one in root.all("broker") if one.closed or one.children]
@@ -48,14 +49,14 @@ def read(file: File, context: Context) -> NativeFile:
             key, native.called = "", name if given else None
         _read_broker(config, element, key, name)
     if not native.brokers:
-        native.brokers.append(Broker("", TOP))
+        native.brokers.append(Node("", TOP))
         native.ports_known = False
     return native
 
 
 def _read_broker(config: Config, element: Element, key: str, name: str) -> None:
     settings = config.settings
-    broker = Broker(key, element.attributes.get("brokerName", element).at)
+    broker = Node(key, element.attributes.get("brokerName", element).at)
     config.native.brokers.append(broker)
     _read_listeners(config, element, broker)
     if not config.flag(element, "advisorySupport", default=True):
@@ -86,7 +87,7 @@ def _is_named_at_start(broker: Element) -> bool:
     )
 
 
-def _read_listeners(config: Config, element: Element, broker: Broker) -> None:
+def _read_listeners(config: Config, element: Element, broker: Node) -> None:
     for listener in element.all("transportConnector"):
         if announced := listener.attributes.get("discoveryUri"):
             _announce(config, announced, broker)
@@ -106,7 +107,7 @@ def _read_listeners(config: Config, element: Element, broker: Broker) -> None:
         config.native.ports_known = False
 
 
-def _announce(config: Config, uri: Token, broker: Broker) -> None:
+def _announce(config: Config, uri: Token, broker: Node) -> None:
     if (group := group_of(uri)) and not broker.key:
         config.settings.broadcasts.add(group.host)
         # Brokers with the same name are copies or alternatives.
@@ -136,4 +137,6 @@ def _add_connector(config: Config, connector: Connector, broker_name: str) -> No
         if not unknown_names(name.text + broker_name) and name.text.strip() and broker_name.strip():
             advice = "give each network connector a unique `name`, and each broker a unique `brokerName`"
             client_id = f"{name.text}_{broker_name}_outbound"
-            native.clients.append(Client(client_id, True, remote[0], name.at, "so that the second is refused", advice))
+            native.clients.append(
+                ClientId(client_id, True, remote[0], name.at, "so that the second is refused", advice)
+            )

@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 
 from momlint.network.addresses import Address
+from momlint.network.model import Filter, Route
 from momlint.products.activemq.model import Connector
-from momlint.products.form import Link, Pass
 from momlint.source.link_traits import QUEUES
 
 #: The hop count that stands for an unlimited `consumerTTL`.
@@ -14,25 +14,25 @@ _UNLIMITED = 1_000_000
 ALSO_QUEUES = "also forwards queues, which `fix` does not model"
 
 
-def topic_links(connector: Connector, group: str, remote: Sequence[Address]) -> Iterator[Link]:
+def topic_links(connector: Connector, group: str, remote: Sequence[Address]) -> Iterator[Route]:
     """Yield the links to one remote broker: in each direction, one for static topics and one that follows demand."""
     lists, queues = connector.lists["topic"], connector.lists["queue"]
     names_queues = any(one.at != connector.at for one in (*queues.static, *queues.dynamic))
     if lists.is_empty and all(one.at == connector.at for one in (*lists.static, *lists.dynamic)):
         yield from () if queues.is_empty else _queue_links(connector, group, remote)
         return
-    denied = [Pass(one.text, "", "", one.at, denied=True) for one in lists.excluded]
+    denied = [Filter(one.text, "", "", one.at, denied=True) for one in lists.excluded]
     demand_hops = _UNLIMITED if connector.consumer_ttl is None else connector.consumer_ttl
     parts = [(" static" if lists.dynamic else "", lists.static, None), ("", lists.dynamic, demand_hops)]
     for outward in (True, False) if connector.duplex else (True,):
         for suffix, names, hops in parts:
             if names:
-                yield Link(
+                yield Route(
                     f"{group}.{'out' if outward else 'in'}{suffix}",
                     connector.broker,
                     outward,
                     connector.at,
-                    [*denied, *(Pass(one.text, "", "", one.at) for one in names)],
+                    [*denied, *(Filter(one.text, "", "", one.at) for one in names)],
                     list(remote),
                     connection=group,
                     max_hops=connector.message_ttl,
@@ -43,10 +43,10 @@ def topic_links(connector: Connector, group: str, remote: Sequence[Address]) -> 
                 )
 
 
-def _queue_links(connector: Connector, group: str, remote: Sequence[Address]) -> Iterator[Link]:
+def _queue_links(connector: Connector, group: str, remote: Sequence[Address]) -> Iterator[Route]:
     """Yield links without topics, so that reports and diagrams show a connector that forwards only queues."""
     for direction in ("out", "in")[: 1 + connector.duplex]:
-        yield Link(
+        yield Route(
             f"{group}.{direction}",
             connector.broker,
             direction == "out",

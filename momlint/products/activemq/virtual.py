@@ -7,13 +7,13 @@ from collections.abc import Mapping, Sequence
 from momlint.products.activemq.model import Bridge, Forward, Target, common_name, pattern_of, settings_of
 from momlint.products.activemq.virtual_copies import Copies, Copy
 from momlint.products.amqp_keys import TooMany, Words, meet
-from momlint.products.form import NativeFile
-from momlint.products.network import Network
+from momlint.products.builder import BrokerBuilder
+from momlint.products.linker import Linker
 from momlint.products.queues import BrokerId
 from momlint.products.xml_values import DECLARE_LINKS
 
 
-def check_forwards(files: Mapping[str, NativeFile], bridges: Sequence[Bridge], network: Network) -> None:
+def check_forwards(files: Mapping[str, BrokerBuilder], bridges: Sequence[Bridge], network: Linker) -> None:
     """Report MOM804 for a duplicate, and MOM816 for a virtual destination whose effect is undecided."""
     linked = dict.fromkeys(end for one in bridges for end in (one.source, one.target) if end[0])
     forwards = {end: [one for one in settings_of(files[end[0]]).forwards if one.broker == end[1]] for end in linked}
@@ -35,7 +35,7 @@ def check_forwards(files: Mapping[str, NativeFile], bridges: Sequence[Bridge], n
             checker.undecided(broker, forward, "make sure that no destination forwards to itself, or lower the TTLs")
 
 
-def _uses_built_in(forwards: Sequence[Forward], bridges: Sequence[Bridge], network: Network) -> bool:
+def _uses_built_in(forwards: Sequence[Forward], bridges: Sequence[Bridge], network: Linker) -> bool:
     """Return whether the deployment names ``VirtualTopic.>``. Most brokers have it and never use it."""
     names = [name for one in bridges for kind in ("topic", "queue") for name in one.included(kind)]
     names += (one.name for forward in forwards if not forward.is_built_in for one in forward.targets)
@@ -47,10 +47,10 @@ def _uses_built_in(forwards: Sequence[Forward], bridges: Sequence[Bridge], netwo
 class _Checker:
     def __init__(
         self,
-        files: Mapping[str, NativeFile],
+        files: Mapping[str, BrokerBuilder],
         forwards: Mapping[BrokerId, Sequence[Forward]],
         bridges: Sequence[Bridge],
-        network: Network,
+        network: Linker,
     ) -> None:
         self.files, self.network = files, network
         self.origins = dict.fromkeys([*forwards, *(one.source for one in bridges)])
@@ -124,7 +124,7 @@ def _text(name: Words) -> str:
     return ".".join(name)[:80]
 
 
-def _changes_declared_delivery(forward: Forward, bridges: Sequence[Bridge], network: Network) -> bool:
+def _changes_declared_delivery(forward: Forward, bridges: Sequence[Bridge], network: Linker) -> bool:
     """Return whether a forward feeds or takes a destination that a manifest may declare. `bridges` touch its broker."""
     if forward.is_built_in or not (network.declares_interest or network.queues):
         return False

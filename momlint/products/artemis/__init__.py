@@ -1,6 +1,7 @@
 """Describes ActiveMQ Artemis for the product registry."""
 
-from momlint.products.product import Family, Product, has, has_line
+from momlint.network.protocols import Family
+from momlint.products.product import Product, has, has_line
 from momlint.products.xml_detection import outline
 
 #: The root elements of included files that define links.
@@ -30,7 +31,7 @@ def _detect(data: bytes) -> bool:
 
 
 # AMQP federation does not return a message to the broker that it came from.
-_FAMILY = Family("artemis", "amqp", {"split_horizon": "connection"}, connect=f"{__name__}.linking:connect")
+_FAMILY = Family("artemis", "amqp", {"split_horizon": "connection"}, link=f"{__name__}.linking:connect")
 ARTEMIS = Product(
     "artemis",
     "ActiveMQ Artemis",

@@ -7,13 +7,13 @@ from __future__ import annotations
 
 from momlint.network.addresses import Address
 from momlint.network.locations import Token
+from momlint.network.model import Filter, Route
 from momlint.products.artemis.cluster_settings import read_prefixes
 from momlint.products.artemis.config import Config, undeclared_note
 from momlint.products.artemis.filters import passes_of
 from momlint.products.artemis.model import BY_AMQP
 from momlint.products.artemis.prefixes import AddressSet
 from momlint.products.artemis.queues import matched, read_queue_policy
-from momlint.products.form import Link, Pass
 from momlint.products.xml_syntax import Element
 
 
@@ -69,7 +69,7 @@ def _federate(config: Config, element: Element, called: str, addresses: list[Add
         if not _includes_any(config, policy):
             continue
         name = policy.attributes.get("name")
-        link = Link(
+        link = Route(
             config.unique_id(f"{called}.{policy.name if name is None else name.text}"),
             "",
             policy.name == "remote-address-policy",
@@ -131,7 +131,7 @@ def _bridge(config: Config, element: Element, called: str, addresses: list[Addre
         link_id = config.unique_id(f"{called}.{policy.name if name is None else name.text}")
         at = policy.at if name is None else name.at
         if passes and is_open:
-            config.add_policy(Link(link_id, "", outward, at, passes, addresses, unguarded=True), policy)
+            config.add_policy(Route(link_id, "", outward, at, passes, addresses, unguarded=True), policy)
 
 
 def _bridge_queues(config: Config, element: Element, called: str, addresses: list[Address]) -> None:
@@ -158,7 +158,7 @@ def _mirror(config: Config, element: Element, called: str, addresses: list[Addre
         config.incomplete(element.at, "momlint does not check mirrors before Artemis 2.18", "upgrade the broker")
         return
     given = element.attributes.get("address-filter", Token("", element.at))
-    link = Link(config.unique_id(f"{called}.mirror"), "", True, given.at, [], addresses)
+    link = Route(config.unique_id(f"{called}.mirror"), "", True, given.at, [], addresses)
     link.unmodelled = "also mirrors queues and acknowledgements"
     config.server.mirrors.append((link, read_prefixes(config, given, "address filter")))
 
@@ -175,6 +175,6 @@ def _transfer(config: Config, element: Element, called: str, addresses: list[Add
     pattern = config.pattern(given if match is not None else Token(config.bound_to(given), given.at))
     if pattern is not None:
         link_id = config.unique_id(f"{called}.{element.name}")
-        passes = [Pass(pattern.text, "", "", pattern.at)]
+        passes = [Filter(pattern.text, "", "", pattern.at)]
         outward = element.name == "sender"
-        config.native.links.append(Link(link_id, "", outward, given.at, passes, addresses, unguarded=True))
+        config.native.links.append(Route(link_id, "", outward, given.at, passes, addresses, unguarded=True))

@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 from momlint.network.locations import Token
+from momlint.network.model import Filter, Route
 from momlint.products.artemis.config import Config, undeclared_note
 from momlint.products.artemis.ends import Brokers
-from momlint.products.form import Link, Pass
 from momlint.products.xml_syntax import Element
 
 
@@ -40,7 +40,7 @@ def read_bridge(config: Config, element: Element) -> None:
     if own is not None:
         called = config.unique_id("bridge" if name is None else name.text)
         consumes = f"consumes the queue `{queue.text.text}`, which could fill up"
-        link = Link(called, "", True, at, [own], addresses, unguarded=True, unmodelled=consumes)
+        link = Route(called, "", True, at, [own], addresses, unguarded=True, unmodelled=consumes)
         _include_diverts(config, link, address, target or source)
         config.add_forwarder(link, element)
         config.server.bridges.append((link, queue.text.text))
@@ -59,7 +59,7 @@ def report_undeclared(brokers: Brokers) -> None:
                 native.incomplete(*undeclared_note(queue))
 
 
-def _include_diverts(config: Config, link: Link, address: str, target: Token) -> None:
+def _include_diverts(config: Config, link: Route, address: str, target: Token) -> None:
     """Add a filter for each divert to the bridge's source `address`. The messages arrive as `target`."""
     for given, divert in config.diverts.get(address, ()):
         if diverted := config.pattern(given):
@@ -69,13 +69,13 @@ def _include_diverts(config: Config, link: Link, address: str, target: Token) ->
             link.passes += filter(None, [_renamed(config, diverted._replace(at=link.passes[0].at), target)])
 
 
-def _renamed(config: Config, source: Token, target: Token | None) -> Pass | None:
+def _renamed(config: Config, source: Token, target: Token | None) -> Filter | None:
     """Return the filter that forwards `source` as `target`. Report MOM816 if it would merge several addresses."""
     if target is None or target.text == source.text:
-        return Pass(source.text, "", "", source.at)
+        return Filter(source.text, "", "", source.at)
     if {"#", "*"} & set(source.text.split(".")):
         config.incomplete(
             target.at, f"momlint does not check a bridge that merges `{source.text[:80]}` into one address"
         )
         return None
-    return Pass(source.text, source.text, target.text, source.at)
+    return Filter(source.text, source.text, target.text, source.at)

@@ -12,11 +12,12 @@ from typing import TypeAlias
 
 from momlint.base.hosts import is_loopback
 from momlint.network.addresses import Address
+from momlint.network.model import Node, Route
 from momlint.products.artemis.ends import Brokers, is_match
 from momlint.products.artemis.model import BY_CLUSTER, DISCOVERY, STOCK_QUEUES, Cluster, Server, server_of
 from momlint.products.artemis.prefixes import EVERYTHING, NOTHING, AddressSet
+from momlint.products.builder import BrokerBuilder
 from momlint.products.discovery import Discovery
-from momlint.products.form import Broker, Link, NativeFile
 from momlint.products.refused_links import is_fully_read, report_refused
 
 #: The addresses that travel from one broker to another, by sender and receiver.
@@ -36,7 +37,7 @@ def link_clusters(brokers: Brokers, discovery: Discovery) -> Carried:
     return clusters.carried
 
 
-def report_unknown(native: NativeFile, group: Address) -> None:
+def report_unknown(native: BrokerBuilder, group: Address) -> None:
     """Report a discovery group on which no known broker announces itself."""
     native.incomplete(
         group.at,
@@ -99,12 +100,12 @@ class _Clusters:
         if has_others or not server.is_template or group.host not in server.broadcasts:
             return False
         cluster = self.clusters[node]
-        native.brokers.append(Broker("replica", group.at))
+        native.brokers.append(Node("replica", group.at))
         for name, outward in (("replica.out", True), ("replica.in", False)) if cluster.hops > 0 else ():
-            self.append(node, Link(name, "", outward, cluster.at, [], other=(native.id, "replica")), cluster.carries)
+            self.append(node, Route(name, "", outward, cluster.at, [], other=(native.id, "replica")), cluster.carries)
         return True
 
-    def counterpart(self, cluster: Cluster, there: NativeFile) -> _Node:
+    def counterpart(self, cluster: Cluster, there: BrokerBuilder) -> _Node:
         """Return the matching cluster connection of another broker: the one with the same name, else the first."""
         others = server_of(there).clusters
         named = [number for number, one in enumerate(others) if one.name == cluster.name]
@@ -145,17 +146,17 @@ class _Clusters:
         balanced = _balanced(cluster, self.brokers.server(node[0]))
         for far in sorted(known):
             taken = self.carried.get((node[0], far[0]), NOTHING)
-            link = Link(self.brokers.name(far[0]), "", True, cluster.at, [], other=(far[0], ""))
+            link = Route(self.brokers.name(far[0]), "", True, cluster.at, [], other=(far[0], ""))
             self.append(node, link, (known[far] & balanced) - taken)
             self.carried[node[0], far[0]] = taken | (known[far] & balanced)
         for number, addresses in enumerate(self.outside[node], 1):
             if cluster.hops > 0:
-                link = Link(f"outside {number}.out", "", True, cluster.at, [], addresses)
+                link = Route(f"outside {number}.out", "", True, cluster.at, [], addresses)
                 self.append(node, link, cluster.carries & balanced)
             if not cluster.direct:
-                self.append(node, Link(f"outside {number}.in", "", False, cluster.at, [], addresses), cluster.carries)
+                self.append(node, Route(f"outside {number}.in", "", False, cluster.at, [], addresses), cluster.carries)
 
-    def append(self, node: _Node, link: Link, carries: AddressSet) -> None:
+    def append(self, node: _Node, link: Route, carries: AddressSet) -> None:
         cluster, first = self.clusters[node], self.group[node]
         link.id = f"{cluster.name}.{node[1] + 1}.{link.id}"
         link.connection = f"cluster {self.clusters.get(first, cluster).name} of {self.brokers.name(first[0])}"

@@ -8,11 +8,12 @@ from typing import Final, NamedTuple
 from momlint.base.hosts import ANY_HOST, is_loopback
 from momlint.network.addresses import Address
 from momlint.network.locations import TOP, At, Token
+from momlint.network.model import Route
 from momlint.products.artemis.extensions import only_adds_headers
 from momlint.products.artemis.model import DISCOVERY, Filters, Selector, Server
 from momlint.products.artemis.uris import parse_uri
+from momlint.products.builder import BrokerBuilder
 from momlint.products.context import Context
-from momlint.products.form import Link, NativeFile
 from momlint.products.support import support_of
 from momlint.products.xml_syntax import Element
 from momlint.products.xml_values import XmlConfig
@@ -46,7 +47,7 @@ class Config(XmlConfig):
     true = frozenset(("true", "1"))
     false = frozenset(("false", "0"))
 
-    def __init__(self, native: NativeFile, context: Context) -> None:
+    def __init__(self, native: BrokerBuilder, context: Context) -> None:
         super().__init__(native, context)
         self.server = native.server = Server(version=context.version)
         self.wildcards = Wildcards()
@@ -64,7 +65,7 @@ class Config(XmlConfig):
         #: The source address and element of each divert, by forwarding address.
         self.diverts: dict[str, list[tuple[Token, Element]]] = {}
         #: The links of the core bridges that include a divert, by the id of its element.
-        self.bridged_diverts: dict[int, list[Link]] = {}
+        self.bridged_diverts: dict[int, list[Route]] = {}
 
     def dotted(self, address: str) -> str:
         """Return an address with the default delimiter."""
@@ -74,7 +75,7 @@ class Config(XmlConfig):
         """Return the `match` of a setting with the default delimiter and wildcards."""
         return pattern.translate(dict(zip(map(ord, self.wildcards), Wildcards(), strict=True)))
 
-    def add_forwarder(self, link: Link, element: Element) -> None:
+    def add_forwarder(self, link: Route, element: Element) -> None:
         """Add the link of a core bridge or divert."""
         self.native.links.append(link)
         if given := element.value("routing-type"):
@@ -254,7 +255,7 @@ class Config(XmlConfig):
         named = self.transformers.get(transformer.text, ())
         return bool(named) and all(map(only_adds_headers, named))
 
-    def add_policy(self, link: Link, policy: Element) -> None:
+    def add_policy(self, link: Route, policy: Element) -> None:
         """Add the link of an address policy."""
         given = policy.attributes.get("enable-divert-bindings")
         ignores_demand = policy.name == "bridge-to-address"

@@ -9,10 +9,11 @@ from __future__ import annotations
 from typing import Final
 
 from momlint.network.locations import Token
+from momlint.network.model import Filter, Node, Route
 from momlint.products.artemis.config import Config
 from momlint.products.artemis.ends import Brokers, block, filter_for, is_match
 from momlint.products.artemis.model import BY_CLUSTER, Divert, Server
-from momlint.products.form import Broker, Link, NativeFile, Pass
+from momlint.products.builder import BrokerBuilder
 from momlint.products.xml_syntax import Element
 
 _KEY: Final = "diverts"
@@ -28,11 +29,11 @@ def read_diverts(config: Config, core: Element) -> None:
             targets.update((one.text, one) for one in _read_divert(config, element))
     if targets:
         at = next(iter(targets.values())).at
-        native.brokers.append(Broker(_KEY, at))
-        passes = [Pass(one, "", "", at) for one in targets]
+        native.brokers.append(Node(_KEY, at))
+        passes = [Filter(one, "", "", at) for one in targets]
         name = config.unique_id(_KEY)
         native.links.append(
-            Link(name, "", False, at, passes, other=(native.id, _KEY), unguarded=True, unmodelled=_LOCAL)
+            Route(name, "", False, at, passes, other=(native.id, _KEY), unguarded=True, unmodelled=_LOCAL)
         )
 
 
@@ -60,9 +61,9 @@ def _read_divert(config: Config, element: Element) -> list[Token]:
     name = element.attributes.get("name", Token("divert", element.at))
     config.add_selector(selector, name.at)
     for target in targets:
-        passes = [Pass(source.text, source.text, target.text, source.at)]
+        passes = [Filter(source.text, source.text, target.text, source.at)]
         link_id, other = config.unique_id(name.text), (config.native.id, _KEY)
-        divert.links.append(Link(link_id, "", True, name.at, passes, other=other, unguarded=True, unmodelled=_LOCAL))
+        divert.links.append(Route(link_id, "", True, name.at, passes, other=other, unguarded=True, unmodelled=_LOCAL))
         config.add_forwarder(divert.links[-1], element)
     return targets
 
@@ -90,7 +91,7 @@ def apply_diverts(brokers: Brokers) -> None:
         _report_starved(brokers, native, exclusive)
 
 
-def _require_demand(brokers: Brokers, native: NativeFile, server: Server, leaving: list[Link]) -> None:
+def _require_demand(brokers: Brokers, native: BrokerBuilder, server: Server, leaving: list[Route]) -> None:
     """Stop federating an address that only a divert needs, unless the policy has ``enable-divert-bindings``."""
     subscribed = brokers.network.subscribed(native, "")
     without_demand = {
@@ -105,7 +106,7 @@ def _require_demand(brokers: Brokers, native: NativeFile, server: Server, leavin
                 block(link, without_demand)
 
 
-def _report_starved(brokers: Brokers, native: NativeFile, exclusive: list[Divert]) -> None:
+def _report_starved(brokers: Brokers, native: BrokerBuilder, exclusive: list[Divert]) -> None:
     """Report the subscriptions to an address whose messages an exclusive divert takes."""
     subscribed, name = brokers.network.subscribed(native, ""), brokers.name(native.id)
     for source, _, links in exclusive:

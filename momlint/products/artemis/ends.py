@@ -4,20 +4,21 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Sequence
 
+from momlint.network.model import Filter, Route
 from momlint.products.amqp_keys import literal, matches, words_of
 from momlint.products.artemis.model import Server, server_of
-from momlint.products.form import Link, NativeFile, Pass
-from momlint.products.network import Network
+from momlint.products.builder import BrokerBuilder
+from momlint.products.linker import Linker
 
 
 class Brokers:
     """The Artemis brokers of one deployment. An end is a broker's id, or the address of an external broker."""
 
-    def __init__(self, files: Sequence[NativeFile], network: Network) -> None:
+    def __init__(self, files: Sequence[BrokerBuilder], network: Linker) -> None:
         self.files = {native.id: native for native in files}
         self.network = network
 
-    def __iter__(self) -> Iterator[tuple[NativeFile, Server]]:
+    def __iter__(self) -> Iterator[tuple[BrokerBuilder, Server]]:
         return ((native, server_of(native)) for native in self.files.values())
 
     @property
@@ -34,19 +35,19 @@ class Brokers:
         """Return the name of the broker at an end."""
         return self.network.name_of(self.files[end]) if end in self.files else end
 
-    def remote(self, native: NativeFile, link: Link) -> str:
+    def remote(self, native: BrokerBuilder, link: Route) -> str:
         """Return the end that a link connects to."""
         if link.other is not None:
             return link.other[0]
         there = self.network.file_at(native, link.addresses[0])
         return link.addresses[0].text if there is None else there.id
 
-    def ends(self, native: NativeFile, link: Link) -> tuple[str, str]:
+    def ends(self, native: BrokerBuilder, link: Route) -> tuple[str, str]:
         """Return the sender and the receiver of a link."""
         local, remote = native.id if link.near is None else link.near[0], self.remote(native, link)
         return (local, remote) if link.outward else (remote, local)
 
-    def leaving(self, end: str) -> list[Link]:
+    def leaving(self, end: str) -> list[Route]:
         """Return the links from one broker to others."""
         links = ((link, self.ends(native, link)) for native, _ in self for link in native.links)
         return [link for link, (sender, receiver) in links if sender == end != receiver]
@@ -57,7 +58,7 @@ def is_match(pattern: str, address: str) -> bool:
     return matches(words_of(pattern), literal(address))
 
 
-def filter_for(link: Link, address: str) -> Pass | None:
+def filter_for(link: Route, address: str) -> Filter | None:
     """Return the filter by which a link carries an address, or None."""
     for one in link.passes:
         is_prefix = link.syntax == "kafka" and one.filter.endswith("*")
@@ -66,9 +67,9 @@ def filter_for(link: Link, address: str) -> Pass | None:
     return None
 
 
-def block(link: Link, addresses: Iterable[str]) -> None:
+def block(link: Route, addresses: Iterable[str]) -> None:
     """Stop a link from carrying these addresses."""
-    denied = [Pass(one, "", "", by.at, denied=True) for one in sorted(addresses) if (by := filter_for(link, one))]
+    denied = [Filter(one, "", "", by.at, denied=True) for one in sorted(addresses) if (by := filter_for(link, one))]
     if denied:
         names = {one.filter for one in denied}
         link.passes, link.unfiltered = [*denied, *(one for one in link.passes if one.filter not in names)], False

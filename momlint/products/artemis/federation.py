@@ -6,11 +6,11 @@ from collections import deque
 from collections.abc import Iterator
 
 from momlint.network.addresses import Address
+from momlint.network.model import Route
 from momlint.products.artemis.config import Config
 from momlint.products.artemis.filters import passes_apart
 from momlint.products.artemis.model import BY_ADDRESS, Filters
 from momlint.products.artemis.queues import read_queue_policy
-from momlint.products.form import Link
 from momlint.products.xml_syntax import Element
 
 
@@ -106,7 +106,7 @@ def _federate(
     is_open = not any(child.name == "include" for child in policy.children)
     config.report_unmodelled(policy)
     name = policy.attributes.get("name")
-    link = Link(
+    link = Route(
         config.unique_id(f"{stream}.{'policy' if name is None else name.text}"),
         "",
         outward,

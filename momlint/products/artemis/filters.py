@@ -6,17 +6,17 @@ from collections.abc import Callable, Iterator, Sequence
 from itertools import islice
 
 from momlint.network.locations import Token
+from momlint.network.model import Filter
 from momlint.products.amqp_keys import TooMany, shared, words_of
 from momlint.products.artemis.model import Filters
-from momlint.products.form import Pass
 
 #: Limits on subtracting policies: resulting filters, earlier policies, those with exclusions, and words in a pattern.
 _MAX_PASSES, _MAX_TAKEN, _MAX_EXCLUDING, _MAX_WORDS = 500, 60, 3, 20
 
 
-def passes_of(filters: Filters, taken: Sequence[Filters]) -> list[Pass]:
+def passes_of(filters: Filters, taken: Sequence[Filters]) -> list[Filter]:
     """Return first-match link filters for the addresses in `filters` and in none of `taken`. May raise `TooMany`."""
-    denied = [Pass(one.text, "", "", one.at, denied=True) for one in filters.excludes]
+    denied = [Filter(one.text, "", "", one.at, denied=True) for one in filters.excludes]
     if not filters.includes:
         return []
     given = [one for some in (filters, *taken) for one in (*some.includes, *some.excludes)] if taken else []
@@ -32,7 +32,7 @@ def passes_of(filters: Filters, taken: Sequence[Filters]) -> list[Pass]:
     return [*denied, *left]
 
 
-def passes_apart(filters: Filters, taken: Sequence[Filters], report: Callable[[str, str], None]) -> list[Pass]:
+def passes_apart(filters: Filters, taken: Sequence[Filters], report: Callable[[str, str], None]) -> list[Filter]:
     """Return link filters that skip addresses already matched. If too complex, report that and allow overlaps."""
     try:
         return passes_of(filters, taken)
@@ -42,9 +42,9 @@ def passes_apart(filters: Filters, taken: Sequence[Filters], report: Callable[[s
         return passes_of(filters, ())
 
 
-def _left(includes: Sequence[Token], taken: tuple[Filters, ...]) -> Iterator[Pass]:
+def _left(includes: Sequence[Token], taken: tuple[Filters, ...]) -> Iterator[Filter]:
     if not taken:
-        yield from (Pass(one.text, "", "", one.at) for one in includes)
+        yield from (Filter(one.text, "", "", one.at) for one in includes)
         return
     first, rest = taken[0], taken[1:]
     for excluded in first.excludes:
@@ -55,7 +55,7 @@ def _left(includes: Sequence[Token], taken: tuple[Filters, ...]) -> Iterator[Pas
             yield from _left(inside, rest)
     for given in includes:
         for other in first.includes:
-            yield from (Pass(one.text, "", "", other.at, denied=True) for one in _both(given, other))
+            yield from (Filter(one.text, "", "", other.at, denied=True) for one in _both(given, other))
     yield from _left(includes, rest)
 
 

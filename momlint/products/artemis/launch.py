@@ -13,8 +13,8 @@ from momlint.products.artemis.created import OUTLINE
 from momlint.products.artemis.image_cluster import created_config
 from momlint.products.artemis.instance import instance_configs, report_replacements
 from momlint.products.artemis.reader import read_layers
+from momlint.products.builder import BrokerBuilder
 from momlint.products.context import Context
-from momlint.products.form import NativeFile
 from momlint.products.script_launch import ScriptLaunch, Signature
 from momlint.source.files import File
 from momlint.source.generated import TextBuilder, embedded
@@ -41,7 +41,7 @@ _ROUTING: Final = re.compile(
 )
 
 
-def launch(container: Container, context: Context) -> NativeFile | None:
+def launch(container: Container, context: Context) -> BrokerBuilder | None:
     """Read the broker that a container runs, or return None if it does not run Artemis."""
     is_official = re.search(r"(?:^|/)apache/artemis(?:$|[:@])", container.image)
     has_config = "artemis" in container.image and any(
@@ -108,7 +108,7 @@ def _property_files(startup: ScriptLaunch) -> list[File]:
     return [file for path in dict.fromkeys(wanted) if (file := startup.required(named._replace(value=path)))]
 
 
-def _report_unread(startup: ScriptLaunch, native: NativeFile, *, has_cluster: bool) -> None:
+def _report_unread(startup: ScriptLaunch, native: BrokerBuilder, *, has_cluster: bool) -> None:
     """Report the files and settings from which an image may generate more configuration."""
     container, applied = startup.container, {name for name, _ in native.texts}
     for path in container.paths:

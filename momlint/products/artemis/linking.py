@@ -6,6 +6,7 @@ from collections import defaultdict
 from collections.abc import Sequence
 from dataclasses import replace
 
+from momlint.network.model import Route
 from momlint.products.artemis.bridges import report_undeclared
 from momlint.products.artemis.clusters import Carried, link_clusters, report_unknown
 from momlint.products.artemis.diverts import apply_diverts
@@ -16,13 +17,13 @@ from momlint.products.artemis.queue_delivery import check_delivery, declare_queu
 from momlint.products.artemis.refusals import report_refusals
 from momlint.products.artemis.selectors import settle_selectors
 from momlint.products.artemis.single_copy import hops_of, link_hops
+from momlint.products.builder import BrokerBuilder
 from momlint.products.discovery import Discovery
-from momlint.products.form import Link, NativeFile
-from momlint.products.network import Network
+from momlint.products.linker import Linker
 from momlint.products.support import support_of
 
 
-def connect(files: Sequence[NativeFile], network: Network) -> None:
+def connect(files: Sequence[BrokerBuilder], network: Linker) -> None:
     """Add the links of clusters, mirrors and queue policies, and adjust the others to the brokers at their ends."""
     brokers, discovery = Brokers(files, network), Discovery(files)
     _stop_backups(brokers)
@@ -49,11 +50,11 @@ def connect(files: Sequence[NativeFile], network: Network) -> None:
             link.passes = [one if one.at.text == link.at.text else one._replace(at=link.at) for one in link.passes]
 
 
-def _declared(native: NativeFile, server: Server) -> list[Link]:
+def _declared(native: BrokerBuilder, server: Server) -> list[Route]:
     return [*native.links, *(link for link, _ in server.mirrors), *(one.link for one in server.queue_policies)]
 
 
-def _traffic(link: Link) -> tuple[object, ...]:
+def _traffic(link: Route) -> tuple[object, ...]:
     return link.outward, link.counter, link.max_hops, *((*one[:3], one.denied) for one in link.passes)
 
 
@@ -72,7 +73,7 @@ def _stop_backups(brokers: Brokers) -> None:
         server.selectors, server.undeclared = [], []
 
 
-def _resolve(brokers: Brokers, discovery: Discovery, native: NativeFile, link: Link) -> None:
+def _resolve(brokers: Brokers, discovery: Discovery, native: BrokerBuilder, link: Route) -> None:
     """Choose the broker that a link connects to: the first one that is not a backup."""
     if link.addresses and link.addresses[0].path == DISCOVERY:
         if found := discovery.announcers(native, link.addresses[0]):
@@ -87,14 +88,14 @@ def _resolve(brokers: Brokers, discovery: Discovery, native: NativeFile, link: L
             native.incomplete(link.addresses[0].at, message, "connect to an acceptor without `router`")
 
 
-def _skip_standby_links(brokers: Brokers, native: NativeFile) -> None:
+def _skip_standby_links(brokers: Brokers, native: BrokerBuilder) -> None:
     """Remove a link to a backup if the broker has the same link to an active broker."""
     standby = {id(one) for one in native.links if brokers.server(brokers.remote(native, one)).backup is not None}
     active = {_traffic(one) for one in native.links if id(one) not in standby}
     native.links = [one for one in native.links if id(one) not in standby or _traffic(one) not in active]
 
 
-def _prevent_reflection(brokers: Brokers, native: NativeFile, server: Server) -> None:
+def _prevent_reflection(brokers: Brokers, native: BrokerBuilder, server: Server) -> None:
     """Put the AMQP federation links between two brokers in one split-horizon group (ARTEMIS-4658)."""
     for link in server.federated:
         ends = brokers.ends(native, link)
@@ -106,7 +107,7 @@ def _prevent_reflection(brokers: Brokers, native: NativeFile, server: Server) ->
             link.assumption = f"{assumed} (before 2.33, AMQP federation returns messages to their sender)"
 
 
-def _skip_anycast(brokers: Brokers, native: NativeFile, server: Server) -> None:
+def _skip_anycast(brokers: Brokers, native: BrokerBuilder, server: Server) -> None:
     """Keep anycast addresses out of address policies, which match only multicast ones (`FederatedAddress.match`)."""
     for link, _ in server.policies:
         anycast = {one for end in brokers.ends(native, link) for one in brokers.server(end).anycast} - STOCK_QUEUES
@@ -123,7 +124,7 @@ def _share_bridges(brokers: Brokers, carried: Carried) -> None:
     groups = {
         native.id: link.connection for native, _ in brokers for link in native.links if link.counter == BY_CLUSTER
     }
-    shared: dict[tuple[str | None, str, str], dict[str, Link]] = defaultdict(dict)
+    shared: dict[tuple[str | None, str, str], dict[str, Route]] = defaultdict(dict)
     for native, server in brokers:
         for link, queue in server.bridges:
             if native.id in groups and groups.get(brokers.remote(native, link)) != groups[native.id]:

@@ -8,9 +8,10 @@ from typing import Final, NamedTuple
 from momlint.base.versions import CURRENT, Version
 from momlint.network.addresses import Address
 from momlint.network.locations import At, Token
+from momlint.network.model import Route
 from momlint.products.artemis.prefixes import EVERYTHING, AddressSet
+from momlint.products.builder import BrokerBuilder
 from momlint.products.discovery import Member
-from momlint.products.form import Link, NativeFile
 
 #: Hop counters. Each kind of federation counts hops in its own message header, and a cluster hop changes neither.
 BY_ADDRESS, BY_AMQP, BY_CLUSTER = "address federation", "amqp federation", "cluster"
@@ -53,7 +54,7 @@ class QueuePolicy(NamedTuple):
     A match is an address pattern and a queue pattern. If it `chains`, another policy's consumer counts as demand.
     """
 
-    link: Link
+    link: Route
     includes: list[tuple[str, str]]
     excludes: list[tuple[str, str]]
     chains: bool
@@ -64,7 +65,7 @@ class Divert(NamedTuple):
 
     source: Token
     exclusive: bool
-    links: list[Link]
+    links: list[Route]
 
 
 class Selector(NamedTuple):
@@ -83,17 +84,17 @@ class Server(Member):
     version: Version = CURRENT
     clusters: list[Cluster] = field(default_factory=list)
     #: The AMQP federation links.
-    federated: list[Link] = field(default_factory=list)
+    federated: list[Route] = field(default_factory=list)
     #: The links of all address policies, and whether a divert counts as demand for each.
-    policies: list[tuple[Link, bool]] = field(default_factory=list)
+    policies: list[tuple[Route, bool]] = field(default_factory=list)
     #: The core bridges and their source queues.
-    bridges: list[tuple[Link, str]] = field(default_factory=list)
-    mirrors: list[tuple[Link, AddressSet]] = field(default_factory=list)
+    bridges: list[tuple[Route, str]] = field(default_factory=list)
+    mirrors: list[tuple[Route, AddressSet]] = field(default_factory=list)
     queue_policies: list[QueuePolicy] = field(default_factory=list)
     diverts: list[Divert] = field(default_factory=list)
     selectors: list[Selector] = field(default_factory=list)
     #: The core bridges whose source queue is not declared, and its name.
-    undeclared: list[tuple[Link, Token]] = field(default_factory=list)
+    undeclared: list[tuple[Route, Token]] = field(default_factory=list)
     #: The declared (address, queue) pairs, the addresses that are only anycast, and those that allow multicast.
     queues: set[tuple[str, str]] = field(default_factory=set)
     anycast: set[str] = field(default_factory=set)
@@ -105,11 +106,11 @@ class Server(Member):
     #: The permissions (`send` or `consume`) that fewer roles have for an address pattern than for other addresses.
     restricted: list[tuple[str, Token]] = field(default_factory=list)
     #: The bridges and diverts that set a routing type.
-    routing_types: list[tuple[Link, Token]] = field(default_factory=list)
+    routing_types: list[tuple[Route, Token]] = field(default_factory=list)
     #: The ports whose acceptors use a connection router.
     routed_ports: set[int | None] = field(default_factory=set)
 
 
-def server_of(native: NativeFile) -> Server:
+def server_of(native: BrokerBuilder) -> Server:
     """Return a broker's declarations. A broker with an image's default configuration has none."""
     return native.server if isinstance(native.server, Server) else Server()

@@ -8,7 +8,7 @@ from dataclasses import dataclass
 from typing import Final
 
 from momlint.network.locations import At
-from momlint.products.form import Link, Pass
+from momlint.network.model import Filter, Route
 
 #: Ends a prefix that matches only one name.
 _END: Final = "\0"
@@ -61,7 +61,7 @@ class AddressSet:
                 rules[prefix] = wanted
         return AddressSet(rules)
 
-    def restrict(self, link: Link, at: At) -> Link:
+    def restrict(self, link: Route, at: At) -> Route:
         """Make a link carry this set, with filters that are located at `at`."""
         # Only the Kafka syntax has a wildcard for the rest of a word.
         by_word = all(prefix[-1:] in ("", ".", _END) for prefix in self.rules)
@@ -69,7 +69,7 @@ class AddressSet:
         for prefix in sorted(self.rules, key=lambda one: (-len(one), one)):
             rest = "*" if not by_word else "*.#" if prefix else "#"
             text = prefix[:-1] if prefix.endswith(_END) else prefix + rest
-            link.passes.append(Pass(text, "", "", at, denied=not self.rules[prefix]))
+            link.passes.append(Filter(text, "", "", at, denied=not self.rules[prefix]))
         return link
 
 

@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence
 
+from momlint.network.model import Route
 from momlint.products.artemis.ends import Brokers, filter_for
-from momlint.products.form import Link
 from momlint.products.queues import BrokerId, QueueRoute, check_queues
 
 #: Limits of the search, because a loop of bridges can add prefixes without end.
@@ -27,7 +27,7 @@ def declare_queues(brokers: Brokers) -> None:
 
 def check_delivery(brokers: Brokers) -> None:
     """Report the declared consumers that a producer cannot reach. Call this when the links are complete."""
-    leaving: dict[BrokerId, list[tuple[Link, BrokerId]]] = defaultdict(list)
+    leaving: dict[BrokerId, list[tuple[Route, BrokerId]]] = defaultdict(list)
     for native, _ in brokers:
         for link in native.links:
             local, remote = link.near or (native.id, ""), link.other or (brokers.remote(native, link), "")
@@ -49,7 +49,7 @@ def _address(brokers: Brokers, queue: str) -> str:
 
 
 def _reached(
-    start: BrokerId, address: str, leaving: Mapping[BrokerId, Sequence[tuple[Link, BrokerId]]]
+    start: BrokerId, address: str, leaving: Mapping[BrokerId, Sequence[tuple[Route, BrokerId]]]
 ) -> list[BrokerId]:
     """Return the brokers where a message can arrive under the address that it was sent to."""
     states: list[tuple[BrokerId, str, str | None]] = [(start, address, None)]

@@ -6,11 +6,12 @@ from collections.abc import Collection
 
 from momlint.network.addresses import Address
 from momlint.network.locations import Token
+from momlint.network.model import Route
 from momlint.products.artemis.config import Config
 from momlint.products.artemis.ends import Brokers, filter_for, is_match
 from momlint.products.artemis.model import STOCK_QUEUES, QueuePolicy
 from momlint.products.artemis.prefixes import NOTHING, AddressSet, is_exact
-from momlint.products.form import Link, NativeFile
+from momlint.products.builder import BrokerBuilder
 from momlint.products.xml_syntax import Element
 
 
@@ -26,7 +27,7 @@ def read_queue_policy(
         if address and queue:
             found[child.name].append((address.text, queue.text))
     name = element.attributes.get("name", Token(element.name, element.at))
-    link = Link(config.unique_id(f"{owner}.{name.text}"), "", outward, name.at, [], addresses)
+    link = Route(config.unique_id(f"{owner}.{name.text}"), "", outward, name.at, [], addresses)
     link.unmodelled = "moves queued messages to their consumers"
     is_bridge = element.name.startswith("bridge-")
     chains = config.truth("include-federated", element.attributes.get("include-federated"), default=is_bridge)
@@ -72,7 +73,7 @@ class QueueNames:
             self._topics |= _enclosing(link)
         self._topics -= AddressSet.named(anycast - self._bridged - STOCK_QUEUES)
 
-    def moved_by(self, native: NativeFile, policy: QueuePolicy) -> AddressSet:
+    def moved_by(self, native: BrokerBuilder, policy: QueuePolicy) -> AddressSet:
         """Return the addresses whose messages a policy moves. Report a queue that another link also consumes."""
         found = matched(policy, self._queues)
         if shared := sorted(one for one in self._bridged if one in found):
@@ -81,7 +82,7 @@ class QueueNames:
         return found - self._topics
 
 
-def _enclosing(link: Link) -> AddressSet:
+def _enclosing(link: Route) -> AddressSet:
     found = NOTHING
     for one in reversed(link.passes):
         if not one.denied:

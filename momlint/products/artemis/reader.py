@@ -6,6 +6,7 @@ from collections.abc import Mapping, Sequence
 from typing import Final
 
 from momlint.network.locations import TOP, Token
+from momlint.network.model import Node
 from momlint.products.artemis import is_properties
 from momlint.products.artemis.amqp import read_amqp
 from momlint.products.artemis.bridges import read_bridge
@@ -17,8 +18,8 @@ from momlint.products.artemis.federation import read_federation
 from momlint.products.artemis.properties import Properties
 from momlint.products.artemis.refusals import read_permissions
 from momlint.products.artemis.settings import check_settings, remove_misplaced
+from momlint.products.builder import BrokerBuilder
 from momlint.products.context import Context
-from momlint.products.form import Broker, NativeFile
 from momlint.products.xml_syntax import Element
 from momlint.source.files import File
 from momlint.source.origin import Sourced
@@ -35,7 +36,7 @@ _SECTIONS: Final = frozenset(
 )
 
 
-def read(file: File, context: Context) -> NativeFile:
+def read(file: File, context: Context) -> BrokerBuilder:
     """Read a ``broker.xml`` or a file of broker properties. Bad content becomes a problem, never an exception."""
     if file.name.lower().endswith((".properties", ".json")) or is_properties(file.data):
         return read_layers(None, [file], {}, context)
@@ -44,12 +45,12 @@ def read(file: File, context: Context) -> NativeFile:
 
 def read_layers(
     xml: File | None, files: Sequence[File] | None, system: Mapping[str, Sourced], context: Context
-) -> NativeFile:
+) -> BrokerBuilder:
     """Read `xml`, then apply the property `files` and the `system` properties. There must be at least one of them.
 
     If `files` is None, the ``broker.properties`` next to `xml` applies.
     """
-    native = NativeFile("artemis", [], brokers=[Broker("", TOP)], id=context.id, ports_known=False)
+    native = BrokerBuilder("artemis", [], brokers=[Node("", TOP)], id=context.id, ports_known=False)
     config = Config(native, context)
     config.lacks_xml = xml is None
     core = Element("core", TOP, {}) if xml is None else _load_core(config, xml)

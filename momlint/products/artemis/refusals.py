@@ -3,10 +3,10 @@
 from __future__ import annotations
 
 from momlint.network.locations import Token
+from momlint.network.model import Route
 from momlint.products.amqp_keys import TooMany, meet, words_of
 from momlint.products.artemis.config import Config
 from momlint.products.artemis.ends import Brokers
-from momlint.products.form import Link
 from momlint.products.xml_syntax import Element
 
 
@@ -49,7 +49,7 @@ def report_refusals(brokers: Brokers) -> None:
                 native.incomplete(given.at, message, "set `routing-type` to ANYCAST")
 
 
-def _may_carry(link: Link, pattern: str) -> bool:
+def _may_carry(link: Route, pattern: str) -> bool:
     carried = [one for one in link.passes if not one.denied]
     names = (one.add + one.filter.removeprefix(one.strip) if link.outward else one.filter for one in carried)
     try:

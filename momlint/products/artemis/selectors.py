@@ -11,10 +11,11 @@ from collections.abc import Iterable, Mapping
 from typing import Final, NamedTuple, TypeAlias
 
 from momlint.network.locations import At
+from momlint.network.model import Route
 from momlint.products.artemis.config import SELECTOR_NOTE
 from momlint.products.artemis.ends import Brokers, filter_for
 from momlint.products.artemis.model import BY_CLUSTER, Selector
-from momlint.products.form import Link, NativeFile
+from momlint.products.builder import BrokerBuilder
 
 #: The largest number of named addresses in a deployment whose filters are decided.
 MAX_ADDRESSES: Final = 1_000
@@ -70,7 +71,7 @@ class _Graph:
             for address in addresses if (native.id, link.at) in self._wild else _filters(link):
                 self._add(native, link, address)
 
-    def _add(self, native: NativeFile, link: Link, address: str) -> None:
+    def _add(self, native: BrokerBuilder, link: Route, address: str) -> None:
         by = filter_for(link, address)
         if by is None:
             return
@@ -82,7 +83,7 @@ class _Graph:
         self._edges[native.id, link.at].append(edge)
         self._leaving[tail][edge], self._entering[head][edge] = head, tail
 
-    def matters(self, native: NativeFile, selector: Selector) -> bool:
+    def matters(self, native: BrokerBuilder, selector: Selector) -> bool:
         """Return whether a filter may be on a cycle, or on one of two paths between the same addresses."""
         if not self._is_complete or (native.id, selector.link) in self._wild:
             return True
@@ -104,12 +105,12 @@ def _reached(starts: Iterable[_Node], steps: Mapping[_Node, Mapping[_Edge, _Node
     return seen
 
 
-def _ends_divert(native: NativeFile, link: Link) -> bool:
+def _ends_divert(native: BrokerBuilder, link: Route) -> bool:
     """Return whether a link returns diverted messages to their own broker."""
     return not link.outward and link.other is not None and link.other[0] == native.id
 
 
-def _filters(link: Link) -> set[str]:
+def _filters(link: Route) -> set[str]:
     return {one.filter for one in link.passes}
 
 

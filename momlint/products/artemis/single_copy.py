@@ -11,12 +11,13 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 from typing import Final, Literal, NamedTuple, TypeAlias
 
+from momlint.network.model import Route
 from momlint.products.artemis.clusters import Carried
 from momlint.products.artemis.ends import Brokers
 from momlint.products.artemis.model import BY_CLUSTER
 from momlint.products.artemis.prefixes import NOTHING, AddressSet
 from momlint.products.artemis.queues import QueueNames
-from momlint.products.form import Link, NativeFile
+from momlint.products.builder import BrokerBuilder
 
 _Kind: TypeAlias = Literal["cluster", "mirror", "queue", "chained queue"]
 #: The hops that can follow each kind of hop. A mirror target routes to local queues only. A queue policy pulls only
@@ -36,7 +37,7 @@ class Hop(NamedTuple):
     sender: str
     receiver: str
     carries: AddressSet
-    setting: tuple[NativeFile, Link] | None = None
+    setting: tuple[BrokerBuilder, Route] | None = None
 
 
 def hops_of(brokers: Brokers) -> list[Hop]:

@@ -1,6 +1,7 @@
 """Describes Kafka MirrorMaker 2 for the product registry."""
 
-from momlint.products.product import Family, Product, has, has_line
+from momlint.network.protocols import Family
+from momlint.products.product import Product, has, has_line
 
 
 def is_connector(data: bytes) -> bool:
@@ -28,7 +29,7 @@ def _detect(data: bytes) -> bool:
 
 
 # Loop prevention depends on the cluster aliases, so `connect` sets it.
-_FAMILY = Family("kafka", "kafka", {}, accepts_mqtt=False, connect=f"{__name__}.clusters:connect")
+_FAMILY = Family("kafka", "kafka", {}, "kafka", accepts_mqtt=False, link=f"{__name__}.clusters:connect")
 MIRRORMAKER = Product(
     "mm2",
     "MirrorMaker 2",

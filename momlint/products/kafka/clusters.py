@@ -6,14 +6,15 @@ from collections import defaultdict
 from collections.abc import Iterator, Sequence
 from itertools import product
 
-from momlint.products.form import Link, NativeFile, Pass
+from momlint.network.model import Filter, Route
+from momlint.products.builder import BrokerBuilder
 from momlint.products.kafka.flows import Flow
 from momlint.products.kafka.globs import covers
 from momlint.products.kafka.hosts import SITE, is_local, is_route_to
-from momlint.products.network import Network
+from momlint.products.linker import Linker
 
 
-def _cluster_names(files: Sequence[NativeFile], names: dict[str, str]) -> dict[tuple[str, str], str]:
+def _cluster_names(files: Sequence[BrokerBuilder], names: dict[str, str]) -> dict[tuple[str, str], str]:
     """Map each (file id, alias) to a cluster name. Aliases that share a bootstrap server get the same name.
 
     `names` holds each file's name, which distinguishes different clusters that have the same alias.
@@ -48,7 +49,7 @@ def _cluster_names(files: Sequence[NativeFile], names: dict[str, str]) -> dict[t
     return found
 
 
-def _guard(files: Sequence[NativeFile], names: dict[tuple[str, str], str]) -> dict[str, object]:
+def _guard(files: Sequence[BrokerBuilder], names: dict[tuple[str, str], str]) -> dict[str, object]:
     """Return the deployment's loop prevention, and add deny filters to the flows where it depends on topic names.
 
     If every flow adds a prefix and each cluster has a single alias, a message never returns to a cluster. Otherwise
@@ -71,7 +72,7 @@ def _guard(files: Sequence[NativeFile], names: dict[tuple[str, str], str]) -> di
 
 
 def _add_heartbeats(
-    files: Sequence[NativeFile], flows: Sequence[tuple[str, Flow]], names: dict[tuple[str, str], str]
+    files: Sequence[BrokerBuilder], flows: Sequence[tuple[str, Flow]], names: dict[tuple[str, str], str]
 ) -> None:
     """Add the heartbeat topics to the flows if a cluster has several aliases. Otherwise they cannot loop."""
     prefixes: dict[str, set[str]] = defaultdict(set)
@@ -86,7 +87,7 @@ def _add_heartbeats(
         for _, flow in flows:
             if flow.heartbeats and not (flow.separator and any(one.filter == "*" for one in flow.passes)):
                 add, separator = flow.heartbeats
-                own = [Pass(one, "", add, flow.link.at) for one in ("heartbeats", f"*{separator}heartbeats")]
+                own = [Filter(one, "", add, flow.link.at) for one in ("heartbeats", f"*{separator}heartbeats")]
                 others = [one for one in flow.link.passes if not any(covers(each.filter, one.filter) for each in own)]
                 flow.link.passes = [*_returning(flow, separator, "*heartbeats"), *own, *others]
         return
@@ -100,15 +101,15 @@ def _add_heartbeats(
             )
 
 
-def _returning(flow: Flow, separator: str | None, rest: str) -> Iterator[Pass]:
+def _returning(flow: Flow, separator: str | None, rest: str) -> Iterator[Filter]:
     """Yield deny filters for the topics that end with `rest` and whose names show that they came from the target."""
     if separator is None or separator in flow.target:
         return  # No part of a topic name can equal this alias.
     for start in ("", f"*{separator}"):
-        yield Pass(f"{start}{flow.target}{separator}{rest}", "", "", flow.link.at, denied=True)
+        yield Filter(f"{start}{flow.target}{separator}{rest}", "", "", flow.link.at, denied=True)
 
 
-def _merge_repeats(files: Sequence[NativeFile], names: dict[tuple[str, str], str]) -> bool:
+def _merge_repeats(files: Sequence[BrokerBuilder], names: dict[tuple[str, str], str]) -> bool:
     """Remove exact repeats of a connector, and return whether parallel flows count as one.
 
     Connectors with one name replace each other, and MirrorMaker processes share the work of a flow. Connectors with
@@ -131,7 +132,7 @@ def _merge_repeats(files: Sequence[NativeFile], names: dict[tuple[str, str], str
     return has_process or len(generations) > 1 or any(len(one) > 1 for one in versions.values())
 
 
-def _report_merged_connectors(files: Sequence[NativeFile], names: dict[tuple[str, str], str]) -> None:
+def _report_merged_connectors(files: Sequence[BrokerBuilder], names: dict[tuple[str, str], str]) -> None:
     """Report independent parallel flows. Their duplicates are not found where parallel flows count as one."""
     first: dict[tuple[str, str, str], object] = {}
     for native in files:
@@ -143,7 +144,7 @@ def _report_merged_connectors(files: Sequence[NativeFile], names: dict[tuple[str
                 native.incomplete(flow.link.at, message, "exclude the files that are not deployed together")
 
 
-def _skip_local_copies(files: Sequence[NativeFile], names: dict[tuple[str, str], str]) -> None:
+def _skip_local_copies(files: Sequence[BrokerBuilder], names: dict[tuple[str, str], str]) -> None:
     """Remove the flows that copy topics to new names within one cluster. They are valid, but a link needs two ends."""
     for native in files:
         for link in list(native.links):
@@ -159,7 +160,7 @@ def _skip_local_copies(files: Sequence[NativeFile], names: dict[tuple[str, str],
                 native.incomplete(link.at, message, "make sure that `topics` does not match the renamed topics")
 
 
-def _copies_its_output(link: Link) -> bool:
+def _copies_its_output(link: Route) -> bool:
     """Return whether a flow within one cluster passes every topic, and has no exclusions besides the defaults."""
     add = next((one.add for one in link.passes if one.filter == "*" and not one.denied), "")
     if not add or link.other is None or link.other[1] == link.broker:
@@ -167,9 +168,9 @@ def _copies_its_output(link: Link) -> bool:
     return all(one.at == link.at and not covers(one.filter, f"{add}{add}x") for one in link.passes if one.denied)
 
 
-def _report_twin_sites(files: Sequence[NativeFile]) -> None:
+def _report_twin_sites(files: Sequence[BrokerBuilder]) -> None:
     """Report flows with equal aliases whose sources are routes to different copies of their local Strimzi cluster."""
-    sites: dict[tuple[str, str, str], dict[str, tuple[NativeFile, Link]]] = defaultdict(dict)
+    sites: dict[tuple[str, str, str], dict[str, tuple[BrokerBuilder, Route]]] = defaultdict(dict)
     for native in files:
         hosts = {one.key: sorted(one.hosts) for one in native.brokers}
         for link in native.links:
@@ -183,7 +184,7 @@ def _report_twin_sites(files: Sequence[NativeFile]) -> None:
         native.incomplete(link.at, message, help_)
 
 
-def connect(files: Sequence[NativeFile], network: Network) -> None:
+def connect(files: Sequence[BrokerBuilder], network: Linker) -> None:
     """Merge the clusters that share a bootstrap server, and set the loop prevention."""
     names = _cluster_names(files, {native.id: network.name_of(native) for native in files})
     network.rename(names)

@@ -8,7 +8,7 @@ from typing import Final, NamedTuple
 
 from momlint.formats.containers import Request
 from momlint.network.locations import Token
-from momlint.products.form import NativeFile
+from momlint.products.builder import BrokerBuilder
 from momlint.products.properties_syntax import read_properties
 from momlint.source.decoding import Text
 from momlint.source.json_values import parse_json
@@ -26,7 +26,7 @@ class Connector(NamedTuple):
     running: bool = True
 
 
-def connectors_in(native: NativeFile, file: str, text: Text) -> list[Connector]:
+def connectors_in(native: BrokerBuilder, file: str, text: Text) -> list[Connector]:
     """Return the connectors in a JSON or properties file. Report a syntax error in `native`."""
     source = Source(file, text, folder_of(file))
     if not text.text.lstrip().startswith(("{", "[")):
@@ -71,7 +71,7 @@ def _text(table: Table, key: str) -> str:
     return value.value if isinstance(value, Scalar) else ""
 
 
-def apply_requests(native: NativeFile, requests: Sequence[Request]) -> list[Connector]:
+def apply_requests(native: BrokerBuilder, requests: Sequence[Request]) -> list[Connector]:
     """Return the connectors that exist after the calls. Report a body that is unknown in `native`."""
     connectors: dict[str, Connector] = {}
     for request in requests:

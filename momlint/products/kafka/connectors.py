@@ -7,8 +7,9 @@ from collections.abc import Sequence
 from typing import Final
 
 from momlint.network.locations import At, Token
+from momlint.network.model import Node
+from momlint.products.builder import BrokerBuilder
 from momlint.products.context import Context
-from momlint.products.form import Broker, NativeFile
 from momlint.products.kafka.connect_api import Connector
 from momlint.products.kafka.flows import FlowReader, ListValue
 from momlint.products.kafka.hosts import identifiers
@@ -28,7 +29,7 @@ _SERVERS: Final = {
 
 
 def add_connectors(
-    native: NativeFile, connectors: Sequence[Connector], context: Context, worker: Sourced | None = None
+    native: BrokerBuilder, connectors: Sequence[Connector], context: Context, worker: Sourced | None = None
 ) -> None:
     """Add the clusters and links of the replication connectors. `worker` holds the worker's bootstrap servers."""
     reader = _Reader(native, context, worker)
@@ -43,7 +44,7 @@ def add_connectors(
 
 
 class _Reader(FlowReader):
-    def __init__(self, native: NativeFile, context: Context, worker: Sourced | None) -> None:
+    def __init__(self, native: BrokerBuilder, context: Context, worker: Sourced | None) -> None:
         super().__init__(native, context)
         self.worker = worker
         self.configs: dict[str, Table] = {}
@@ -138,7 +139,7 @@ class _Reader(FlowReader):
         if key in known:
             known[key].hosts |= hosts
         else:
-            self.native.brokers.append(Broker(key, given.at, hosts))
+            self.native.brokers.append(Node(key, given.at, hosts))
         return key
 
     def check_worker(self, flow: str, sources: set[str], targets: set[str], at: At) -> None:

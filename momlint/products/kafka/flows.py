@@ -14,8 +14,9 @@ from typing import Final, NamedTuple, Protocol
 
 from momlint.network.addresses import Address, read_address
 from momlint.network.locations import At, Token
+from momlint.network.model import Filter, Route
+from momlint.products.builder import BrokerBuilder
 from momlint.products.context import Context
-from momlint.products.form import Link, NativeFile, Pass
 from momlint.products.java_placeholders import fill
 from momlint.products.kafka.globs import covers, without_covered
 from momlint.products.kafka.hosts import NAMESPACE, canonical
@@ -74,11 +75,11 @@ class Flow:
     flow (`is_legacy`), it identifies the consumer group, and is None if that is unknown.
     """
 
-    link: Link
+    link: Route
     target: str
     add: str
     separator: str | None
-    passes: list[Pass]
+    passes: list[Filter]
     overrides_alias: bool
     heartbeats: tuple[str, str] | None
     emits: bool | None = None
@@ -89,7 +90,7 @@ class Flow:
 class FlowReader(ABC):
     """Adds flows to `native`. A subclass looks up their settings."""
 
-    def __init__(self, native: NativeFile, context: Context) -> None:
+    def __init__(self, native: BrokerBuilder, context: Context) -> None:
         self.native = native
         self.context = context
         self.providers = {"env", "file"}
@@ -151,7 +152,7 @@ class FlowReader(ABC):
         passes = self.filters(flow, add, place)
         if all(one.denied for one in passes):
             return None
-        link = Link(flow, source, True, place, passes, other=(self.native.id, target))
+        link = Route(flow, source, True, place, passes, other=(self.native.id, target))
         if is_tls:
             link.guarantees = frozenset({TLS})
         offsets = self.value(flow, "sync.group.offsets.enabled")
@@ -233,15 +234,15 @@ class FlowReader(ABC):
         assumed = self.context.version.assumed("Kafka", support_of("mm2").current)
         self.native.report("MOM805", at, f"{reason}; {assumed}", help_, label="never used")
 
-    def filters(self, flow: str, add: str, place: At) -> list[Pass]:
+    def filters(self, flow: str, add: str, place: At) -> list[Filter]:
         """Return a flow's filters, with the exclusions first."""
         internal = self.internal_topics(flow)
-        passes = [Pass(one, "", "", place, denied=True) for one in internal]
+        passes = [Filter(one, "", "", place, denied=True) for one in internal]
         custom = self.value(flow, "topic.filter.class")
         if custom is not None and not custom.text.strip().endswith(".DefaultTopicFilter"):
             message = "momlint does not know which topics this filter class replicates"
             self.native.incomplete(custom.at, message, DECLARE_LINKS, is_filter=True)
-            return [*passes, Pass("*", "", add, place)] if self.context.widen else []
+            return [*passes, Filter("*", "", add, place)] if self.context.widen else []
         denied, included = [Token(one, place) for one in _EXCLUDED if one not in internal], [Token("*", place)]
         guessed: list[Token] = []
         possible: list[Token] = []
@@ -259,10 +260,10 @@ class FlowReader(ABC):
         else:
             denied += guessed
             included = [one for one in included if not any(covers(glob, one[0]) for glob, _ in guessed)]
-        passes += [Pass(one, "", "", at, denied=True) for one, at in _distinct(denied)]
+        passes += [Filter(one, "", "", at, denied=True) for one, at in _distinct(denied)]
         # `fix` must not edit a global list for one flow, so such filters are located at the flow.
         is_own = self.has_own_topics(flow)
-        return passes + [Pass(one, "", add, at if is_own else place) for one, at in _distinct(included)]
+        return passes + [Filter(one, "", add, at if is_own else place) for one, at in _distinct(included)]
 
 
 def _distinct(globs: Sequence[tuple[str, At]]) -> list[tuple[str, At]]:

@@ -6,8 +6,8 @@ import re
 from typing import Final
 
 from momlint.formats.containers import Container
+from momlint.products.builder import BrokerBuilder
 from momlint.products.context import Context
-from momlint.products.form import NativeFile
 from momlint.products.kafka import MIRRORMAKER, is_connector, legacy
 from momlint.products.kafka.connect_api import apply_requests
 from momlint.products.kafka.connectors import add_connectors
@@ -26,7 +26,7 @@ _SIGNATURE: Final = Signature(
 )
 
 
-def launch(container: Container, context: Context) -> NativeFile | None:
+def launch(container: Container, context: Context) -> BrokerBuilder | None:
     """Read the flows that a container runs, or return None if it does not run MirrorMaker."""
     startup = ScriptLaunch(MIRRORMAKER, _SIGNATURE, container, context)
     if startup.search(legacy.PROGRAM) or startup.variable(f"{legacy.STRIMZI}include"):
@@ -59,7 +59,7 @@ def launch(container: Container, context: Context) -> NativeFile | None:
     return startup.finish(native, has_config=True)
 
 
-def _worker(startup: ScriptLaunch) -> NativeFile | None:
+def _worker(startup: ScriptLaunch) -> BrokerBuilder | None:
     """Read the connectors that API calls create. Return None if the calls replicate nothing."""
     native = startup.stock()
     native.shares_brokers = True

@@ -8,7 +8,8 @@ from typing import Final
 
 from momlint.formats.commands import commands_of
 from momlint.network.locations import At, Token
-from momlint.products.form import Broker, NativeFile
+from momlint.network.model import Node
+from momlint.products.builder import BrokerBuilder
 from momlint.products.kafka.connect_api import properties_table
 from momlint.products.kafka.flows import DECLARE_LINKS, FlowReader, ListValue
 from momlint.products.script_launch import ScriptLaunch
@@ -38,7 +39,7 @@ def _commands(startup: ScriptLaunch) -> list[Sequence[Sourced]]:
     ]
 
 
-def read_legacy(startup: ScriptLaunch) -> NativeFile:
+def read_legacy(startup: ScriptLaunch) -> BrokerBuilder:
     """Read the MirrorMaker 1 processes of a container or Strimzi resource."""
     native = startup.stock()
     native.shares_brokers = True
@@ -75,7 +76,7 @@ def _options(words: Sequence[Sourced]) -> tuple[dict[str, list[Sourced]], list[S
 
 
 class _Reader(FlowReader):
-    def __init__(self, native: NativeFile, startup: ScriptLaunch) -> None:
+    def __init__(self, native: BrokerBuilder, startup: ScriptLaunch) -> None:
         super().__init__(native, startup.context)
         self.startup = startup
         self.topics: dict[str, ListValue] = {}
@@ -151,5 +152,5 @@ class _Reader(FlowReader):
         if known := next((one for one in self.native.brokers if one.key == key), None):
             known.hosts |= hosts
         else:
-            self.native.brokers.append(Broker(key, servers.at, hosts))
+            self.native.brokers.append(Node(key, servers.at, hosts))
         return key

@@ -9,8 +9,9 @@ from typing import Final
 
 from momlint.findings import Severity
 from momlint.network.locations import TOP, At, Token
+from momlint.network.model import Node
+from momlint.products.builder import BrokerBuilder
 from momlint.products.context import Context
-from momlint.products.form import Broker, NativeFile
 from momlint.products.java_placeholders import fill
 from momlint.products.kafka import is_connector
 from momlint.products.kafka.connect_api import connectors_in
@@ -42,21 +43,21 @@ _ROUTING_KEYS: Final = (
 )
 
 
-def read(file: File, context: Context) -> NativeFile:
+def read(file: File, context: Context) -> BrokerBuilder:
     """Read an ``mm2.properties`` or a connector file. Bad content becomes a problem, never an exception."""
     text, problems, is_text = read_text(file.data, file.name, latin1=True)
-    native = NativeFile("mm2", [(file.name, text)], problems=problems, id=context.id, shares_brokers=True)
+    native = BrokerBuilder("mm2", [(file.name, text)], problems=problems, id=context.id, shares_brokers=True)
     if is_text and is_connector(text.text.encode("utf-8", "replace")):
         add_connectors(native, connectors_in(native, file.name, text), context)
     elif is_text:
         _Reader(native, context).run()
     if not native.brokers:
-        native.brokers.append(Broker("", TOP))
+        native.brokers.append(Node("", TOP))
     return native
 
 
 class _Reader(FlowReader):
-    def __init__(self, native: NativeFile, context: Context) -> None:
+    def __init__(self, native: BrokerBuilder, context: Context) -> None:
         super().__init__(native, context)
         # If the file is partial, a template may add settings, so a missing one is not an error.
         source, self.partial = mask_template(native, 0)
@@ -125,7 +126,7 @@ class _Reader(FlowReader):
         return source, max(known, key=len) if known else rest.partition(".")[0]
 
     def cluster(self, name: str, token: Token) -> None:
-        broker = Broker(name, token.at)
+        broker = Node(name, token.at)
         servers = self.settings.get(f"{name}.bootstrap.servers") or self.settings.get("bootstrap.servers")
         if servers is not None:
             broker.hosts = self.hosts(servers.value)

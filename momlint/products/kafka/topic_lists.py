@@ -7,7 +7,7 @@ from collections.abc import Iterable, Sequence
 from momlint.base.regex.automata import automaton_of
 from momlint.base.regex.syntax import Malformed, Unsupported, parse
 from momlint.network.locations import Token
-from momlint.products.form import NativeFile
+from momlint.products.builder import BrokerBuilder
 from momlint.products.kafka.globs import enclosing_glob, globs_of
 
 _HELP = {
@@ -16,7 +16,7 @@ _HELP = {
 }
 
 
-def read_topic_list(native: NativeFile, items: Iterable[Token], key: str) -> tuple[list[Token], list[Token]]:
+def read_topic_list(native: BrokerBuilder, items: Iterable[Token], key: str) -> tuple[list[Token], list[Token]]:
     """Return the exact filters of a list, and filters that enclose its unknown expressions."""
     exact: list[Token] = []
     enclosing: list[Token] = []

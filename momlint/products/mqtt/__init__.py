@@ -1,6 +1,7 @@
 """Describes Mosquitto, VerneMQ, NanoMQ, EMQX and RSMB for the product registry."""
 
-from momlint.products.product import Family, Product, has, has_line
+from momlint.network.protocols import Family
+from momlint.products.product import Product, has, has_line
 
 #: A listener of the MQTT-SN broker RSMB, whose other settings resemble Mosquitto's.
 RSMB_LISTENER = r"listener[ \t]+[0-9]+[ \t]+(?:INADDR_ANY|[^\s#]+[ \t]+mqtts)\b"
@@ -51,7 +52,7 @@ def _is_emqx(data: bytes) -> bool:
     )
 
 
-_FAMILY = Family("mqtt", "mqtt", {"split_horizon": "connection"}, connect=f"{__name__}.listeners:connect")
+_FAMILY = Family("mqtt", "mqtt", {"split_horizon": "connection"}, "mqtt", link=f"{__name__}.listeners:connect")
 _SUFFIXES = (".conf", ".config")
 MOSQUITTO = Product(
     "mosquitto",

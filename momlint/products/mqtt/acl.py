@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from typing import Final, NamedTuple
 
-from momlint.products.form import Link, Pass
+from momlint.network.model import Filter, Route
 from momlint.products.mqtt.filters import covers, intersection, is_filter, narrowed, overlap, published
 from momlint.source.template_variables import unknown_names
 
@@ -62,7 +62,7 @@ def permissions(
     return found
 
 
-def restrict(link: Link, rules: list[tuple[str, bool]]) -> list[Pass] | None:
+def restrict(link: Route, rules: list[tuple[str, bool]]) -> list[Filter] | None:
     """Return the filters of a link under the remote broker's `permissions`, or None if they cannot be expressed."""
     if link.outward and not all(is_filter(published(one)) for one in link.passes):
         return None
@@ -71,7 +71,7 @@ def restrict(link: Link, rules: list[tuple[str, bool]]) -> list[Pass] | None:
         return parts
     if len(parts) > MAX_FILTERS:
         return None
-    reached: list[Pass] = []
+    reached: list[Filter] = []
     for part in parts:
         if not any(covers(one.filter, part.filter) for one in reached):
             reached.append(part)
@@ -82,7 +82,7 @@ def restrict(link: Link, rules: list[tuple[str, bool]]) -> list[Pass] | None:
     ]
 
 
-def _parts(one: Pass, rules: list[tuple[str, bool]], *, outward: bool) -> list[Pass]:
+def _parts(one: Filter, rules: list[tuple[str, bool]], *, outward: bool) -> list[Filter]:
     """Split a filter into allowed and denied parts."""
     remote, prefix = (published(one), one.add) if outward else (one.filter, "")
     parts: list[tuple[str, bool]] = []
@@ -99,7 +99,7 @@ def _parts(one: Pass, rules: list[tuple[str, bool]], *, outward: bool) -> list[P
             parts.insert(0, (bare, allowed))
     if all(allowed for _, allowed in parts):
         return [one]
-    return [narrowed(one, part) if allowed else Pass(part, "", "", one.at, denied=True) for part, allowed in parts]
+    return [narrowed(one, part) if allowed else Filter(part, "", "", one.at, denied=True) for part, allowed in parts]
 
 
 def _allows(rules: list[tuple[str, bool]], topic: str) -> bool:

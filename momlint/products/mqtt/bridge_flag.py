@@ -8,17 +8,20 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from momlint.base.versions import Version
+from momlint.network.model import Route
+from momlint.products.builder import BrokerBuilder
 from momlint.products.config_tree import Map
-from momlint.products.form import Link, NativeFile
+from momlint.products.linker import Linker
 from momlint.products.mqtt.emqx_echoes import feeds
 from momlint.products.mqtt.hocon_values import is_off, value_of
 from momlint.products.mqtt.server import BridgeFlag, server_of
-from momlint.products.network import Network
 from momlint.products.support import support_of
 from momlint.source.template_variables import unknown_names
 
 
-def record_flag(native: NativeFile, block: Map, links: Sequence[Link], version: Version, *, one_client: bool) -> None:
+def record_flag(
+    native: BrokerBuilder, block: Map, links: Sequence[Route], version: Version, *, one_client: bool
+) -> None:
     """Record the flag if a bridge or connector sends it. `one_client` says that its `links` share an MQTT client."""
     key = "no_local_v4" if native.kind == "nanomq" else "bridge_mode"
     entry, protocol = block.get(key), value_of(block.get("proto_ver"))
@@ -36,7 +39,7 @@ def record_flag(native: NativeFile, block: Map, links: Sequence[Link], version: 
     server_of(native).flags.append(BridgeFlag(key, entry.key_at if entry else links[0].at, connections, is_exact))
 
 
-def apply_flags(native: NativeFile, network: Network) -> None:
+def apply_flags(native: BrokerBuilder, network: Linker) -> None:
     """Remove the echoes that the flag certainly prevents, and report those that it may prevent."""
     for flag in server_of(native).flags:
         links = [link for link in native.links if link.connection in flag.connections]

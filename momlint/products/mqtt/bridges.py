@@ -9,7 +9,8 @@ from typing import Final
 
 from momlint.network.addresses import Address
 from momlint.network.locations import At, Token
-from momlint.products.form import Client, Link, NativeFile, Pass
+from momlint.network.model import ClientId, Filter, Route
+from momlint.products.builder import BrokerBuilder
 from momlint.products.mqtt.filters import is_filter, overlap
 from momlint.products.mqtt.guarantees import SWITCHES, bridge_guarantees, settings_digest
 from momlint.products.mqtt.samples import record_topic, with_samples
@@ -64,7 +65,7 @@ class Connection:
     tls: bool = False
 
 
-def add_connection(native: NativeFile, one: Connection, *, widen: bool) -> None:
+def add_connection(native: BrokerBuilder, one: Connection, *, widen: bool) -> None:
     """Add the links of a bridge, at most one in each direction. See `Context.widen`.
 
     A message that matches several topic lines crosses once, and the first line with a prefix renames it. The lines with
@@ -81,7 +82,7 @@ def add_connection(native: NativeFile, one: Connection, *, widen: bool) -> None:
             continue
         first = min(lines, key=lambda topic: (topic.at.text, topic.at.line))
         native.links.append(
-            Link(
+            Route(
                 f"{one.name}.{'out' if outward else 'in'}",
                 "",
                 outward,
@@ -100,9 +101,9 @@ def add_connection(native: NativeFile, one: Connection, *, widen: bool) -> None:
     if one.faulty or one.addresses[0].unknown or unknown_names(one.client_id.text if one.client_id else one.name):
         return  # A client id clash would not be certain.
     if one.client_id is not None:
-        native.clients.append(Client(one.client_id.text, True, one.addresses[0], one.client_id.at))
+        native.clients.append(ClientId(one.client_id.text, True, one.addresses[0], one.client_id.at))
     else:
-        native.clients.append(Client(one.name, False, one.addresses[0], one.at))
+        native.clients.append(ClientId(one.name, False, one.addresses[0], one.at))
 
 
 def _unmodelled(one: Connection, lines: list[Topic], *, outward: bool) -> str:
@@ -120,13 +121,13 @@ def _unmodelled(one: Connection, lines: list[Topic], *, outward: bool) -> str:
     return ""
 
 
-def has_unknown_options(native: NativeFile, words: list[str], at: At) -> bool:
+def has_unknown_options(native: BrokerBuilder, words: list[str], at: At) -> bool:
     """Report a topic line whose direction or number of words is unknown. A lone placeholder may hold the whole line."""
     options = words if len(words) == 1 and not words[0].endswith(("#", "+")) else words[1:2]
     return native.is_unknown(" ".join([*options, *filter(has_block, words[3:5])]), at, "topic line")
 
 
-def _evaluated(native: NativeFile, one: Connection, topic: Topic, *, widen: bool) -> Topic | None:
+def _evaluated(native: BrokerBuilder, one: Connection, topic: Topic, *, widen: bool) -> Topic | None:
     """Return a topic line without placeholders, or None if the line passes nothing."""
     prefixes = topic.local_prefix, topic.remote_prefix
     if native.is_unknown(" ".join(prefixes), topic.at, "topic line"):
@@ -142,7 +143,7 @@ def _evaluated(native: NativeFile, one: Connection, topic: Topic, *, widen: bool
     return replace(topic, pattern=pattern) if widen and covered else _sampled(native, topic)
 
 
-def _sampled(native: NativeFile, topic: Topic) -> Topic | None:
+def _sampled(native: BrokerBuilder, topic: Topic) -> Topic | None:
     """Return a topic line with samples for its placeholders, or None if that line is invalid."""
     prefixes, before_level = (topic.local_prefix, topic.remote_prefix), topic.pattern[:1] not in ("", "/")
     pattern = with_samples(native, topic.pattern, topic.at)
@@ -153,7 +154,7 @@ def _sampled(native: NativeFile, topic: Topic) -> Topic | None:
     return replace(topic, pattern=pattern, local_prefix=local, remote_prefix=remote)
 
 
-def _unshared(native: NativeFile, topic: Topic) -> Topic:
+def _unshared(native: BrokerBuilder, topic: Topic) -> Topic:
     """Remove the ``$share/group/`` prefix from a topic line, as Mosquitto 2.0.11 does."""
     found = _SHARED.match(topic.pattern)
     if found is None or _renames(topic):
@@ -162,7 +163,7 @@ def _unshared(native: NativeFile, topic: Topic) -> Topic:
     return replace(topic, pattern=topic.pattern[found.end() :])
 
 
-def report_shared(native: NativeFile, at: At, group: str) -> None:
+def report_shared(native: BrokerBuilder, at: At, group: str) -> None:
     """Report a shared subscription, whose other members are known only at run time."""
     native.incomplete(
         at,
@@ -176,14 +177,14 @@ def _renames(topic: Topic) -> bool:
     return bool(topic.local_prefix or topic.remote_prefix)
 
 
-def _pass(topic: Topic, *, outward: bool) -> Pass:
+def _pass(topic: Topic, *, outward: bool) -> Filter:
     near, far = topic.local_prefix, topic.remote_prefix
     if not outward:
         near, far = far, near
-    return Pass(near + topic.pattern, near, far, topic.at)
+    return Filter(near + topic.pattern, near, far, topic.at)
 
 
-def _is_wrong(native: NativeFile, topic: Topic) -> bool:
+def _is_wrong(native: BrokerBuilder, topic: Topic) -> bool:
     """Report an invalid pattern or prefix, and return whether there is one."""
     for prefix, words in ((topic.local_prefix, "local"), (topic.remote_prefix, "remote")):
         if "+" in prefix or "#" in prefix:

@@ -6,7 +6,8 @@ from dataclasses import replace
 from itertools import combinations
 from typing import Final
 
-from momlint.products.form import Link, NativeFile, Pass
+from momlint.network.model import Filter, Route
+from momlint.products.builder import BrokerBuilder
 from momlint.products.mqtt.filters import covers, intersection, narrowed, overlap
 from momlint.products.mqtt.samples import has_sample
 from momlint.products.mqtt.server import server_of
@@ -15,7 +16,7 @@ from momlint.products.mqtt.server import server_of
 MAX_FILTERS: Final = 1_000
 
 
-def split_copies(native: NativeFile, link: Link, remote: NativeFile | None) -> list[Link]:
+def split_copies(native: BrokerBuilder, link: Route, remote: BrokerBuilder | None) -> list[Route]:
     """Return one link for each copy that a message can have on `link`."""
     duplicates = len(link.passes) > 1 and _duplicates(native, link, remote)
     if duplicates is False:
@@ -46,7 +47,7 @@ def split_copies(native: NativeFile, link: Link, remote: NativeFile | None) -> l
     ]
 
 
-def _duplicates(native: NativeFile, link: Link, remote: NativeFile | None) -> bool | None:
+def _duplicates(native: BrokerBuilder, link: Route, remote: BrokerBuilder | None) -> bool | None:
     if native.kind not in ("mosquitto", "rsmb"):
         is_one_source = native.kind == "emqx" and len({one.filter for one in link.passes}) == 1
         return link.outward or is_one_source or native.kind == "vernemq"
@@ -56,12 +57,12 @@ def _duplicates(native: NativeFile, link: Link, remote: NativeFile | None) -> bo
     return (sender.kind == "mosquitto" and link.connection in server_of(native).mqtt5) or server_of(sender).duplicates
 
 
-def _layers(passes: list[Pass]) -> list[list[Pass]]:
+def _layers(passes: list[Filter]) -> list[list[Filter]]:
     """Group the filters so that those in a group do not overlap. The filters of one EMQX rule count as one."""
-    rules: dict[object, list[Pass]] = {}
+    rules: dict[object, list[Filter]] = {}
     for one in passes:
         rules.setdefault(one.at, []).append(one)
-    layers: list[list[Pass]] = []
+    layers: list[list[Filter]] = []
     for rule in rules.values():
         for layer in layers:
             if not any(overlap(one.filter, other.filter) for one in rule for other in layer):
@@ -72,7 +73,7 @@ def _layers(passes: list[Pass]) -> list[list[Pass]]:
     return layers
 
 
-def _remapped(subscription: Pass, passes: list[Pass]) -> list[Pass]:
+def _remapped(subscription: Filter, passes: list[Filter]) -> list[Filter]:
     """Return the parts of a subscription. Mosquitto renames every copy by the first matching line with a prefix."""
     parts = []
     for one in passes:
@@ -84,7 +85,7 @@ def _remapped(subscription: Pass, passes: list[Pass]) -> list[Pass]:
     return parts
 
 
-def _report_version(native: NativeFile, passes: list[Pass]) -> None:
+def _report_version(native: BrokerBuilder, passes: list[Filter]) -> None:
     second = next((later for one, later in combinations(passes, 2) if _needs_note(one, later)), None)
     if second is None:
         return
@@ -96,7 +97,7 @@ def _report_version(native: NativeFile, passes: list[Pass]) -> None:
         native.unknown_counts.append(native.problems[-1])
 
 
-def _needs_note(one: Pass, later: Pass) -> bool:
+def _needs_note(one: Filter, later: Filter) -> bool:
     """Return whether two lines overlap, other than as a redundant line (MOM805) or as the fix for one."""
     is_exception = covers(later.filter, one.filter) and (one.strip, one.add) != (later.strip, later.add)
     return overlap(one.filter, later.filter) and not covers(one.filter, later.filter) and not is_exception

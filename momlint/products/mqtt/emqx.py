@@ -9,10 +9,11 @@ from typing import Final
 from momlint.base.hosts import ANY_HOST
 from momlint.formats.containers import Container
 from momlint.network.addresses import read_address, read_port
+from momlint.network.model import Node
+from momlint.products.builder import BrokerBuilder
 from momlint.products.config_tree import Map, Scalar
 from momlint.products.context import Context
 from momlint.products.executable_launch import Program, Startup, options, report_environment, start
-from momlint.products.form import Broker, NativeFile
 from momlint.products.mqtt import EMQX, NANOMQ
 from momlint.products.mqtt.emqx_bridges import read_bridges
 from momlint.products.mqtt.emqx_environment import SUPPORTED, add_environment
@@ -49,18 +50,18 @@ _EMQX_ROUTING: Final = (
 )
 
 
-def read(file: File, context: Context) -> NativeFile:
+def read(file: File, context: Context) -> BrokerBuilder:
     """Read an EMQX configuration. For ``emqx.conf`` or ``base.hocon``, also read the other layers next to it."""
     layers = {"emqx.conf": _LAYERS, _LAYERS[0]: _LAYERS[1:]}.get(file.name.rpartition("/")[2], ())
     return _read(Startup(*open_config("emqx", file, context)), context, file.name, layers)
 
 
-def read_nanomq(file: File, context: Context) -> NativeFile:
+def read_nanomq(file: File, context: Context) -> BrokerBuilder:
     """Read a NanoMQ configuration."""
     return _read(Startup(*open_config("nanomq", file, context)), context)
 
 
-def launch(container: Container, context: Context) -> NativeFile | None:
+def launch(container: Container, context: Context) -> BrokerBuilder | None:
     """Read the EMQX broker that a container runs, if it runs one."""
     startup = start(_EMQX, container, context)
     if startup is None:
@@ -87,7 +88,7 @@ def launch(container: Container, context: Context) -> NativeFile | None:
     return native
 
 
-def launch_nanomq(container: Container, context: Context) -> NativeFile | None:
+def launch_nanomq(container: Container, context: Context) -> BrokerBuilder | None:
     """Read the NanoMQ broker that a container runs, if it runs one."""
     path = container.environment.get("NANOMQ_CONF_PATH")
     provided = path is not None and path.value in container.paths
@@ -107,9 +108,9 @@ def launch_nanomq(container: Container, context: Context) -> NativeFile | None:
 
 def _read(
     startup: Startup, context: Context, parent: str = "", layers: Sequence[str] = (), environment: int | None = None
-) -> NativeFile:
+) -> BrokerBuilder:
     native = startup.native
-    native.brokers.append(Broker("", startup.at))
+    native.brokers.append(Node("", startup.at))
     numbers = []
     for path in layers:
         try:
@@ -133,7 +134,7 @@ def _read(
     return native
 
 
-def _read_listeners(native: NativeFile, root: Map, *, flat: bool) -> None:
+def _read_listeners(native: BrokerBuilder, root: Map, *, flat: bool) -> None:
     broker = native.brokers[0]
     node = text_of(entry_at(root, "node", "name"))
     if node is not None and "@" in node.text and not unknown_names(node.text):

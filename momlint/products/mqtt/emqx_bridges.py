@@ -8,9 +8,10 @@ from __future__ import annotations
 from momlint.base.hosts import is_loopback
 from momlint.network.addresses import Address
 from momlint.network.locations import At
+from momlint.network.model import ClientId, Filter, Route
+from momlint.products.builder import BrokerBuilder
 from momlint.products.config_tree import Entry, Map, Value
 from momlint.products.context import Context
-from momlint.products.form import Client, Link, NativeFile, Pass
 from momlint.products.mqtt.bridge_flag import record_flag
 from momlint.products.mqtt.emqx_echoes import Session, prevent_echoes
 from momlint.products.mqtt.emqx_guarantees import set_guarantees
@@ -27,13 +28,13 @@ from momlint.products.support import support_of
 from momlint.source.template_variables import unknown_names
 
 
-def read_bridges(native: NativeFile, root: Map, context: Context, *, flat: bool) -> None:
+def read_bridges(native: BrokerBuilder, root: Map, context: Context, *, flat: bool) -> None:
     """Add the links that a parsed configuration declares. `flat` says that it has the older format."""
     _Reader(native, root, context, flat=flat).run()
 
 
 class _Reader(RuleReader):
-    def __init__(self, native: NativeFile, root: Map, context: Context, *, flat: bool) -> None:
+    def __init__(self, native: BrokerBuilder, root: Map, context: Context, *, flat: bool) -> None:
         super().__init__(native, root, context)
         self.flat = flat
         self.unknown: set[str] = set()
@@ -103,8 +104,8 @@ class _Reader(RuleReader):
         if self.native.kind == "nanomq" and version is not None:
             unknown = self.native.is_unknown(version.text, version.at, "protocol version", is_filter=True)
             guarded = not self.context.widen if unknown else version.text.lower() in ("5", "mqttv5", "v5")
-        outward: list[Pass] = []
-        inward: list[Pass] = []
+        outward: list[Filter] = []
+        inward: list[Filter] = []
         for value in self.entries_of(block.get("forwards")):
             mount = text_of(block.get("forward_mountpoint", "mountpoint"))
             outward += self.topic_entry(value, "local_topic", "remote_topic", mount)
@@ -144,14 +145,14 @@ class _Reader(RuleReader):
         uses_id = self.native.kind == "nanomq" or (self.flat and value_of(block.get("start_type")) == "auto")
         if client and uses_id and not address.unknown and not unknown_names(client.text):
             help_ = "give each bridge a unique `clientid`"
-            self.native.clients.append(Client(client.text, True, address, client.at, advice=help_))
+            self.native.clients.append(ClientId(client.text, True, address, client.at, advice=help_))
 
     def link(
         self,
         name: str,
         address: Address,
-        outward: list[Pass],
-        inward: list[Pass],
+        outward: list[Filter],
+        inward: list[Filter],
         at: At,
         *,
         guarded: bool,
@@ -162,7 +163,7 @@ class _Reader(RuleReader):
                 continue
             first = min((one.at for one in passes), key=lambda place: (place.text, place.line), default=at)
             self.native.links.append(
-                Link(
+                Route(
                     f"{name}.{way}",
                     "",
                     way == "out",

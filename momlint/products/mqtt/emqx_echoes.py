@@ -9,8 +9,9 @@ from collections.abc import Mapping
 from typing import NamedTuple
 
 from momlint.network.locations import At
+from momlint.network.model import Route
+from momlint.products.builder import BrokerBuilder
 from momlint.products.config_tree import Entry, Map
-from momlint.products.form import Link, NativeFile
 from momlint.products.mqtt.filters import overlap, published
 from momlint.products.mqtt.hocon_values import entry_at, is_set, text_of, value_of
 from momlint.products.mqtt.samples import has_sample, may_overlap
@@ -23,11 +24,11 @@ class Session(NamedTuple):
     """A connector, and the link and settings of each of its actions and sources."""
 
     connector: Map
-    channels: list[tuple[Link, Map]]
+    channels: list[tuple[Route, Map]]
 
 
 def prevent_echoes(
-    native: NativeFile, sessions: Mapping[str, Session], direct: Mapping[At, Entry], *, widen: bool
+    native: BrokerBuilder, sessions: Mapping[str, Session], direct: Mapping[At, Entry], *, widen: bool
 ) -> None:
     """Model both settings where the result is exact, and report them elsewhere. See `Context.widen`."""
     for name, session in sessions.items():
@@ -51,7 +52,7 @@ def prevent_echoes(
     native.links[:] = [link for link in native.links if link.passes]
 
 
-def _no_local(native: NativeFile, session: Session, *, widen: bool) -> bool:
+def _no_local(native: BrokerBuilder, session: Session, *, widen: bool) -> bool:
     """Return whether No Local stops every echo. Only the first client of a pool subscribes, but all of them publish."""
     actions = [link for link, _ in session.channels if link.outward]
     echoed = [
@@ -69,7 +70,7 @@ def _no_local(native: NativeFile, session: Session, *, widen: bool) -> bool:
     return False
 
 
-def feeds(first: Link, second: Link) -> bool:
+def feeds(first: Route, second: Route) -> bool:
     """Return whether `second` may match a topic that `first` publishes."""
     # A prefix that ends inside a level cannot be joined to a wildcard.
     sent = ("#" if one.add[-1:] not in ("", "/") and not one.strip else published(one) for one in first.passes)
@@ -77,7 +78,7 @@ def feeds(first: Link, second: Link) -> bool:
     return any(meet(filter_, one.filter) for filter_ in sent for one in second.passes)
 
 
-def _report(native: NativeFile, link: Link, entry: Entry, help_: str = NOT_MODELLED, *, widen: bool) -> None:
+def _report(native: BrokerBuilder, link: Route, entry: Entry, help_: str = NOT_MODELLED, *, widen: bool) -> None:
     native.incomplete(entry.at, f"`{entry.key}` is not modelled", help_, is_filter=True)
     if not widen:
         link.passes = []

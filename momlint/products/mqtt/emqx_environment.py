@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from collections.abc import Mapping
 
-from momlint.products.form import NativeFile
+from momlint.products.builder import BrokerBuilder
 from momlint.products.settings import add_text
 from momlint.source.generated import TextBuilder
 from momlint.source.origin import Sourced
@@ -15,7 +15,7 @@ from momlint.source.values import Scalar
 SUPPORTED = r"EMQX_(?!.*__[0-9]+(?:__|$))(?:BRIDGES|CONNECTORS|ACTIONS|SOURCES|RULE_ENGINE)(?:__[\w-]+)?$"
 
 
-def add_environment(native: NativeFile, environment: Mapping[str, Sourced]) -> int | None:
+def add_environment(native: BrokerBuilder, environment: Mapping[str, Sourced]) -> int | None:
     """Add the supported variables to `native` as HOCON. Return the text's number, or None if there are none."""
     names = (name for name in sorted(environment) if re.match(SUPPORTED, name) and not name.endswith("PASSWORD"))
     values = {name: Scalar.of(environment[name]) for name in names if environment[name].value}

@@ -4,13 +4,13 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 
+from momlint.network.model import Route
 from momlint.products.config_tree import Items, Map, Scalar, Value
-from momlint.products.form import Link
 from momlint.products.mqtt.hocon_values import entry_at, is_off, map_of
 from momlint.source.link_traits import ALWAYS_ON, PERSISTENCE, TLS
 
 
-def set_guarantees(link: Link, product: str, blocks: Sequence[Map]) -> None:
+def set_guarantees(link: Route, product: str, blocks: Sequence[Map]) -> None:
     """Record the guarantees of a link, given the settings of its bridge and connector.
 
     Defaults vary between versions, so an unset QoS level is equal only to an unset level of the same product.

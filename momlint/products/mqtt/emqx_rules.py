@@ -7,9 +7,10 @@ from collections.abc import Iterator
 from typing import Final
 
 from momlint.network.locations import At, Token
+from momlint.network.model import Filter
+from momlint.products.builder import BrokerBuilder
 from momlint.products.config_tree import Entry, Items, Map, Scalar, Value
 from momlint.products.context import Context
-from momlint.products.form import NativeFile, Pass
 from momlint.products.mqtt.emqx_topics import TopicReader
 from momlint.products.mqtt.hocon_values import entry_at, is_set, last_entries, map_of, text_of
 from momlint.products.mqtt.server import server_of
@@ -32,7 +33,7 @@ def selected_topics(sql: Token) -> list[Token]:
 class RuleReader(TopicReader):
     """Finds the topics that rules send to a bridge and receive from it."""
 
-    def __init__(self, native: NativeFile, root: Map, context: Context) -> None:
+    def __init__(self, native: BrokerBuilder, root: Map, context: Context) -> None:
         super().__init__(native, root, context)
         #: The ``direct_dispatch`` settings, by the location of the filter that they apply to.
         self.direct: dict[At, Entry] = {}
@@ -84,7 +85,7 @@ class RuleReader(TopicReader):
                     message = f"`{one.text[:80]}` is not declared in this configuration"
                     self.skip(one.at, message, "add the `cluster.hocon` that declares it")
 
-    def from_rules(self, name: str, target: Entry | None) -> Iterator[Pass]:
+    def from_rules(self, name: str, target: Entry | None) -> Iterator[Filter]:
         """Yield the topics that rules send to a bridge or action."""
         for names, actions in self.rules:
             if not any(isinstance(one, Scalar) and one.text.lower() == f"mqtt:{name}".lower() for one in actions):
@@ -96,7 +97,7 @@ class RuleReader(TopicReader):
                 template = text_of(target)
                 yield from self.renamed(topic, "" if template is None else template.text, topic.at, "")
 
-    def republished(self, name: str, source: Entry | None) -> Iterator[Pass]:
+    def republished(self, name: str, source: Entry | None) -> Iterator[Filter]:
         """Yield the topics that a bridge or source receives and that rules republish locally."""
         given = text_of(source)
         if given is None:

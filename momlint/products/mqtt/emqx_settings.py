@@ -6,9 +6,9 @@ import re
 from typing import Final
 
 from momlint.network.locations import At
+from momlint.products.builder import BrokerBuilder
 from momlint.products.config_tree import Entry, Items, Map
 from momlint.products.context import Context
-from momlint.products.form import NativeFile
 from momlint.products.mqtt.hocon_values import entry_at, is_off, is_set, last_entries, map_of, value_of
 from momlint.products.mqtt.server import Access, server_of
 from momlint.products.settings import MAX_UNKNOWN, NOT_MODELLED, report_unknown_setting
@@ -29,7 +29,7 @@ _STOCK_PATH: Final = re.compile(r"(?:.*(?:etc|etc/emqx|(?i:etc_dir) ?\}+)/acl\.c
 _STOCK_DENIAL: Final = re.compile(r'\{deny,all,subscribe,\["\$SYS/#",\{eq,"#"\}(?:,\{eq,"\+/#"\})?\]\}')
 
 
-def read_settings(native: NativeFile, root: Map, context: Context, *, flat: bool) -> None:
+def read_settings(native: BrokerBuilder, root: Map, context: Context, *, flat: bool) -> None:
     """Record how the broker treats incoming bridges. `flat` says that the file has the older format."""
     _report_unmodelled(native, root)
     _report_unknown(native, root)
@@ -54,7 +54,7 @@ def _in_effect(root: Map, path: str) -> Entry | None:
     return entry if entry and (value_of(entry) not in _DEFAULTS[path] if path in _DEFAULTS else is_set(entry)) else None
 
 
-def _report_unmodelled(native: NativeFile, root: Map) -> None:
+def _report_unmodelled(native: BrokerBuilder, root: Map) -> None:
     sections = support_of(native.kind).sections
     for path, setting in sections["root"].items():
         if setting.status == "not_modelled" and (entry := _in_effect(root, path)):
@@ -70,7 +70,7 @@ def _report_unmodelled(native: NativeFile, root: Map) -> None:
                 server_of(native).incoming.append(("incoming", path, entry.key_at))
 
 
-def _report_unknown(native: NativeFile, root: Map) -> None:
+def _report_unknown(native: BrokerBuilder, root: Map) -> None:
     """Report unknown blocks, except those that substitutions refer to."""
     support = support_of(native.kind)
     known = {path.partition(".")[0] for section in ("root", "incoming") for path in support.sections[section]}
@@ -80,7 +80,7 @@ def _report_unknown(native: NativeFile, root: Map) -> None:
         report_unknown_setting(native, entry.key_at, entry.key)
 
 
-def _echoes(native: NativeFile, root: Map, *, flat: bool) -> bool | None:
+def _echoes(native: BrokerBuilder, root: Map, *, flat: bool) -> bool | None:
     """Return whether MQTT 3 clients get their own messages, or None if that is unknown or depends on the zone."""
     # EMQX 4 defaults to true, but the `emqx.conf` that comes with it says false.
     default = "true" if flat and native.file.endswith("emqx.conf") else "false"
@@ -92,7 +92,7 @@ def _echoes(native: NativeFile, root: Map, *, flat: bool) -> bool | None:
     return {"true": False, "false": True}.get(general) if len(values) == 1 else None
 
 
-def _read_authorisation(native: NativeFile, root: Map, context: Context) -> At | None:
+def _read_authorisation(native: BrokerBuilder, root: Map, context: Context) -> At | None:
     """Return the location of an authorisation setting that may block more than the stock ACL file does."""
     sources = entry_at(root, "authorization", "sources")
     no_match = entry_at(root, "authorization", "no_match") or root.get("acl_nomatch")
@@ -119,7 +119,7 @@ def _read_authorisation(native: NativeFile, root: Map, context: Context) -> At |
     return no_match.at if no_match and value_of(no_match) != "allow" else None
 
 
-def _acl_text(native: NativeFile, path: str, context: Context) -> str | None:
+def _acl_text(native: BrokerBuilder, path: str, context: Context) -> str | None:
     """Return an ACL file without comments and white space, or None if it is not available."""
     for name in ("acl.conf", "/opt/emqx/etc/acl.conf") if _STOCK_PATH.fullmatch(path) else (path,):
         try:
@@ -130,7 +130,7 @@ def _acl_text(native: NativeFile, path: str, context: Context) -> str | None:
     return None
 
 
-def _check_version(native: NativeFile, root: Map, context: Context) -> None:
+def _check_version(native: BrokerBuilder, root: Map, context: Context) -> None:
     """Report bridges in the format of another release. Without a version, the format identifies the release."""
     version = context.version
     if not version.numbers:

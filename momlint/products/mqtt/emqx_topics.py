@@ -7,9 +7,10 @@ from collections.abc import Iterator
 from typing import Final
 
 from momlint.network.locations import At, Token
+from momlint.network.model import Filter
+from momlint.products.builder import BrokerBuilder
 from momlint.products.config_tree import Entry, Items, Map, Scalar, Value
 from momlint.products.context import Context
-from momlint.products.form import NativeFile, Pass
 from momlint.products.mqtt.bridges import FILTER_HELP, report_shared
 from momlint.products.mqtt.filters import is_filter
 from momlint.products.mqtt.hocon_values import is_off, last_entries, map_of, text_of
@@ -31,7 +32,7 @@ _TOPIC: Final = "${topic}"
 class TopicReader:
     """Reads topic settings, and reports each one that it cannot evaluate once."""
 
-    def __init__(self, native: NativeFile, root: Map, context: Context) -> None:
+    def __init__(self, native: BrokerBuilder, root: Map, context: Context) -> None:
         self.native = native
         self.root = root
         self.context = context
@@ -94,7 +95,7 @@ class TopicReader:
                         place = At(place.line, start, place.line, start + len(bare), place.text)
                     yield Scalar(bare, value.quoted, place, value.variable)
 
-    def topic_entry(self, value: Value, source: str, target: str, mount: Token | None) -> Iterator[Pass]:
+    def topic_entry(self, value: Value, source: str, target: str, mount: Token | None) -> Iterator[Filter]:
         """Read an item of `forwards` or `subscription`: a filter, or a map with a local and a remote topic."""
         prefix = "" if mount is None else mount.text
         if (
@@ -127,14 +128,14 @@ class TopicReader:
         else:
             yield from self.renamed(given, renamed, value.at, prefix)
 
-    def mapped(self, source: Entry | None, target: Entry | None) -> Iterator[Pass]:
+    def mapped(self, source: Entry | None, target: Entry | None) -> Iterator[Filter]:
         """Read a source filter and the template for the topic at the other end."""
         given, template = text_of(source), text_of(target)
         if given is None or not given.text:
             return
         yield from self.renamed(given, "" if template is None else template.text, given.at, "")
 
-    def renamed(self, given: Token, template: str, at: At, prefix: str) -> Iterator[Pass]:
+    def renamed(self, given: Token, template: str, at: At, prefix: str) -> Iterator[Filter]:
         """Yield a filter whose topics are renamed by a template, and then get a prefix."""
         head, found, tail = template.partition(_TOPIC)
         if not template or (found and not tail and not _MESSAGE_FIELD.search(head)):
@@ -146,7 +147,7 @@ class TopicReader:
         else:
             self.skip(at, f"the topic template `{template[:80]}` is not modelled, so this direction is not checked")
 
-    def passing(self, written: str, at: At, strip: str, add: str) -> Iterator[Pass]:
+    def passing(self, written: str, at: At, strip: str, add: str) -> Iterator[Filter]:
         """Yield a filter if it is known and valid."""
         topic = written
         if shared := _SHARED.match(written):
@@ -163,15 +164,15 @@ class TopicReader:
             return
         if topic == add and strip == topic:
             strip = add = ""
-        yield Pass(topic, strip, add, at)
+        yield Filter(topic, strip, add, at)
 
-    def sampled(self, topic: str, at: At, strip: str, add: str) -> Iterator[Pass]:
+    def sampled(self, topic: str, at: At, strip: str, add: str) -> Iterator[Filter]:
         """Yield a filter with samples for its placeholders, if that filter is valid."""
         filter_ = with_samples(self.native, topic, at)
         if is_filter(filter_) and not has_block(topic + add):
             record_topic(self.native, at, topic, [""])
             before_level = not strip and not topic.startswith("/")
-            yield Pass(filter_, strip, with_samples(self.native, add, at, before_level=before_level), at)
+            yield Filter(filter_, strip, with_samples(self.native, add, at, before_level=before_level), at)
 
 
 def _dropped_levels(source: str, target: str) -> str:

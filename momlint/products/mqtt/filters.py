@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from momlint.products.form import Pass
+from momlint.network.model import Filter
 
 
 def is_filter(text: str) -> bool:
@@ -56,11 +56,11 @@ def intersection(one: str, other: str) -> str | None:
     return "/".join(levels) or None
 
 
-def published(one: Pass) -> str:
+def published(one: Filter) -> str:
     """Return the filter for the topics that arrive at the other end."""
     return one.add + one.filter.removeprefix(one.strip)
 
 
-def narrowed(one: Pass, filter_: str) -> Pass:
+def narrowed(one: Filter, filter_: str) -> Filter:
     """Return an entry that renames like `one`, for a part of its topics."""
     return one._replace(filter=filter_, strip=one.strip if filter_.startswith(one.strip) else "")

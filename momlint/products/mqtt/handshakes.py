@@ -7,9 +7,10 @@ from typing import Final
 
 from momlint.base.hosts import is_loopback
 from momlint.network.addresses import Address
-from momlint.products.form import Client, NativeFile
+from momlint.network.model import ClientId
+from momlint.products.builder import BrokerBuilder
+from momlint.products.linker import Linker
 from momlint.products.mqtt.server import Admission, server_of
-from momlint.products.network import Network
 from momlint.products.refused_links import is_fully_read, report_refused
 from momlint.source.template_variables import unknown_names
 
@@ -26,7 +27,7 @@ _OTHER_LOGINS: Final = (
 )
 
 
-def check_handshakes(native: NativeFile, network: Network) -> None:
+def check_handshakes(native: BrokerBuilder, network: Linker) -> None:
     """Report the first reason for which each address of each bridge fails, and record replaced client ids."""
     for addresses, bridge in server_of(native).handshakes:
         for address in addresses:
@@ -42,7 +43,7 @@ def check_handshakes(native: NativeFile, network: Network) -> None:
 
 
 def _faults(
-    native: NativeFile, bridge: Mapping[str, str], address: Address, remote: NativeFile, listener: Admission
+    native: BrokerBuilder, bridge: Mapping[str, str], address: Address, remote: BrokerBuilder, listener: Admission
 ) -> Iterator[tuple[str, str]]:
     """Yield what the listener does to refuse a bridge, and the advice."""
     settings = listener.settings
@@ -74,7 +75,9 @@ def _tls_faults(bridge: Mapping[str, str], settings: Mapping[str, str]) -> Itera
         yield "requires a client certificate on this port", "set `bridge_certfile` and `bridge_keyfile`"
 
 
-def _replace_client_id(native: NativeFile, bridge: Mapping[str, str], to: Address, settings: Mapping[str, str]) -> None:
+def _replace_client_id(
+    native: BrokerBuilder, bridge: Mapping[str, str], to: Address, settings: Mapping[str, str]
+) -> None:
     """Apply ``use_username_as_clientid``."""
     if settings.get("use_username_as_clientid") not in _TRUE:
         return
@@ -83,7 +86,7 @@ def _replace_client_id(native: NativeFile, bridge: Mapping[str, str], to: Addres
     if user and not unknown_names(user) and not _has_any(settings, _CERTIFICATE_LOGINS):
         effect = "which uses it as their client id, so they disconnect each other"
         advice = "give each bridge its own `remote_username`"
-        native.clients.append(Client(user, True, to, to.at, effect, advice, is_user_name=True))
+        native.clients.append(ClientId(user, True, to, to.at, effect, advice, is_user_name=True))
 
 
 def _has_any(settings: Mapping[str, str], keys: tuple[str, ...]) -> bool:

@@ -11,9 +11,9 @@ from collections.abc import Mapping, Sequence
 from typing import Final
 
 from momlint.network.locations import TOP, At
+from momlint.products.builder import BrokerBuilder
 from momlint.products.config_tree import HARMLESS, MAX_DEPTH, BadSyntax, Entry, Items, Map, Parser, Scalar, Value
 from momlint.products.context import Context
-from momlint.products.form import NativeFile
 from momlint.products.template_filling import MAX_GROWTH, Rendered, has_hidden, report_gap, reveal
 from momlint.source.template_variables import expand
 
@@ -45,7 +45,7 @@ def is_flat(text: str) -> bool:
     return _FLAT.search(text) is not None
 
 
-def read_hocon(native: NativeFile, context: Context | None, layers: Sequence[int] = (0,)) -> Map:
+def read_hocon(native: BrokerBuilder, context: Context | None, layers: Sequence[int] = (0,)) -> Map:
     """Parse and merge a broker's HOCON files. Later files override earlier ones."""
     root = Map(TOP)
     # ``${topic}`` is filled by the broker for each message.
@@ -62,7 +62,7 @@ def read_hocon(native: NativeFile, context: Context | None, layers: Sequence[int
     return root
 
 
-def _read_flat(native: NativeFile, number: int, variables: Mapping[str, str], root: Map) -> None:
+def _read_flat(native: BrokerBuilder, number: int, variables: Mapping[str, str], root: Map) -> None:
     rendered = Rendered(native, number, variables, HARMLESS.match)
     for found in _SETTING.finditer(rendered.source):
         written = re.sub(r"(?<=[^\s,])[ \t]+#.*", "", found[3]).rstrip()

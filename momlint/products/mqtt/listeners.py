@@ -7,7 +7,9 @@ from collections.abc import Sequence
 from momlint.base.hosts import is_loopback
 from momlint.network.addresses import Address
 from momlint.network.locations import At
-from momlint.products.form import Link, NativeFile, Pass
+from momlint.network.model import Filter, Route
+from momlint.products.builder import BrokerBuilder
+from momlint.products.linker import Linker
 from momlint.products.mqtt.acl import permissions, restrict
 from momlint.products.mqtt.bridge_flag import apply_flags
 from momlint.products.mqtt.copies import MAX_FILTERS, split_copies
@@ -15,12 +17,11 @@ from momlint.products.mqtt.filters import covers, overlap, published
 from momlint.products.mqtt.handshakes import check_handshakes
 from momlint.products.mqtt.samples import has_sample, mark_uncertain, may_overlap, separate_samples
 from momlint.products.mqtt.server import Access, server_of
-from momlint.products.network import Network
 from momlint.products.settings import NOT_MODELLED, report_wrong_listener
 from momlint.products.support import support_of
 
 
-def connect(files: Sequence[NativeFile], network: Network) -> None:
+def connect(files: Sequence[BrokerBuilder], network: Linker) -> None:
     """Adjust the bridges of `files` to the brokers that they connect to."""
     separate_samples(files)
     for native in files:
@@ -46,7 +47,7 @@ def connect(files: Sequence[NativeFile], network: Network) -> None:
     mark_uncertain(files, network)
 
 
-def _skip_republishing(native: NativeFile, network: Network) -> None:
+def _skip_republishing(native: BrokerBuilder, network: Linker) -> None:
     """Report the loopback bridges that only rename local topics. A bridge that may feed itself remains a self-link."""
     own = [
         link
@@ -65,7 +66,7 @@ def _skip_republishing(native: NativeFile, network: Network) -> None:
         link.passes = []
 
 
-def _connect(native: NativeFile, link: Link, address: Address, remote: NativeFile, network: Network) -> None:
+def _connect(native: BrokerBuilder, link: Route, address: Address, remote: BrokerBuilder, network: Linker) -> None:
     server, port, ports = server_of(remote), network.port_at(native, address), remote.brokers[0].ports
     if port in server.websockets and not address.text.startswith(("ws:", "wss:")):
         message = f"`{address.text}` is a WebSocket listener, which this bridge cannot use"
@@ -85,14 +86,14 @@ def _connect(native: NativeFile, link: Link, address: Address, remote: NativeFil
         _report_once(remote, access.at, message, help_ if remote.kind == "mosquitto" else NOT_MODELLED, is_filter=True)
 
 
-def _check_stock_acl(native: NativeFile, link: Link) -> None:
+def _check_stock_acl(native: BrokerBuilder, link: Route) -> None:
     for one in link.passes:
         if one.filter == "#" or one.filter.startswith("$SYS/"):
             message = f"EMQX's default ACL rejects a subscription to `{one.filter}`; momlint assumes that it is allowed"
             _report_once(native, one.at, message, "subscribe to a narrower filter, or check the ACL", is_filter=True)
 
 
-def _apply_echo(native: NativeFile, link: Link, remote: NativeFile) -> None:
+def _apply_echo(native: BrokerBuilder, link: Route, remote: BrokerBuilder) -> None:
     echoes = server_of(remote).echoes
     if not link.outward or echoes is False or link.connection not in server_of(native).private:
         return
@@ -109,7 +110,7 @@ def _apply_echo(native: NativeFile, link: Link, remote: NativeFile) -> None:
         _report_once(native, link.at, message, help_)
 
 
-def _apply_mount(link: Link, remote: NativeFile, port: int | None) -> None:
+def _apply_mount(link: Route, remote: BrokerBuilder, port: int | None) -> None:
     """Add the mount point to incoming topics and strip it from outgoing ones. A bug in 2.0.11 omits the stripping."""
     mounts, ports = server_of(remote).mounts, remote.brokers[0].ports
     mount = mounts.get(port) if port in ports else next(iter(mounts.values()), None)
@@ -133,10 +134,10 @@ def _apply_mount(link: Link, remote: NativeFile, port: int | None) -> None:
         link.passes = []
 
 
-def _apply_acl(native: NativeFile, link: Link, access: Access, network: Network) -> bool:
+def _apply_acl(native: BrokerBuilder, link: Route, access: Access, network: Linker) -> bool:
     """Restrict a link to the topics that the remote broker allows. Return whether the result is exact."""
     user = server_of(native).users.get(link.connection)
-    least: list[Pass] | None = None
+    least: list[Filter] | None = None
     if access.rules is not None and user is not None:
         client = user if access.user_is_client_id else server_of(native).client_ids.get(link.connection)
         action = "write" if link.outward else "read"
@@ -154,7 +155,7 @@ def _apply_acl(native: NativeFile, link: Link, access: Access, network: Network)
     return False
 
 
-def _allows_any_value(link: Link, rules: list[tuple[str, bool]], network: Network) -> bool:
+def _allows_any_value(link: Route, rules: list[tuple[str, bool]], network: Linker) -> bool:
     """Return whether an ACL allows all of a link with unknown topics. If not, record that it may block the link."""
     remote = [published(one) if link.outward else one.filter for one in link.passes]
     wide = [filter_ for filter_, _ in rules if "+" not in filter_]
@@ -164,6 +165,6 @@ def _allows_any_value(link: Link, rules: list[tuple[str, bool]], network: Networ
     return False
 
 
-def _report_once(native: NativeFile, at: At, message: str, help_: str, *, is_filter: bool = False) -> None:
+def _report_once(native: BrokerBuilder, at: At, message: str, help_: str, *, is_filter: bool = False) -> None:
     if not any(one.span == at.span and one.message == message for one in native.problems):
         native.incomplete(at, message, help_, is_filter=is_filter)

@@ -9,9 +9,10 @@ from momlint.base.versions import parse_version
 from momlint.formats.containers import Container
 from momlint.network.addresses import Address
 from momlint.network.locations import At, Token
+from momlint.network.model import Node
+from momlint.products.builder import BrokerBuilder
 from momlint.products.context import Context
 from momlint.products.executable_launch import Program, Startup, options, start
-from momlint.products.form import Broker, NativeFile
 from momlint.products.mqtt import MOSQUITTO
 from momlint.products.mqtt.bridges import Connection, add_connection
 from momlint.products.mqtt.mosquitto_examples import report_examples
@@ -44,7 +45,7 @@ _PROGRAM: Final = Program(
 _LATEST: Final = re.compile(r"mosquitto(?::(?:latest|alpine))?$")
 
 
-def read(file: File, context: Context) -> NativeFile:
+def read(file: File, context: Context) -> BrokerBuilder:
     """Read a ``mosquitto.conf`` and the files in its ``include_dir`` folders."""
     reader = _Reader(Startup(*open_config("mosquitto", file, context)), context)
     native = reader.run()
@@ -53,7 +54,7 @@ def read(file: File, context: Context) -> NativeFile:
     return native
 
 
-def launch(container: Container, context: Context) -> NativeFile | None:
+def launch(container: Container, context: Context) -> BrokerBuilder | None:
     """Read the Mosquitto broker that a container runs, if it runs one."""
     startup = start(_PROGRAM, container, context)
     if startup is None:
@@ -73,7 +74,7 @@ class _Reader:
         self.context = context
         self.native = startup.native
         self.server = server_of(self.native)
-        self.broker = Broker("", startup.at)
+        self.broker = Node("", startup.at)
         self.connections: list[Connection] = []
         #: The bridge settings by connection name and key.
         self.options: dict[tuple[str, str], Token] = {}
@@ -84,7 +85,7 @@ class _Reader:
         #: Whether the next lines may belong to a connection that a template starts.
         self.after_gap = False
 
-    def run(self) -> NativeFile:
+    def run(self) -> BrokerBuilder:
         self.native.brokers.append(self.broker)
         if self.startup.has_config:
             self.read(0)

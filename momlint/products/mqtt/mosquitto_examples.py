@@ -2,13 +2,13 @@
 
 from __future__ import annotations
 
-from momlint.products.form import NativeFile
+from momlint.products.builder import BrokerBuilder
 from momlint.products.mqtt.mosquitto_syntax import Line
 from momlint.products.product import has_line
 from momlint.source.files import Files
 
 
-def report_examples(native: NativeFile, line: Line, files: Files) -> None:
+def report_examples(native: BrokerBuilder, line: Line, files: Files) -> None:
     """Report the example bridges in the folder that `line` includes. Raise `OSError` if one cannot be read."""
     for suffix in (".example", ".sample", ".dist"):
         for file in files.folder(native.file, line.value, f".conf{suffix}"):

@@ -9,8 +9,8 @@ from typing import Final
 from momlint.base.hosts import ANY_HOST, is_loopback
 from momlint.network.addresses import read_port
 from momlint.network.locations import Token
+from momlint.products.builder import BrokerBuilder
 from momlint.products.context import Context
-from momlint.products.form import NativeFile
 from momlint.products.mqtt.acl import Rule, read_acl
 from momlint.products.mqtt.mosquitto_syntax import Line, section_of
 from momlint.products.mqtt.server import Access, Admission, server_of
@@ -33,7 +33,7 @@ class _Listener:
 class Listeners:
     """Collects the settings that do not belong to a bridge."""
 
-    def __init__(self, native: NativeFile, context: Context) -> None:
+    def __init__(self, native: BrokerBuilder, context: Context) -> None:
         self.native = native
         self.context = context
         self.server = server_of(native)

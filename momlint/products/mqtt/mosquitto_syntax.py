@@ -8,7 +8,7 @@ from functools import lru_cache
 from typing import Final, NamedTuple
 
 from momlint.network.locations import At, Token
-from momlint.products.form import NativeFile
+from momlint.products.builder import BrokerBuilder
 from momlint.products.support import support_of
 from momlint.products.template_filling import Rendered, has_hidden, reveal
 
@@ -55,7 +55,7 @@ def is_known(key: str) -> bool:
     return section_of(key) is not None
 
 
-def lines_of(native: NativeFile, number: int, variables: Mapping[str, str]) -> Iterator[Line]:
+def lines_of(native: BrokerBuilder, number: int, variables: Mapping[str, str]) -> Iterator[Line]:
     """Yield the settings of one text in order. Tabs also separate words, although Mosquitto refuses them."""
     rendered = Rendered(native, number, variables, _is_harmless)
     text = native.texts[number][1]

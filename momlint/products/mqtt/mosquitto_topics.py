@@ -5,14 +5,14 @@ from __future__ import annotations
 from collections.abc import Callable
 
 from momlint.network.locations import Token
-from momlint.products.form import NativeFile
+from momlint.products.builder import BrokerBuilder
 from momlint.products.mqtt.bridges import DIRECTIONS, Topic, has_unknown_options
 from momlint.products.mqtt.mosquitto_syntax import Line
 from momlint.products.mqtt.mosquitto_values import BEFORE_2_1, SINCE_2_1, Refusal, leading_number
 from momlint.source.template_variables import unknown_names
 
 
-def read_topic(native: NativeFile, line: Line, refuse: Callable[[Refusal], None]) -> Topic | None:
+def read_topic(native: BrokerBuilder, line: Line, refuse: Callable[[Refusal], None]) -> Topic | None:
     """Return the topic line, or report why it cannot be used and return None."""
     if not line.words:
         refuse(Refusal(line.at, "this topic line has no pattern", "write `topic <pattern> out`"))

@@ -7,8 +7,9 @@ from itertools import combinations
 from momlint.base.hosts import ANY_HOST
 from momlint.network.addresses import read_port
 from momlint.network.locations import TOP
+from momlint.network.model import Node
+from momlint.products.builder import BrokerBuilder
 from momlint.products.context import Context
-from momlint.products.form import Broker, NativeFile
 from momlint.products.mqtt.bridges import DIRECTIONS, Connection, Topic, add_connection
 from momlint.products.mqtt.copies import MAX_FILTERS
 from momlint.products.mqtt.filters import is_filter, overlap
@@ -21,10 +22,10 @@ from momlint.source.files import File
 from momlint.source.template_variables import unknown_names
 
 
-def read(file: File, context: Context) -> NativeFile:
+def read(file: File, context: Context) -> BrokerBuilder:
     """Read an RSMB configuration. Like the broker, skip unknown and misplaced settings."""
     native, is_text = open_config("rsmb", file, context)
-    native.brokers.append(Broker("", TOP))
+    native.brokers.append(Node("", TOP))
     server_of(native).echoes = None  # RSMB accepts the bridge flag only with MQTT 3.1.
     bridges: dict[str, Connection] = {}
     current = None
@@ -50,7 +51,7 @@ def read(file: File, context: Context) -> NativeFile:
     return native
 
 
-def _broker_setting(native: NativeFile, line: Line) -> None:
+def _broker_setting(native: BrokerBuilder, line: Line) -> None:
     broker = native.brokers[0]
     if line.key in ("listener", "port"):
         if port := read_port(line.words[0].text):
@@ -66,7 +67,7 @@ def _broker_setting(native: NativeFile, line: Line) -> None:
         server_of(native).incoming.append(("incoming", line.key, line.at))
 
 
-def _bridge_setting(native: NativeFile, bridge: Connection, line: Line, context: Context) -> None:
+def _bridge_setting(native: BrokerBuilder, bridge: Connection, line: Line, context: Context) -> None:
     first = line.words[0]
     bridge.settings.append((line.key, first.text))
     bridge.end = line.at
@@ -88,7 +89,7 @@ def _bridge_setting(native: NativeFile, bridge: Connection, line: Line, context:
         bridge.faulty = True
 
 
-def _topic(native: NativeFile, line: Line) -> Topic | None:
+def _topic(native: BrokerBuilder, line: Line) -> Topic | None:
     """Read ``topic pattern [direction [local-prefix [remote-prefix]]]``, which has no QoS level."""
     if native.is_unknown(line.value, line.at, "topic line"):
         return None
@@ -106,7 +107,7 @@ def _topic(native: NativeFile, line: Line) -> Topic | None:
     return Topic(pattern, *DIRECTIONS.get(direction, DIRECTIONS["out"]), local, remote, line.at, "2")
 
 
-def _add_bridge(native: NativeFile, bridge: Connection) -> None:
+def _add_bridge(native: BrokerBuilder, bridge: Connection) -> None:
     if not bridge.addresses or not bridge.topics:
         native.incomplete(bridge.at, "this connection has no usable address or topic line", "add the missing line")
     elif len(bridge.topics) > MAX_FILTERS or any(_compete(*pair) for pair in combinations(bridge.topics, 2)):

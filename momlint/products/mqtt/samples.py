@@ -2,7 +2,7 @@
 
 A sample is one possible value, and it differs from every other topic level. Equal samples stand for equal values. A
 message path that exists for the samples therefore exists for other values too, except as `mark_uncertain` records.
-`momlint.products.unknown_topics` rules out the paths that other values could add.
+`momlint.products.mqtt.unknown_topics` rules out the paths that other values could add.
 """
 
 from __future__ import annotations
@@ -13,15 +13,16 @@ from itertools import count
 from typing import Final
 
 from momlint.network.locations import At
-from momlint.products.form import Link, NativeFile, Pass
+from momlint.network.model import Filter, Route
+from momlint.products.builder import BrokerBuilder
+from momlint.products.linker import Linker
 from momlint.products.mqtt.server import server_of
-from momlint.products.network import Network
 from momlint.source.template_variables import PLACEHOLDER, unknown_names
 
 SAMPLE: Final = re.compile(r"<[\w-]+>")
 
 
-def with_samples(native: NativeFile, text: str, at: At, *, before_level: bool = False) -> str:
+def with_samples(native: BrokerBuilder, text: str, at: At, *, before_level: bool = False) -> str:
     """Replace the placeholders in `text`. A sample gets a slash before a wildcard, and at the end if `before_level`."""
     samples = server_of(native).samples
 
@@ -37,14 +38,14 @@ def with_samples(native: NativeFile, text: str, at: At, *, before_level: bool = 
     return PLACEHOLDER.sub(sample, text)
 
 
-def _is_variable(native: NativeFile, match: re.Match[str], at: At) -> bool:
+def _is_variable(native: BrokerBuilder, match: re.Match[str], at: At) -> bool:
     """Return whether a placeholder has one value. Interpreters also write ``${x}`` for anything computed from ``x``."""
     file, text = native.texts[at.text]
     is_generated = "#" in file and match["braced"]
     return not is_generated and not match["command"] and match[0] in text.line(at.line)
 
 
-def has_sample(one: Pass) -> bool:
+def has_sample(one: Filter) -> bool:
     """Return whether a filter or its new prefix has an unknown value."""
     return SAMPLE.search(one.filter + one.add) is not None
 
@@ -66,7 +67,7 @@ def may_overlap(one: str, other: str) -> bool:
     return len(short) == len(long) or rest == "#" or SAMPLE.fullmatch(rest) is not None
 
 
-def separate_samples(files: Sequence[NativeFile]) -> None:
+def separate_samples(files: Sequence[BrokerBuilder]) -> None:
     """Give each broker its own samples, because a variable may have a different value on each."""
     taken: set[str] = set()
     numbers = count(2)
@@ -81,12 +82,12 @@ def separate_samples(files: Sequence[NativeFile]) -> None:
             link.passes = [_renamed(one, names) for one in link.passes]
 
 
-def _renamed(one: Pass, names: dict[str, str]) -> Pass:
+def _renamed(one: Filter, names: dict[str, str]) -> Filter:
     filter_, strip, add = (SAMPLE.sub(lambda match: names.get(match[0], match[0]), text) for text in one[:3])
     return one._replace(filter=filter_, strip=strip, add=add)
 
 
-def mark_uncertain(files: Sequence[NativeFile], network: Network) -> None:
+def mark_uncertain(files: Sequence[BrokerBuilder], network: Linker) -> None:
     """Record the filters that may carry a message for the samples, but not for other values.
 
     A value with a slash does not match ``+``. A value may also match an earlier filter that denies or renames it.
@@ -104,7 +105,7 @@ def mark_uncertain(files: Sequence[NativeFile], network: Network) -> None:
                 network.may_block(link, [one for one in link.passes if one not in uncertain])
 
 
-def _shadowed(link: Link) -> Iterator[Pass]:
+def _shadowed(link: Route) -> Iterator[Filter]:
     """Yield the filters that may lose messages to an earlier filter with a different effect."""
     earlier: dict[tuple[str, str, bool], list[str]] = {}
     for one in link.passes:
@@ -114,7 +115,7 @@ def _shadowed(link: Link) -> Iterator[Pass]:
         earlier.setdefault(effect, []).append(one.filter)
 
 
-def record_topic(native: NativeFile, at: At, pattern: str, prefixes: Sequence[str]) -> None:
+def record_topic(native: BrokerBuilder, at: At, pattern: str, prefixes: Sequence[str]) -> None:
     """Record that the last problem is about a topic that is checked with samples. The texts have placeholders."""
     server = server_of(native)
     native.unknown_topics.append(native.problems[-1])

@@ -6,7 +6,7 @@ from dataclasses import dataclass, field
 
 from momlint.network.addresses import Address
 from momlint.network.locations import At, Token
-from momlint.products.form import NativeFile
+from momlint.products.builder import BrokerBuilder
 from momlint.products.mqtt.acl import Rule
 
 
@@ -79,7 +79,7 @@ class Server:
     has_split_samples: bool = False
 
 
-def server_of(native: NativeFile) -> Server:
+def server_of(native: BrokerBuilder) -> Server:
     """Return the `Server` of an MQTT broker, and create it on first use."""
     if not isinstance(native.server, Server):
         native.server = Server()

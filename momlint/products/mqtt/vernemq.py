@@ -13,9 +13,10 @@ from momlint.base.hosts import ANY_HOST
 from momlint.formats.containers import Container
 from momlint.network.addresses import read_address
 from momlint.network.locations import At, Token
+from momlint.network.model import Node
+from momlint.products.builder import BrokerBuilder
 from momlint.products.context import Context
 from momlint.products.executable_launch import Program, Startup, report_opaque, start
-from momlint.products.form import Broker, NativeFile
 from momlint.products.mqtt import VERNEMQ
 from momlint.products.mqtt.bridges import DIRECTIONS, Connection, Topic, add_connection, has_unknown_options
 from momlint.products.mqtt.server import Access, server_of
@@ -52,7 +53,7 @@ _LISTENER: Final = re.compile(r"listener\.(?:tcp|ssl|wss?)\.[^.]+")
 _DEFAULTS: Final = {"topic_max_depth": "10", "max_subscriptions_per_client": "0"}
 
 
-def read(file: File, context: Context) -> NativeFile:
+def read(file: File, context: Context) -> BrokerBuilder:
     """Read a ``vernemq.conf`` and the files in ``conf.d`` next to it."""
     reader = _Reader(Startup(*open_config("vernemq", file, context)), context)
     if file.name.rpartition("/")[2] == "vernemq.conf":
@@ -60,7 +61,7 @@ def read(file: File, context: Context) -> NativeFile:
     return reader.finish()
 
 
-def launch(container: Container, context: Context) -> NativeFile | None:
+def launch(container: Container, context: Context) -> BrokerBuilder | None:
     """Read the VerneMQ broker that a container runs, if it runs one."""
     startup = start(_PROGRAM, container, context)
     if startup is None:
@@ -87,7 +88,7 @@ class _Reader:
     def __init__(self, startup: Startup, context: Context) -> None:
         self.native = startup.native
         self.context = context
-        self.broker = Broker("", startup.at)
+        self.broker = Node("", startup.at)
         self.native.brokers.append(self.broker)
         self.connections: dict[str, Connection] = {}
         #: The location and value of each setting. The last one with a key wins.
@@ -121,7 +122,7 @@ class _Reader:
             if (number := add_text(self.native, file)) is not None:
                 self.read(number)
 
-    def finish(self) -> NativeFile:
+    def finish(self) -> BrokerBuilder:
         for key, (at, value) in self.settings.items():
             if key.endswith(".mountpoint") and value.text not in ("", "off"):
                 self.native.incomplete(at, "VerneMQ mountpoints are not modelled", NOT_MODELLED)

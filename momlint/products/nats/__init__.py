@@ -1,6 +1,7 @@
 """Describes nats-server for the product registry."""
 
-from momlint.products.product import Family, Product, has, has_line
+from momlint.network.protocols import Family
+from momlint.products.product import Product, has, has_line
 
 _KEY = rb"(?:\{[ \t]*)?[\"']?(?i:%s)[\"']?(?:[ \t]*[:=][ \t]*|[ \t]+|(?=[{\r\n]))"
 #: Lines of nginx, Akka, Logstash, INI and similar files, which share some keys with nats-server.
@@ -48,7 +49,7 @@ def may_be_config(name: str, data: bytes) -> bool:
     return name.endswith(NATS.suffixes) and has(data, starts) and not is_other
 
 
-_FAMILY = Family("nats", "nats", {"split_horizon": "connection"}, connect=f"{__name__}.leaves:connect")
+_FAMILY = Family("nats", "nats", {"split_horizon": "connection"}, "nats", link=f"{__name__}.leaves:connect")
 NATS = Product(
     "nats",
     "nats-server",

@@ -9,8 +9,9 @@ from collections.abc import Callable, Iterator
 from dataclasses import dataclass, replace
 
 from momlint.network.locations import At, Token
+from momlint.network.model import Filter, Node, Route
+from momlint.products.builder import BrokerBuilder
 from momlint.products.config_tree import Entry, Map
-from momlint.products.form import Broker, Link, NativeFile, Pass
 from momlint.products.nats.mappings import read_mappings
 from momlint.products.nats.permissions import UNKNOWN, read_permissions
 from momlint.products.nats.server import User, allows_leaf, require_jwt, server_of
@@ -32,7 +33,7 @@ class _Import:
 class Accounts:
     """Collects the accounts, users, exports and imports of one server. See `Context.widen`."""
 
-    def __init__(self, native: NativeFile, root: Map, used: set[str], *, widen: bool) -> None:
+    def __init__(self, native: BrokerBuilder, root: Map, used: set[str], *, widen: bool) -> None:
         self.native = native
         self.server = server_of(native)
         self.widen = widen
@@ -83,7 +84,7 @@ class Accounts:
         if name not in self.exports:
             self.exports[name] = []
             self.server.accounts.append(name)
-            self.native.brokers.append(Broker(name, at))
+            self.native.brokers.append(Node(name, at))
 
     def _account(self, name: str, block: Map) -> None:
         self.read_users(block, name)
@@ -254,12 +255,12 @@ class Accounts:
         receiver = one.account if one.kind == "stream" else one.source
         self.server.imported.append((receiver, rename[1] + source.removeprefix(rename[0])))
         self.native.links.append(
-            Link(
+            Route(
                 f"{one.account}.import.{number + 1}",
                 one.source if one.kind == "stream" else one.account,
                 True,
                 one.at,
-                [Pass(source, *rename, one.at)],
+                [Filter(source, *rename, one.at)],
                 other=(self.native.id, receiver),
                 # An account does not export a stream that it imported (confirmed on 2.9.10).
                 connection=None if chains else "stream imports",

@@ -13,9 +13,9 @@ from contextlib import suppress
 from typing import Final
 
 from momlint.network.locations import At, Token
+from momlint.products.builder import BrokerBuilder
 from momlint.products.config_tree import Entry, Items, Map, Scalar, Value
 from momlint.products.context import Context
-from momlint.products.form import NativeFile
 from momlint.products.nats.permissions import UNKNOWN, Permissions, read_permissions
 from momlint.products.nats.server import AccountClaims, User, UserClaims, allows_leaf
 from momlint.products.nats.values import block_of, list_of, text_of, tokens_of
@@ -28,7 +28,7 @@ def possible_paths(path: str) -> list[str]:
     return list(dict.fromkeys(posixpath.join(start, path) for start in ("", "..", "../..")))
 
 
-def read_claims(native: NativeFile, source: Token, context: Context) -> Map | None:
+def read_claims(native: BrokerBuilder, source: Token, context: Context) -> Map | None:
     """Return the claims of a JWT, given as text or as a path. Return None if they are not available."""
     try:
         match = _JWT.match(source.text) or _JWT.search(_file_text(native, source.text, context))
@@ -41,7 +41,7 @@ def read_claims(native: NativeFile, source: Token, context: Context) -> Map | No
     return claims if block_of(claims, "nats").get("version") or claims.get("type") else None
 
 
-def _file_text(native: NativeFile, path: str, context: Context) -> str:
+def _file_text(native: BrokerBuilder, path: str, context: Context) -> str:
     for candidate in possible_paths(path):
         with suppress(FileNotFoundError):
             file = context.files.read(native.file, candidate)

@@ -5,12 +5,12 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Final
 
+from momlint.products.builder import BrokerBuilder
 from momlint.products.config_tree import Map
-from momlint.products.form import NativeFile
+from momlint.products.linker import Linker
 from momlint.products.nats.passwords import Login, leaf_login, listener_login, url_login
 from momlint.products.nats.server import Connection, server_of
 from momlint.products.nats.values import block_of, is_on, text_of
-from momlint.products.network import Network
 from momlint.products.refused_links import direct_peer, is_literal, report_refused, tls_fault
 from momlint.products.template_tags import TAG
 
@@ -18,7 +18,7 @@ _CERTIFICATE_LOGINS: Final = ("verify_and_map", "verify_cert_and_check_known_url
 _TLS_FIRST: Final = ("handshake_first", "first", "immediate")
 
 
-def check_handshakes(native: NativeFile, network: Network) -> None:
+def check_handshakes(native: BrokerBuilder, network: Linker) -> None:
     """Report the first reason for which each URL of a server fails."""
     for connection in server_of(native).connections:
         address = connection.address
@@ -34,7 +34,7 @@ def check_handshakes(native: NativeFile, network: Network) -> None:
             report_refused(native, address.at, f"`{network.name_of(peer)}` {fault[0]}", fault[1])
 
 
-def _is_final(native: NativeFile) -> bool:
+def _is_final(native: BrokerBuilder) -> bool:
     """Return whether a server runs its settings as written. Templates and charts are read only for routing."""
     server = server_of(native)
     if server.is_scripted or server.settings.partial or (server.loads_file and not native.has_config):
@@ -42,7 +42,7 @@ def _is_final(native: NativeFile) -> bool:
     return not any(TAG.search(text.text) for _, text in native.texts)
 
 
-def _has_tls(native: NativeFile, block: Map) -> bool | None:
+def _has_tls(native: BrokerBuilder, block: Map) -> bool | None:
     """Return whether a block enables TLS, or None if that is unknown."""
     entry = block.get("tls")
     if entry is None:
@@ -50,7 +50,7 @@ def _has_tls(native: NativeFile, block: Map) -> bool | None:
     return True if block_of(block, "tls").entries and is_literal(native, entry.key_at) else None
 
 
-def _mesh_faults(native: NativeFile, connection: Connection, peer: NativeFile) -> Iterator[tuple[str, str]]:
+def _mesh_faults(native: BrokerBuilder, connection: Connection, peer: BrokerBuilder) -> Iterator[tuple[str, str]]:
     """Yield why a server refuses a route or gateway, and the advice."""
     kind, remote = connection.kind, connection.block
     own, listener = (block_of(server_of(one).settings, kind) for one in (native, peer))
@@ -76,7 +76,7 @@ def _mesh_faults(native: NativeFile, connection: Connection, peer: NativeFile) -
         yield "requires credentials on this port, but the link has none", help_
 
 
-def _leaf_faults(native: NativeFile, connection: Connection, hub: NativeFile) -> Iterator[tuple[str, str]]:
+def _leaf_faults(native: BrokerBuilder, connection: Connection, hub: BrokerBuilder) -> Iterator[tuple[str, str]]:
     """Yield why a hub refuses a remote, and the advice. `logins` reports missing and unknown users."""
     server, remote = server_of(hub), connection.block
     listener = block_of(server.settings, "leafnodes", "leaf")

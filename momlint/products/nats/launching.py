@@ -9,10 +9,10 @@ from urllib.parse import unquote
 
 from momlint.formats.containers import Container
 from momlint.network.locations import TOP, At
+from momlint.products.builder import BrokerBuilder
 from momlint.products.config_tree import Entry, Items, Map, Scalar
 from momlint.products.context import Context
 from momlint.products.executable_launch import Program, options, report_environment, start
-from momlint.products.form import NativeFile
 from momlint.products.nats import NATS
 from momlint.products.nats.reader import read_server
 from momlint.products.nats.server import server_of
@@ -50,7 +50,7 @@ _FLAGS: Final = {
 }
 
 
-def launch(container: Container, context: Context) -> NativeFile | None:
+def launch(container: Container, context: Context) -> BrokerBuilder | None:
     """Read the nats-server that a container runs, if it runs one."""
     bitnami = "bitnami" in container.image
     program = _BITNAMI if bitnami else _OFFICIAL
@@ -94,7 +94,7 @@ def _has_only_server_flags(container: Container) -> bool:
     return name in NATS.names and container.command[0].value.startswith("-") and "pid" not in flags
 
 
-def _bitnami_flags(native: NativeFile, container: Container, *, built_in: bool) -> Iterator[tuple[str, Sourced]]:
+def _bitnami_flags(native: BrokerBuilder, container: Container, *, built_in: bool) -> Iterator[tuple[str, Sourced]]:
     """Yield the flags that have the same effect as the Bitnami image's environment variables."""
 
     def variable(name: str, default: str = "") -> Sourced:

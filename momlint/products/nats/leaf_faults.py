@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from momlint.network.locations import At
-from momlint.products.form import NativeFile
+from momlint.products.builder import BrokerBuilder
 from momlint.products.nats.meshes import Meshes, block_at
 from momlint.products.nats.server import Leaf, server_of
 from momlint.products.nats.validation import assumed
@@ -18,13 +18,13 @@ class Trees:
     """
 
     def __init__(self) -> None:
-        self.edges: dict[tuple[str, str], list[tuple[tuple[str, str], tuple[NativeFile, At]]]] = {}
+        self.edges: dict[tuple[str, str], list[tuple[tuple[str, str], tuple[BrokerBuilder, At]]]] = {}
 
     def join(
-        self, one: tuple[str, str], other: tuple[str, str], by: tuple[NativeFile, At]
-    ) -> list[tuple[NativeFile, At]] | None:
+        self, one: tuple[str, str], other: tuple[str, str], by: tuple[BrokerBuilder, At]
+    ) -> list[tuple[BrokerBuilder, At]] | None:
         """Connect two clusters. If that would close a cycle, return the existing path between them instead."""
-        came: dict[tuple[str, str], tuple[tuple[str, str], tuple[NativeFile, At]] | None] = {one: None}
+        came: dict[tuple[str, str], tuple[tuple[str, str], tuple[BrokerBuilder, At]] | None] = {one: None}
         pending = [one]
         while pending:
             node = pending.pop()
@@ -47,7 +47,7 @@ class Trees:
 def gateway_forest(mesh: Meshes) -> Trees:
     """Return the gateway connections between clusters, for each account."""
     trees = Trees()
-    first: dict[str, NativeFile] = {}
+    first: dict[str, BrokerBuilder] = {}
     for native in mesh.files:
         one = first.setdefault(mesh.meshes.of[native.id], native)
         ends = mesh.clusters.of[one.id], mesh.clusters.of[native.id]
@@ -59,7 +59,7 @@ def gateway_forest(mesh: Meshes) -> Trees:
     return trees
 
 
-def report_cycle(mesh: Meshes, native: NativeFile, leaf: Leaf, path: Sequence[tuple[NativeFile, At]]) -> None:
+def report_cycle(mesh: Meshes, native: BrokerBuilder, leaf: Leaf, path: Sequence[tuple[BrokerBuilder, At]]) -> None:
     """Report a remote that closes a cycle.
 
     The server normally detects the loop, disconnects and retries. It does not if two clusters of one supercluster
@@ -92,7 +92,7 @@ def report_cycle(mesh: Meshes, native: NativeFile, leaf: Leaf, path: Sequence[tu
     )
 
 
-def shares_cluster_name(native: NativeFile, hub: NativeFile | None) -> bool:
+def shares_cluster_name(native: BrokerBuilder, hub: BrokerBuilder | None) -> bool:
     """Return whether a hub refuses a leaf node for having the same cluster name, and report that once."""
     mine, theirs = server_of(native).cluster, None if hub is None else server_of(hub).cluster
     if hub is None or mine is None or theirs is None or mine.text != theirs.text:
@@ -115,7 +115,7 @@ def shares_cluster_name(native: NativeFile, hub: NativeFile | None) -> bool:
     return True
 
 
-def report_second(native: NativeFile, leaf: Leaf, first: Leaf) -> None:
+def report_second(native: BrokerBuilder, leaf: Leaf, first: Leaf) -> None:
     """Report a server's second remote to the same cluster and account."""
     hosts = {(one.host, one.port) for one in first.addresses}
     if hosts & {(one.host, one.port) for one in leaf.addresses}:
@@ -130,9 +130,9 @@ def report_second(native: NativeFile, leaf: Leaf, first: Leaf) -> None:
     )
 
 
-def check_cluster_names(mesh: Meshes, natives: Sequence[NativeFile]) -> None:
+def check_cluster_names(mesh: Meshes, natives: Sequence[BrokerBuilder]) -> None:
     """Report leaf clusters of one hub that have the same name."""
-    first: dict[str, NativeFile] = {}
+    first: dict[str, BrokerBuilder] = {}
     for native in natives:
         name = server_of(native).cluster
         if name is None:

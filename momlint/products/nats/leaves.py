@@ -14,7 +14,9 @@ from dataclasses import replace
 from itertools import permutations
 from typing import NamedTuple
 
-from momlint.products.form import Link, NativeFile, Pass
+from momlint.network.model import Filter, Route
+from momlint.products.builder import BrokerBuilder
+from momlint.products.linker import Linker
 from momlint.products.nats.handshakes import check_handshakes
 from momlint.products.nats.leaf_faults import (
     check_cluster_names,
@@ -32,7 +34,6 @@ from momlint.products.nats.route_permissions import restrict_routes
 from momlint.products.nats.server import Leaf, User, server_of
 from momlint.products.nats.server_names import check_leaf_names, check_mesh_names
 from momlint.products.nats.subjects import covers
-from momlint.products.network import Network
 from momlint.products.refused_links import report_refused
 from momlint.products.settings import NOT_MODELLED
 from momlint.source.link_traits import TLS
@@ -41,7 +42,7 @@ from momlint.source.link_traits import TLS
 MAX_HUBS = 16
 
 
-def connect(files: Sequence[NativeFile], network: Network) -> None:
+def connect(files: Sequence[BrokerBuilder], network: Linker) -> None:
     """Add the links of all routes, gateways and leaf nodes, and report conflicting names."""
     meshes = Meshes(files, network)
     meshes.join()
@@ -64,10 +65,10 @@ def connect(files: Sequence[NativeFile], network: Network) -> None:
 class _Remote(NamedTuple):
     """A server's remote, its position in ``remotes``, and its user at the hub. An external `hub` is None."""
 
-    native: NativeFile
+    native: BrokerBuilder
     leaf: Leaf
     number: int
-    hub: NativeFile | None
+    hub: BrokerBuilder | None
     user: User
 
     @property
@@ -84,12 +85,12 @@ class _Remote(NamedTuple):
 
 
 class _Leaves:
-    def __init__(self, meshes: Meshes, network: Network) -> None:
+    def __init__(self, meshes: Meshes, network: Linker) -> None:
         self.mesh, self.network = meshes, network
         self.resolve = network.file_at
-        self.links: list[Link] = []
+        self.links: list[Route] = []
         #: The remotes and their outward links by the leaf's (id, account), and the remotes by the hub's.
-        self.uplinks: dict[tuple[str, str], list[tuple[_Remote, Link]]] = {}
+        self.uplinks: dict[tuple[str, str], list[tuple[_Remote, Route]]] = {}
         self.downlinks: dict[tuple[str, str] | None, list[_Remote]] = {}
 
     def remotes(self) -> Iterator[_Remote]:
@@ -107,9 +108,9 @@ class _Leaves:
     def link(self, remotes: Sequence[_Remote]) -> None:
         """Add the links of each remote that closes no cycle, and report the others."""
         joined: dict[tuple[str, str, str, str], Leaf] = {}
-        first: dict[tuple[str, str, str, str], NativeFile | None] = {}
+        first: dict[tuple[str, str, str, str], BrokerBuilder | None] = {}
         trees, clusters = gateway_forest(self.mesh), self.mesh.clusters.of
-        below: dict[str, dict[str, NativeFile]] = {}
+        below: dict[str, dict[str, BrokerBuilder]] = {}
         for remote in remotes:
             native, leaf, number, hub, user = remote
             address = leaf.addresses[0]
@@ -136,12 +137,12 @@ class _Leaves:
             if len(uplinks) > 1 and self.mesh.has_many(uplinks[0][0].native):
                 self.link_hubs(uplinks)
 
-    def deny_outwards(self, remote: _Remote, link: Link) -> None:
+    def deny_outwards(self, remote: _Remote, link: Route) -> None:
         """Block the denied incoming subjects on the outward link too, if a wildcard subscription covers one."""
         denied = remote.incoming.deny
         wildcards = (one for one in self.subscriptions(remote) if _is_wild(one) and remote.forwards(one))
         if any(covers(wildcard, one.text) for wildcard in wildcards for one in denied):
-            link.passes = reachable([Pass(one.text, "", "", one.at, denied=True) for one in denied] + link.passes)
+            link.passes = reachable([Filter(one.text, "", "", one.at, denied=True) for one in denied] + link.passes)
 
     def subscriptions(self, remote: _Remote) -> list[str]:
         """Return the subscriptions at a remote's server and at the leaf nodes below it."""
@@ -151,7 +152,7 @@ class _Leaves:
             found += [one for one in self.subscriptions(below) if below.forwards(one)]
         return found
 
-    def add_links(self, remote: _Remote, first: NativeFile | None) -> None:
+    def add_links(self, remote: _Remote, first: BrokerBuilder | None) -> None:
         """Add the two links of a remote.
 
         A message keeps its origin cluster while it is in the hub's cluster. To model this, all servers of a leaf
@@ -168,7 +169,7 @@ class _Leaves:
         if uplinks and not self.mesh.has_many(native):
             group += f", remote {number}"  # A single server forwards messages from one hub to another.
         for outward, rule in ((True, remote.outgoing), (False, remote.incoming)):
-            link = Link(
+            link = Route(
                 f"{id_prefix(leaf.account)}leaf.{number}.{'out' if outward else 'in'}",
                 leaf.account,
                 outward,
@@ -187,13 +188,13 @@ class _Leaves:
                 uplinks.append((remote, link))
                 self.downlinks.setdefault(link.other, []).append(remote)
 
-    def add(self, link: Link, *remotes: _Remote) -> None:
+    def add(self, link: Route, *remotes: _Remote) -> None:
         remotes[0].native.links.append(link)
         self.links.append(link)
         if not all(one.user.permissions.is_known for one in remotes):
             self.network.may_block(link)
 
-    def link_hubs(self, uplinks: Sequence[tuple[_Remote, Link]]) -> None:
+    def link_hubs(self, uplinks: Sequence[tuple[_Remote, Route]]) -> None:
         """Link the hubs of one server of a leaf cluster. Each such server forwards its own copy between them.
 
         The remotes share the cluster's split-horizon group, so this traffic needs direct links.
@@ -216,7 +217,7 @@ class _Leaves:
         if leaf.is_hub and any(one and self.mesh.has_many(one) for one in (native, remote.hub)):
             native.incomplete(leaf.at, "`hub: true` is not modelled for multi-server clusters", NOT_MODELLED)
 
-    def others(self, native: NativeFile, leaf: Leaf, other: NativeFile | None, far: str) -> list[tuple[str, str]]:
+    def others(self, native: BrokerBuilder, leaf: Leaf, other: BrokerBuilder | None, far: str) -> list[tuple[str, str]]:
         """Return the failover servers at a remote's other URLs."""
         found = (self.resolve(native, address) for address in leaf.addresses)
         return [

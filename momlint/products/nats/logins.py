@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 from momlint.findings import Problem, Severity
-from momlint.products.form import Broker, NativeFile
+from momlint.network.model import Node
+from momlint.products.builder import BrokerBuilder
 from momlint.products.nats.meshes import Meshes
 from momlint.products.nats.permissions import UNKNOWN, UNRESTRICTED
 from momlint.products.nats.server import Leaf, Server, User, UserClaims, require_jwt, server_of
@@ -12,7 +13,7 @@ from momlint.products.settings import NOT_MODELLED
 from momlint.source.template_variables import unknown_names
 
 
-def log_in(native: NativeFile, leaf: Leaf, hub: NativeFile, meshes: Meshes) -> User | None:
+def log_in(native: BrokerBuilder, leaf: Leaf, hub: BrokerBuilder, meshes: Meshes) -> User | None:
     """Return the hub's user for a remote, and add its account to the hub's mesh. Report an unknown user."""
     server = server_of(hub)
     user = _jwt_user(native, leaf, server) if server.operator else _configured_user(native, leaf, server)
@@ -30,11 +31,11 @@ def log_in(native: NativeFile, leaf: Leaf, hub: NativeFile, meshes: Meshes) -> U
     for member in meshes.meshes.around(hub) if server.operator or not user.account else ():
         if all(broker.key != user.account for broker in member.brokers):
             first = member.brokers[0]
-            member.brokers.append(Broker(user.account, first.at, first.hosts, first.ports))
+            member.brokers.append(Node(user.account, first.at, first.hosts, first.ports))
     return user
 
 
-def _jwt_user(native: NativeFile, leaf: Leaf, hub: Server) -> User | None:
+def _jwt_user(native: BrokerBuilder, leaf: Leaf, hub: Server) -> User | None:
     if claims := leaf.credentials or hub.user_claims.get(leaf.nsc_name):
         return _signed_user(native, leaf, hub, claims)
     if hub.operator != server_of(native).operator:
@@ -48,7 +49,7 @@ def _jwt_user(native: NativeFile, leaf: Leaf, hub: Server) -> User | None:
     return User(leaf.account)
 
 
-def _signed_user(native: NativeFile, leaf: Leaf, hub: Server, claims: UserClaims) -> User:
+def _signed_user(native: BrokerBuilder, leaf: Leaf, hub: Server, claims: UserClaims) -> User:
     """Apply the scope of the signing key and the account's default permissions to a user."""
     user = claims.user
     require_jwt(hub, user.account, native, leaf.at)
@@ -63,7 +64,7 @@ def _signed_user(native: NativeFile, leaf: Leaf, hub: Server, claims: UserClaims
     return user
 
 
-def _configured_user(native: NativeFile, leaf: Leaf, hub: Server) -> User | None:
+def _configured_user(native: BrokerBuilder, leaf: Leaf, hub: Server) -> User | None:
     name = None if hub.maps_certificates else hub.default_user if leaf.user == "" else leaf.user
     if name is not None and name in hub.users:
         if not hub.users[name].may_be_leaf:
@@ -98,7 +99,7 @@ def _configured_user(native: NativeFile, leaf: Leaf, hub: Server) -> User | None
     return User(leaf.account if leaf.account in accounts else "", permissions)
 
 
-def _report_refusal(native: NativeFile, leaf: Leaf, reason: str) -> None:
+def _report_refusal(native: BrokerBuilder, leaf: Leaf, reason: str) -> None:
     message, help_ = f"the hub refuses this remote: {reason}", "log in as a user that the hub accepts for leaf nodes"
     file, data = native.texts[leaf.at.text][0], {"broker": leaf.addresses[0].text}
     native.problems.append(Problem("MOM808", leaf.at.span, message, help_, (), file, "refused", data, Severity.WARNING))

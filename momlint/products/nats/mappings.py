@@ -10,8 +10,9 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from itertools import combinations
 
+from momlint.network.model import Filter, Route
+from momlint.products.builder import BrokerBuilder
 from momlint.products.config_tree import Entry, Map
-from momlint.products.form import Link, NativeFile, Pass
 from momlint.products.nats.meshes import Meshes
 from momlint.products.nats.permissions import MAX_SUBJECTS, reachable
 from momlint.products.nats.server import Mappings, server_of
@@ -20,7 +21,7 @@ from momlint.products.nats.values import known_text, list_of, tokens_of
 from momlint.products.settings import NOT_MODELLED
 
 
-def read_mappings(native: NativeFile, block: Map, account: str) -> None:
+def read_mappings(native: BrokerBuilder, block: Map, account: str) -> None:
     """Record the mappings of an account, or of a server's default account."""
     entry = block.get("mappings", "maps")
     if entry is None:
@@ -31,7 +32,7 @@ def read_mappings(native: NativeFile, block: Map, account: str) -> None:
         server_of(native).mappings[account] = Mappings(entry.key_at, simple)
 
 
-def _rename(entry: Entry) -> Pass | None:
+def _rename(entry: Entry) -> Filter | None:
     target, values = known_text(entry), list_of(entry)
     if len(values) == 1 and isinstance(only := values[0], Map) and only.get("cluster") is None:
         is_total = any(one.text in ("100", "100%") for one in tokens_of(only.get("weight")))
@@ -39,10 +40,10 @@ def _rename(entry: Entry) -> Pass | None:
     if target is None or mapping_fault(entry.key, target.text):
         return None
     prefixes = renaming(entry.key, target.text)
-    return None if prefixes is None else Pass(entry.key, *prefixes, entry.key_at)
+    return None if prefixes is None else Filter(entry.key, *prefixes, entry.key_at)
 
 
-def apply_mappings(meshes: Meshes, leaf_links: Sequence[Link]) -> None:
+def apply_mappings(meshes: Meshes, leaf_links: Sequence[Route]) -> None:
     """Rename subjects on the links of each account that has mappings, or report the mappings."""
     links = [(native, link) for native in meshes.files for link in native.links]
     network = meshes.network
@@ -64,14 +65,14 @@ def apply_mappings(meshes: Meshes, leaf_links: Sequence[Link]) -> None:
     for native, link in links if exact else ():
         ends = link.near or (native.id, link.broker), link.other
         sender, receiver = ends if link.outward else ends[::-1]
-        rest = Pass(">", "", "", link.at)
+        rest = Filter(">", "", "", link.at)
         if sender in exact:
             link.passes = reachable(_chain([*exact[sender], rest], link.passes, link))
         if receiver in exact and id(link) in is_leaf:
             link.passes = reachable(_chain(link.passes, [*exact[receiver], rest], link))
 
 
-def _is_exact(native: NativeFile, account: str, renames: Sequence[Pass], meshes: Meshes) -> bool:
+def _is_exact(native: BrokerBuilder, account: str, renames: Sequence[Filter], meshes: Meshes) -> bool:
     if len(renames) > MAX_SUBJECTS or meshes.network.mqtt_bridges or any(link.near for link in native.links):
         return False
     unmapped = [_renamed(one.filter, one) for one in renames]
@@ -93,11 +94,11 @@ def _is_exact(native: NativeFile, account: str, renames: Sequence[Pass], meshes:
     )
 
 
-def _renamed(subject: str, rename: Pass) -> str:
+def _renamed(subject: str, rename: Filter) -> str:
     return rename.add + subject.removeprefix(rename.strip)
 
 
-def _chain(first: Sequence[Pass], second: Sequence[Pass], link: Link) -> Iterator[Pass]:
+def _chain(first: Sequence[Filter], second: Sequence[Filter], link: Route) -> Iterator[Filter]:
     """Yield the filters that have the effect of `first` and then `second`."""
     for one in first:
         image = _renamed(one.filter, one)
@@ -106,6 +107,6 @@ def _chain(first: Sequence[Pass], second: Sequence[Pass], link: Link) -> Iterato
                 middle = intersection(image, other.filter)
                 source = one.strip + middle.removeprefix(one.add)
                 rename = None if other.denied else renaming(source, _renamed(middle, other))
-                yield Pass(source, *(rename or ("", "")), link.at, denied=other.denied)
+                yield Filter(source, *(rename or ("", "")), link.at, denied=other.denied)
         if one.denied or one is not first[-1]:
-            yield Pass(one.filter, "", "", link.at, denied=True)
+            yield Filter(one.filter, "", "", link.at, denied=True)

@@ -14,16 +14,17 @@ from collections.abc import Sequence
 
 from momlint.network.addresses import Address
 from momlint.network.locations import At
-from momlint.products.form import Link, NativeFile, Pass
+from momlint.network.model import Filter, Route
+from momlint.products.builder import BrokerBuilder
+from momlint.products.linker import Linker
 from momlint.products.nats.server import server_of
-from momlint.products.network import Network
 from momlint.products.settings import report_wrong_listener
 
 
 class _Groups:
     """Disjoint sets of servers. `of` maps each server's id to the smallest id in its set."""
 
-    def __init__(self, files: Sequence[NativeFile]) -> None:
+    def __init__(self, files: Sequence[BrokerBuilder]) -> None:
         self.of = {native.id: native.id for native in files}
         self._order = {native.id: number for number, native in enumerate(files)}
         self._members = {native.id: [native] for native in files}
@@ -35,7 +36,7 @@ class _Groups:
             self.of.update((native.id, first) for native in moved)
             self._members[first] = sorted(self._members[first] + moved, key=lambda native: self._order[native.id])
 
-    def around(self, native: NativeFile) -> list[NativeFile]:
+    def around(self, native: BrokerBuilder) -> list[BrokerBuilder]:
         """Return the servers in the same set as `native`, including itself, in the order of the files."""
         return self._members[self.of[native.id]]
 
@@ -43,7 +44,7 @@ class _Groups:
 class Meshes:
     """The clusters and superclusters of one deployment."""
 
-    def __init__(self, files: Sequence[NativeFile], network: Network) -> None:
+    def __init__(self, files: Sequence[BrokerBuilder], network: Linker) -> None:
         self.files = files
         self.network = network
         self.resolve = network.file_at
@@ -51,11 +52,11 @@ class Meshes:
         self.meshes = _Groups(files)
         self._names = Counter(native.called for native in files)
         #: The routes and gateways to external servers.
-        self.beyond: list[tuple[NativeFile, Sequence[Address], str]] = []
+        self.beyond: list[tuple[BrokerBuilder, Sequence[Address], str]] = []
         #: The location where one server lists another as a route or gateway.
         self.named: dict[tuple[str, str], At] = {}
         #: The links of all routes, with the server that holds each.
-        self.routes: list[tuple[NativeFile, Link]] = []
+        self.routes: list[tuple[BrokerBuilder, Route]] = []
 
     def join(self) -> None:
         """Group the servers into clusters and superclusters."""
@@ -67,7 +68,7 @@ class Meshes:
 
     def _join_through_external(self) -> None:
         """Group the servers that connect to the same external server, which introduces them to each other."""
-        first: dict[object, NativeFile] = {}
+        first: dict[object, BrokerBuilder] = {}
         for native, addresses, name in self.beyond:
             is_route, cluster = name.startswith("route"), server_of(native).cluster
             for address in addresses:
@@ -85,7 +86,7 @@ class Meshes:
             self._outside(native, addresses, name)
         self._mesh()
 
-    def check_port(self, native: NativeFile, address: Address, other: NativeFile, kind: str) -> None:
+    def check_port(self, native: BrokerBuilder, address: Address, other: BrokerBuilder, kind: str) -> None:
         """Report an address that reaches another kind of listener than `kind`."""
         ports = server_of(other).ports
         if kind in server_of(native).portless and native.ports_known:
@@ -103,7 +104,7 @@ class Meshes:
             f"use port {ports[kind]}" if kind in ports else f"add a `{kind}` listener to that server and use its port",
         )
 
-    def _routes(self, native: NativeFile) -> None:
+    def _routes(self, native: BrokerBuilder) -> None:
         for number, address in enumerate(server_of(native).routes, 1):
             other = self.resolve(native, address)
             if other is None:
@@ -132,16 +133,16 @@ class Meshes:
                 self.clusters.join(native.id, other.id)
                 self.meshes.join(native.id, other.id)
 
-    def _route_to(self, native: NativeFile, other: NativeFile) -> At | None:
+    def _route_to(self, native: BrokerBuilder, other: BrokerBuilder) -> At | None:
         """Return the location of a server's route to `other`, if it has one."""
         routes = (one for one in server_of(native).routes if self.resolve(native, one) is other)
         return next((one.at for one in routes), None)
 
-    def _names_later(self, native: NativeFile, other: NativeFile) -> bool:
+    def _names_later(self, native: BrokerBuilder, other: BrokerBuilder) -> bool:
         """Return whether a server is listed after `other` and has a route to it."""
         return self.files.index(native) > self.files.index(other) and self._route_to(native, other) is not None
 
-    def _gateways(self, native: NativeFile) -> None:
+    def _gateways(self, native: BrokerBuilder) -> None:
         own = server_of(native).gateway
         for number, gateway in enumerate(server_of(native).gateways, 1):
             found = [self.resolve(native, address) for address in gateway.addresses]
@@ -176,7 +177,7 @@ class Meshes:
                 self.named.setdefault((native.id, other.id), address.at)
                 self.meshes.join(native.id, other.id)
 
-    def _outside(self, native: NativeFile, addresses: Sequence[Address], name: str) -> None:
+    def _outside(self, native: BrokerBuilder, addresses: Sequence[Address], name: str) -> None:
         """Add a link in each direction to an external server."""
         if not addresses:
             return
@@ -184,12 +185,12 @@ class Meshes:
         for broker in native.brokers:
             for outward in (True, False):
                 native.links.append(
-                    Link(
+                    Route(
                         f"{id_prefix(broker.key)}{name}.{'out' if outward else 'in'}",
                         broker.key,
                         outward,
                         addresses[0].at,
-                        [Pass(">", "", "", addresses[0].at)],
+                        [Filter(">", "", "", addresses[0].at)],
                         list(addresses),
                         far_key=broker.key,
                         connection=group,
@@ -205,7 +206,7 @@ class Meshes:
         Each subscriber gets one copy of an imported message (confirmed on 2.9.10). Importing at the first server gives
         the same deliveries, but overstates the effect of that server's failure.
         """
-        owners: dict[object, NativeFile] = {}
+        owners: dict[object, BrokerBuilder] = {}
         for native in self.files:
             kept = []
             for link in native.links:
@@ -229,12 +230,12 @@ class Meshes:
                 if broker.key not in theirs:
                     continue
                 native.links.append(
-                    Link(
+                    Route(
                         f"{id_prefix(broker.key)}to.{name}",
                         broker.key,
                         True,
                         at,
-                        [Pass(">", "", "", at)],
+                        [Filter(">", "", "", at)],
                         other=(other.id, broker.key),
                         connection=self.gateway_group(native),
                         global_connection=True,
@@ -243,7 +244,7 @@ class Meshes:
                 if is_route:
                     self.routes.append((native, native.links[-1]))
 
-    def group(self, native: NativeFile) -> str:
+    def group(self, native: BrokerBuilder) -> str:
         """Return the split-horizon group of a server's mesh, named after a cluster or the first server."""
         mesh = self.meshes.of[native.id]
         named = (server_of(one).cluster for one in self.meshes.around(native))
@@ -254,22 +255,22 @@ class Meshes:
         alike = self._names[first.called]
         return f"mesh of {first.called if first.called is not None and alike == 1 else first.id}"
 
-    def own_group(self, native: NativeFile) -> str:
+    def own_group(self, native: BrokerBuilder) -> str:
         """Return the split-horizon group of a server that is alone in its cluster."""
         name = server_of(native).cluster
         return self.group(native) if name is None else f"cluster {name.text}"
 
-    def gateway_group(self, native: NativeFile) -> str:
+    def gateway_group(self, native: BrokerBuilder) -> str:
         """Return the split-horizon group of the links between the servers of a mesh."""
         if self.has_many(native) or not self.has_gateways(native):
             return self.group(native)
         return f"gateways of {self.group(native)}"
 
-    def has_gateways(self, native: NativeFile) -> bool:
+    def has_gateways(self, native: BrokerBuilder) -> bool:
         """Return whether any server in this server's mesh has a gateway."""
         return any(server_of(one).gateway_at for one in self.meshes.around(native))
 
-    def has_many(self, native: NativeFile) -> bool:
+    def has_many(self, native: BrokerBuilder) -> bool:
         """Return whether any cluster in this server's mesh has several servers."""
         servers = self.meshes.around(native)
         clusters = {self.clusters.of[one.id] for one in servers}
@@ -277,14 +278,14 @@ class Meshes:
         return outside or len(clusters) < len(servers)
 
 
-def _rename_help(expected: str, actual: str, servers: Sequence[NativeFile | None]) -> str:
+def _rename_help(expected: str, actual: str, servers: Sequence[BrokerBuilder | None]) -> str:
     """Advise which gateway name to change. `servers` are at the URLs of the entry that expects the name."""
     if any(one and (name := server_of(one).gateway) and name.text == expected for one in servers):
         return f"name that server's gateway `{expected}` like the others in this entry, or remove its URL"
     return f"write `name: {actual}`: the names have to agree"
 
 
-def _rejects(native: NativeFile, other: NativeFile) -> bool:
+def _rejects(native: BrokerBuilder, other: BrokerBuilder) -> bool:
     """Return whether ``reject_unknown_cluster`` certainly keeps a server from connecting to another's gateway."""
     server, name = server_of(native), server_of(other).gateway
     if not server.rejects_unknown or name is None or any(one.code == "MOM816" for one in native.problems):
@@ -294,7 +295,7 @@ def _rejects(native: NativeFile, other: NativeFile) -> bool:
     )
 
 
-def block_at(native: NativeFile) -> At:
+def block_at(native: BrokerBuilder) -> At:
     """Return the location of a server's ``cluster`` or ``gateway`` block, or else of the server."""
     server = server_of(native)
     return server.cluster_at or server.gateway_at or native.brokers[0].at

@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections.abc import Iterable, Sequence
 from typing import Final
 
+from momlint.products.builder import BrokerBuilder
 from momlint.products.config_tree import Entry, Map
 from momlint.products.context import Context
-from momlint.products.form import NativeFile
 from momlint.products.nats.accounts import Accounts
 from momlint.products.nats.claims import account_of, account_settings, claim, issued_at, read_claims, user_of
 from momlint.products.nats.resolvers import JwtFiles
@@ -60,7 +60,7 @@ def read_operator(accounts: Accounts, root: Map, setting: Entry, context: Contex
         server.resolver_at = None if in_memory else at
 
 
-def check_resolvers(files: Sequence[NativeFile]) -> None:
+def check_resolvers(files: Sequence[BrokerBuilder]) -> None:
     """Report each resolver that lacks the newest JWT of an account. Resolvers of one operator exchange their JWTs."""
     servers = [(native, server, at) for native in files if (at := (server := server_of(native)).resolver_at)]
     newest: dict[str, dict[str, int]] = {server.operator: {} for _, server, _ in servers}

@@ -8,8 +8,8 @@ from typing import Final
 from urllib.parse import unquote
 
 from momlint.network.locations import Token
+from momlint.products.builder import BrokerBuilder
 from momlint.products.config_tree import Map
-from momlint.products.form import NativeFile
 from momlint.products.nats.values import block_of, list_of, text_of
 from momlint.products.refused_links import is_literal
 
@@ -25,7 +25,7 @@ class Login:
     password: str = ""
 
 
-def url_login(native: NativeFile, url: Token) -> Login | None:
+def url_login(native: BrokerBuilder, url: Token) -> Login | None:
     """Return the login in a URL, or None if it is not literal."""
     user, _, password = url.text.partition("://")[2].rpartition("@")[0].partition(":")
     if not is_literal(native, url.at, url.text) or any(map(_STAND_IN.search, (user, password))):
@@ -33,7 +33,7 @@ def url_login(native: NativeFile, url: Token) -> Login | None:
     return Login(unquote(user), unquote(password))
 
 
-def listener_login(native: NativeFile, listener: Map) -> Login | None:
+def listener_login(native: BrokerBuilder, listener: Map) -> Login | None:
     """Return the login of a ``cluster`` or ``gateway`` block, or None if it is not literal."""
     entry = listener.get("authorization")
     if entry is None:
@@ -41,7 +41,7 @@ def listener_login(native: NativeFile, listener: Map) -> Login | None:
     return _login(native, entry.value) if isinstance(entry.value, Map) and is_literal(native, entry.key_at) else None
 
 
-def leaf_login(hub: NativeFile, root: Map, user: str) -> Login | None:
+def leaf_login(hub: BrokerBuilder, root: Map, user: str) -> Login | None:
     """Return the login that a hub requires of a leaf node's user, if it declares exactly one that is literal."""
     leaves = block_of(block_of(root, "leafnodes", "leaf"), "authorization")
     accounts = [one.value for one in block_of(root, "accounts").entries if isinstance(one.value, Map)]
@@ -53,7 +53,7 @@ def leaf_login(hub: NativeFile, root: Map, user: str) -> Login | None:
     return _login(hub, found[0]) if len(found) == 1 else None
 
 
-def _login(native: NativeFile, block: Map) -> Login | None:
+def _login(native: BrokerBuilder, block: Map) -> Login | None:
     """Return the user and password of a block. A bcrypt hash contains ``$``, so it is not literal."""
     parts = []
     for entry in (block.get("user", "username"), block.get("pass", "password")):

@@ -6,8 +6,8 @@ from collections.abc import Iterable
 from typing import Final, NamedTuple
 
 from momlint.network.locations import At, Token
+from momlint.network.model import Filter
 from momlint.products.config_tree import Entry, Map
-from momlint.products.form import Pass
 from momlint.products.nats.subjects import collide, covers, intersection, is_valid
 from momlint.products.nats.values import is_on, tokens_of
 from momlint.source.template_variables import unknown_names
@@ -35,12 +35,14 @@ class Rule(NamedTuple):
         allow = None if self.allow is None else tuple(Token(one.text, at) for one in self.allow)
         return Rule(allow, tuple(Token(one.text, at) for one in self.deny))
 
-    def passes(self, at: At) -> list[Pass]:
+    def passes(self, at: At) -> list[Filter]:
         """Return the filters of a link that is defined at `at`."""
         allow = (Token(">", at),) if self.allow is None else self.allow
-        denied = [Pass(one.text, "", "", one.at, denied=True) for one in self.deny]
+        denied = [Filter(one.text, "", "", one.at, denied=True) for one in self.deny]
         # The final entry keeps MOM805 away from allowed subjects that no manifest declares, such as reply inboxes.
-        return reachable([*denied, *(Pass(one.text, "", "", at) for one in allow), Pass(">", "", "", at, denied=True)])
+        return reachable(
+            [*denied, *(Filter(one.text, "", "", at) for one in allow), Filter(">", "", "", at, denied=True)]
+        )
 
 
 class Permissions(NamedTuple):
@@ -84,9 +86,9 @@ def _rule(entry: Entry | None) -> Rule | None:
     return Rule(tuple(allow) or None, tuple(deny))
 
 
-def reachable(passes: Iterable[Pass]) -> list[Pass]:
+def reachable(passes: Iterable[Filter]) -> list[Filter]:
     """Drop each filter that an earlier one covers. Order does not matter to the server, so overlap is not a fault."""
-    kept: list[Pass] = []
+    kept: list[Filter] = []
     for one in passes:
         if not any(covers(earlier.filter, one.filter) for earlier in kept[:MAX_SUBJECTS]):
             kept.append(one)

@@ -11,10 +11,11 @@ from urllib.parse import unquote
 from momlint.base.hosts import ANY_HOST, is_loopback
 from momlint.network.addresses import Address, read_address, read_port
 from momlint.network.locations import TOP, Token
+from momlint.network.model import Node
+from momlint.products.builder import BrokerBuilder
 from momlint.products.config_tree import Entry, Map
 from momlint.products.context import Context
 from momlint.products.executable_launch import Startup
-from momlint.products.form import Broker, NativeFile
 from momlint.products.nats.accounts import Accounts
 from momlint.products.nats.authorization import read_authorization
 from momlint.products.nats.claims import read_claims, user_of
@@ -51,7 +52,7 @@ _SHARED_SETTINGS: Final = frozenset(
 _SERVER_SETTINGS: Final = ("server_name", "listen", "port", "cluster", "gateway", "leafnodes", "leaf")
 
 
-def read(file: File, context: Context) -> NativeFile:
+def read(file: File, context: Context) -> BrokerBuilder:
     """Read a nats-server configuration and its includes."""
     native, is_text = open_config("nats", file, context)
     root, used = read_conf(native, context) if is_text else (Map(TOP), set())
@@ -67,7 +68,7 @@ def read(file: File, context: Context) -> NativeFile:
     return read_server(Startup(native, is_text), root, used, context)
 
 
-def read_server(startup: Startup, root: Map, used: set[str], context: Context) -> NativeFile:
+def read_server(startup: Startup, root: Map, used: set[str], context: Context) -> BrokerBuilder:
     """Read a server from its parsed settings. `used` lists the keys that are variables."""
     _Reader(startup, root, used, context).run()
     return startup.native
@@ -245,7 +246,7 @@ class _Reader:
 
     def brokers(self) -> None:
         if not self.native.brokers or any(not leaf.account for leaf in self.server.leaves):
-            self.native.brokers.insert(0, Broker("", self.at))
+            self.native.brokers.insert(0, Node("", self.at))
         for broker in self.native.brokers:
             broker.ports, broker.hosts = set(self.server.ports.values()), self.hosts
 

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from momlint.products.form import NativeFile
+from momlint.products.builder import BrokerBuilder
 from momlint.products.nats.meshes import Meshes
 from momlint.products.nats.permissions import UNRESTRICTED
 from momlint.products.nats.server import server_of
@@ -41,7 +41,7 @@ def restrict_routes(meshes: Meshes) -> None:
         link.passes = sender.subscribe.both(imported).moved(restricted.get(native.id, link.at)).passes(link.at)
 
 
-def _is_exact(native: NativeFile, filters: Sequence[str]) -> bool:
+def _is_exact(native: BrokerBuilder, filters: Sequence[str]) -> bool:
     """Return whether filtering messages has the same effect as filtering these subscriptions."""
     server = server_of(native)
     imported, exported, is_known = server.route_permissions

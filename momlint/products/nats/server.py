@@ -8,8 +8,9 @@ from typing import NamedTuple
 from momlint.base.versions import CURRENT, Version
 from momlint.network.addresses import Address
 from momlint.network.locations import TOP, At, Token
+from momlint.network.model import Filter
+from momlint.products.builder import BrokerBuilder
 from momlint.products.config_tree import Map
-from momlint.products.form import NativeFile, Pass
 from momlint.products.nats.permissions import UNRESTRICTED, Permissions
 
 
@@ -40,7 +41,7 @@ class Mappings(NamedTuple):
     """The subject mappings of an account. `renames` is None unless each one replaces a prefix of all its messages."""
 
     at: At
-    renames: list[Pass] | None
+    renames: list[Filter] | None
 
 
 @dataclass(slots=True)
@@ -135,7 +136,7 @@ class Server:
     ports: dict[str, int] = field(default_factory=dict)
 
 
-def server_of(native: NativeFile) -> Server:
+def server_of(native: BrokerBuilder) -> Server:
     """Return the `Server` of a nats-server configuration."""
     assert isinstance(native.server, Server)
     return native.server
@@ -146,7 +147,7 @@ def allows_leaf(connection_types: list[Token]) -> bool:
     return not connection_types or any(one.text.upper().startswith(("LEAFNODE", "$")) for one in connection_types)
 
 
-def require_jwt(server: Server, account: str, native: NativeFile, at: At) -> None:
+def require_jwt(server: Server, account: str, native: BrokerBuilder, at: At) -> None:
     """Report that a link in `native` uses an account whose JWT `server` lacks."""
     if server.has_all_jwts and account not in server.account_claims:
         message = f"the JWT of the account `{account[:56]}` is missing, so its imports and permissions are not checked"

@@ -4,15 +4,15 @@ from __future__ import annotations
 
 from collections.abc import Hashable, Iterable
 
-from momlint.products.form import NativeFile
+from momlint.products.builder import BrokerBuilder
+from momlint.products.linker import Linker
 from momlint.products.nats.meshes import Meshes
 from momlint.products.nats.server import server_of
-from momlint.products.network import Network
 
 
 def check_mesh_names(meshes: Meshes) -> None:
     """Report servers of one mesh that have the same name."""
-    first: dict[tuple[str, str], NativeFile] = {}
+    first: dict[tuple[str, str], BrokerBuilder] = {}
     for native in meshes.files:
         if name := server_of(native).name:
             other = first.setdefault((meshes.meshes.of[native.id], name.text), native)
@@ -21,12 +21,12 @@ def check_mesh_names(meshes: Meshes) -> None:
                 _report(native, other, message, meshes.network)
 
 
-def check_leaf_names(leaves: Iterable[tuple[NativeFile, Hashable]], network: Network) -> None:
+def check_leaf_names(leaves: Iterable[tuple[BrokerBuilder, Hashable]], network: Linker) -> None:
     """Report unclustered leaf nodes with the same name. Each comes with a key for its hub and accounts.
 
     The hub takes the second for a reconnection of the first, and closes the older connection (confirmed on 2.9.10).
     """
-    first: dict[Hashable, NativeFile] = {}
+    first: dict[Hashable, BrokerBuilder] = {}
     reported = set()
     for native, uplink in leaves:
         server = server_of(native)
@@ -38,7 +38,7 @@ def check_leaf_names(leaves: Iterable[tuple[NativeFile, Hashable]], network: Net
                 _report(native, other, message, network)
 
 
-def _run_together(one: NativeFile, other: NativeFile) -> bool:
+def _run_together(one: BrokerBuilder, other: BrokerBuilder) -> bool:
     """Return false for what may be two versions of one server: loose files with one port, or separate projects."""
     project, other_project = (native.id.rpartition("#")[0] for native in (one, other))
     if project or other_project:
@@ -46,7 +46,7 @@ def _run_together(one: NativeFile, other: NativeFile) -> bool:
     return server_of(one).ports.get("client") != server_of(other).ports.get("client")
 
 
-def _report(native: NativeFile, other: NativeFile, message: str, network: Network) -> None:
+def _report(native: BrokerBuilder, other: BrokerBuilder, message: str, network: Linker) -> None:
     name, theirs = server_of(native).name, server_of(other).name
     assert name is not None
     assert theirs is not None

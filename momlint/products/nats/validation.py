@@ -8,8 +8,8 @@ from typing import Final
 
 from momlint.base.versions import Version, parse_version
 from momlint.network.locations import At
+from momlint.products.builder import BrokerBuilder
 from momlint.products.config_tree import Entry, Items, Map, Scalar, Value
-from momlint.products.form import NativeFile
 from momlint.products.nats import schema
 from momlint.products.nats.subjects import is_valid, mapping_fault
 from momlint.products.nats.values import block_of, is_on, known_text, list_of, tokens_of
@@ -37,7 +37,7 @@ def assumed(version: Version) -> str:
     return version.assumed("nats-server", support_of("nats").current)
 
 
-def validate(native: NativeFile, root: Map, used: set[str], version: Version, *, is_whole: bool) -> None:
+def validate(native: BrokerBuilder, root: Map, used: set[str], version: Version, *, is_whole: bool) -> None:
     """Check a parsed file. Unless it `is_whole`, an unknown key may be a variable for another file."""
     # NATS Streaming embeds a server that accepts unknown settings.
     is_strict = is_whole and not native.problems and root.get("streaming", "stan") is None
@@ -47,7 +47,7 @@ def validate(native: NativeFile, root: Map, used: set[str], version: Version, *,
 
 
 class _Validator:
-    def __init__(self, native: NativeFile, root: Map, used: set[str], version: Version, *, is_strict: bool) -> None:
+    def __init__(self, native: BrokerBuilder, root: Map, used: set[str], version: Version, *, is_strict: bool) -> None:
         self.native, self.used, self.version, self.is_strict = native, used, version, is_strict
         self.support = support_of("nats")
         self.has_leaves = root.get("leafnodes", "leaf") is not None

@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from momlint.network.locations import Token
+from momlint.products.builder import BrokerBuilder
 from momlint.products.config_tree import Entry, Items, Map, Scalar, Value
-from momlint.products.form import NativeFile
 from momlint.source.template_variables import unknown_names
 
 
@@ -35,7 +35,7 @@ def tokens_of(entry: Entry | None) -> list[Token]:
     return [Token(value.text, value.at) for value in list_of(entry) if isinstance(value, Scalar)]
 
 
-def maps_of(native: NativeFile, entry: Entry | None) -> Iterator[Map]:
+def maps_of(native: BrokerBuilder, entry: Entry | None) -> Iterator[Map]:
     """Yield the maps in an entry, and report every other value as unread."""
     if entry is None:
         return

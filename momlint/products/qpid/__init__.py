@@ -1,6 +1,7 @@
 """Describes Qpid Dispatch and the Skupper router for the product registry."""
 
-from momlint.products.product import Family, Product, has, has_line
+from momlint.network.protocols import Family
+from momlint.products.product import Product, has, has_line
 
 _SECTION = rb"(?:router|listener|connector|autoLink|linkRoute)"
 _SETTING = (
@@ -14,7 +15,7 @@ def _detect(data: bytes) -> bool:
     return has_section and has(data, _SETTING)
 
 
-_FAMILY = Family("qpid", "amqp", {}, accepts_mqtt=False, connect=f"{__name__}.connections:connect", routed=True)
+_FAMILY = Family("qpid", "amqp", {}, accepts_mqtt=False, link=f"{__name__}.connections:connect", routed=True)
 QPID = Product(
     "qpid",
     "Qpid Dispatch and Skupper",

@@ -8,7 +8,7 @@ from dataclasses import replace
 from itertools import takewhile
 
 from momlint.findings import Severity
-from momlint.products.form import NativeFile
+from momlint.products.builder import BrokerBuilder
 from momlint.products.qpid.model import Diversion, router_of
 from momlint.products.qpid.syntax import Section
 from momlint.products.settings import refuse
@@ -21,7 +21,7 @@ def is_enabled(value: str) -> bool:
     return value.lower() in ("yes", "true", "on")
 
 
-def check_containers(native: NativeFile, sections: Sequence[Section]) -> None:
+def check_containers(native: BrokerBuilder, sections: Sequence[Section]) -> None:
     """Report the auto links and link routes that can never attach to a broker."""
     ends = [one for one in sections if one.kind in ("connector", "listener")]
     names = {one.text("name") for one in ends if one.text("role") not in ("", "normal", "inter-router")}
@@ -53,7 +53,7 @@ def diversions(sections: Sequence[Section]) -> Iterator[Diversion]:
                 yield Diversion(prefix, f"`{name}` of `{one.kind}`, which {setting.effect}", at)
 
 
-def report_diversions(native: NativeFile, topics: Sequence[str]) -> None:
+def report_diversions(native: BrokerBuilder, topics: Sequence[str]) -> None:
     """Report the settings that may apply to a declared topic. They do not change the routes between routers."""
     for prefix, setting, at in router_of(native).diversions:
         if topic := next((one for one in topics if _words(one)[: len(prefix)] == prefix), None):

@@ -7,15 +7,16 @@ from itertools import combinations
 
 from momlint.base.hosts import is_loopback
 from momlint.network.addresses import Address
-from momlint.products.form import Link, NativeFile
-from momlint.products.network import Network
+from momlint.network.model import Route
+from momlint.products.builder import BrokerBuilder
+from momlint.products.linker import Linker
 from momlint.products.qpid.addressing import report_diversions
 from momlint.products.qpid.model import ROUTER_ROLES, Connector, Listener, router_of
 from momlint.products.qpid.network_checks import check_network
 from momlint.products.settings import report_wrong_listener
 
 
-def connect(files: Sequence[NativeFile], network: Network) -> None:
+def connect(files: Sequence[BrokerBuilder], network: Linker) -> None:
     """Add the links between routers, and report the connectors that cannot form one."""
     by_id = {native.id: native for native in files}
     for native in files:
@@ -42,18 +43,18 @@ def _is_local(connector: Connector) -> bool:
     return connector.role in ROUTER_ROLES and is_loopback(connector.address.host) and not connector.address.unknown
 
 
-def _connect(native: NativeFile, connector: Connector, network: Network) -> None:
+def _connect(native: BrokerBuilder, connector: Connector, network: Linker) -> None:
     address = connector.address
     target = network.file_at(native, address)
     if connector.role in ROUTER_ROLES:
         native.peers.append(address)
         if target is None and not address.unknown:
-            native.links.append(Link(connector.name, "", True, connector.at, [], [address], cost=connector.cost))
+            native.links.append(Route(connector.name, "", True, connector.at, [], [address], cost=connector.cost))
     if target is not None and network.resolution(native, address).kind == "found":
         _link_router(native, connector, target, network)
 
 
-def _link_router(native: NativeFile, connector: Connector, target: NativeFile, network: Network) -> None:
+def _link_router(native: BrokerBuilder, connector: Connector, target: BrokerBuilder, network: Linker) -> None:
     if target is native or connector.role is None:
         return  # Routers that share a file often connect to themselves, which has no effect.
     listener = _listener(target, connector, network.port_at(native, connector.address))
@@ -61,12 +62,12 @@ def _link_router(native: NativeFile, connector: Connector, target: NativeFile, n
         report_wrong_listener(native, connector.address, *fault)
     elif connector.role in ROUTER_ROLES:
         cost = max(connector.cost, listener.cost if listener else 1)
-        native.links.append(Link(connector.name, "", True, connector.at, [], other=(target.id, ""), cost=cost))
+        native.links.append(Route(connector.name, "", True, connector.at, [], other=(target.id, ""), cost=cost))
         for address in listener.failover if listener else ():
             _fail_over(native, connector, target, address, network)
 
 
-def _listener(target: NativeFile, connector: Connector, port: int | None) -> Listener | None:
+def _listener(target: BrokerBuilder, connector: Connector, port: int | None) -> Listener | None:
     """Return the listener that suits a connector best. If none has the port, a proxy or a port mapping changes it."""
     listeners = router_of(target).listeners
     found = [one for one in listeners if one.port == port] or [one for one in listeners if one.role == connector.role]
@@ -74,7 +75,7 @@ def _listener(target: NativeFile, connector: Connector, port: int | None) -> Lis
 
 
 def _fault(
-    native: NativeFile, connector: Connector, target: NativeFile, listener: Listener | None, name: str
+    native: BrokerBuilder, connector: Connector, target: BrokerBuilder, listener: Listener | None, name: str
 ) -> tuple[str, str] | None:
     """Return a message and advice if a connector cannot work with the router called `name`."""
     role = connector.role
@@ -100,7 +101,9 @@ def _fault(
     return None
 
 
-def _fail_over(native: NativeFile, connector: Connector, first: NativeFile, address: Address, network: Network) -> None:
+def _fail_over(
+    native: BrokerBuilder, connector: Connector, first: BrokerBuilder, address: Address, network: Linker
+) -> None:
     """Handle an address that the router `first` advertises. It matters only after a failure."""
     standby = network.file_at(first, address)
     if standby is first or standby is native or not network.declares_failures:
@@ -113,25 +116,25 @@ def _fail_over(native: NativeFile, connector: Connector, first: NativeFile, addr
         name = f"{connector.name}.{network.name_of(standby)}"
         is_new = all(one.id != name for one in native.links)
         if is_new and not _fault(native, connector._replace(address=address), standby, listener, ""):
-            native.links.append(Link(name, "", True, connector.at, [], other=(standby.id, "")))
+            native.links.append(Route(name, "", True, connector.at, [], other=(standby.id, "")))
 
 
-def _is_one_mesh(files: Sequence[NativeFile | None]) -> bool:
+def _is_one_mesh(files: Sequence[BrokerBuilder | None]) -> bool:
     meshes = {mesh.text if one and (mesh := router_of(one).mesh) else None for one in files}
     return len(meshes) == 1 and None not in meshes
 
 
-def _link_meshes(files: Sequence[NativeFile], network: Network) -> None:
+def _link_meshes(files: Sequence[BrokerBuilder], network: Linker) -> None:
     """Add the connectors that the image's start script generates between the replicas of a router."""
     members = [(one, mesh) for one in files if (mesh := router_of(one).mesh)]
     for (earlier, other), (native, mesh) in combinations(members, 2):
         listener = next((one for one in router_of(earlier).listeners if one.role == "inter-router"), None)
         if listener and mesh.text == other.text:
             name = f"mesh.{network.name_of(earlier)}"
-            native.links.append(Link(name, "", True, mesh.at, [], other=(earlier.id, ""), cost=listener.cost))
+            native.links.append(Route(name, "", True, mesh.at, [], other=(earlier.id, ""), cost=listener.cost))
 
 
-def _merge_uplinks(native: NativeFile, network: Network) -> None:
+def _merge_uplinks(native: BrokerBuilder, network: Linker) -> None:
     """Treat the external uplinks of a lone edge router as one router, because only one is active at a time."""
     links = [one for one in native.links if network.resolution(native, one.addresses[0]).kind == "external"]
     if router_of(native).mode == "edge" and len(links) > 1:

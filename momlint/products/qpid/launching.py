@@ -9,10 +9,10 @@ from typing import Final
 from momlint.formats.commands import commands_of, program_of
 from momlint.formats.containers import Container
 from momlint.network.locations import Token
+from momlint.products.builder import BrokerBuilder
 from momlint.products.config_tree import MAX_FILES
 from momlint.products.context import Context
 from momlint.products.executable_launch import Program, report_environment, start
-from momlint.products.form import NativeFile
 from momlint.products.qpid import QPID
 from momlint.products.qpid.model import router_of
 from momlint.products.qpid.reader import read_router
@@ -38,7 +38,7 @@ _PROGRAM: Final = Program(
 )
 
 
-def launch(container: Container, context: Context) -> NativeFile | None:
+def launch(container: Container, context: Context) -> BrokerBuilder | None:
     """Read the router that a container runs, if it runs one."""
     commands = commands_of(container)
     # The image's start script reads the variables. The router itself does not.
@@ -64,7 +64,7 @@ def launch(container: Container, context: Context) -> NativeFile | None:
     return native
 
 
-def _from_variable(setting: Sourced, container: Container, context: Context) -> tuple[NativeFile, list[int]]:
+def _from_variable(setting: Sourced, container: Container, context: Context) -> tuple[BrokerBuilder, list[int]]:
     """Open the configuration that a variable holds or lists. Also return the numbers of the texts to parse."""
     if re.search(r"(?<![${])\{(?!\{)", setting.value):
         file, origin = embedded(f"{context.id}/QDROUTERD_CONF", Scalar.of(setting))
@@ -73,7 +73,7 @@ def _from_variable(setting: Sourced, container: Container, context: Context) -> 
         return native, [0] if is_text else []
     errors: dict[str, OSError | ValueError] = {}
     files = list(_listed_files(setting.value, container, context, errors))
-    native = NativeFile("qpid", [], id=context.id)
+    native = BrokerBuilder("qpid", [], id=context.id)
     numbers = [number for file in files[:MAX_FILES] if (number := add_text(native, file)) is not None]
     if len(files) > MAX_FILES:
         native.incomplete(native.at(setting), f"only the first {MAX_FILES} files are read", "merge the files")

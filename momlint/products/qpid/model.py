@@ -7,7 +7,7 @@ from typing import Final, NamedTuple
 
 from momlint.network.addresses import Address
 from momlint.network.locations import At, Token
-from momlint.products.form import NativeFile
+from momlint.products.builder import BrokerBuilder
 
 #: The roles that link routers, each with the modes of the connecting router and the listening router.
 ROUTER_ROLES: Final = {
@@ -59,7 +59,7 @@ class Router:
     diversions: list[Diversion] = field(default_factory=list)
 
 
-def router_of(native: NativeFile) -> Router:
+def router_of(native: BrokerBuilder) -> Router:
     """Return the router that a configuration describes."""
     assert isinstance(native.server, Router)
     return native.server

@@ -5,12 +5,13 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping, Sequence
 
 from momlint.base.components import connected
-from momlint.products.form import Link, NativeFile
-from momlint.products.network import Network
+from momlint.network.model import Route
+from momlint.products.builder import BrokerBuilder
+from momlint.products.linker import Linker
 from momlint.products.qpid.model import ROUTER_ROLES, router_of
 
 
-def check_network(files: Sequence[NativeFile], network: Network) -> None:
+def check_network(files: Sequence[BrokerBuilder], network: Linker) -> None:
     """Check routers whose links have been added."""
     pairs = [(native.id, _far_end(native, link, network)) for native in files for link in native.links]
     nodes = {*(native.id for native in files), *(far for _, far in pairs)}
@@ -25,7 +26,7 @@ def check_network(files: Sequence[NativeFile], network: Network) -> None:
             native.incomplete(native.brokers[0].at, message, "link the interior routers", is_filter=True)
 
 
-def _far_end(native: NativeFile, link: Link, network: Network) -> str:
+def _far_end(native: BrokerBuilder, link: Route, network: Linker) -> str:
     if link.other:
         return link.other[0]
     kind, targets, _ = network.resolution(native, link.addresses[0])
@@ -36,7 +37,7 @@ def _components(nodes: Iterable[str], pairs: Iterable[tuple[str, str]]) -> dict[
     return {node: number for number, part in enumerate(connected(nodes, pairs)) for node in part}
 
 
-def _check_ids(files: Sequence[NativeFile], components: Mapping[str, int], network: Network) -> None:
+def _check_ids(files: Sequence[BrokerBuilder], components: Mapping[str, int], network: Linker) -> None:
     seen = {}
     for native in files:
         if (token := router_of(native).id) is None:
@@ -50,7 +51,7 @@ def _check_ids(files: Sequence[NativeFile], components: Mapping[str, int], netwo
         native.report("MOM810", token.at, message, "give each router in a network its own `id`", related=(related,))
 
 
-def _check_external_paths(files: Sequence[NativeFile], backbones: Mapping[str, int], network: Network) -> None:
+def _check_external_paths(files: Sequence[BrokerBuilder], backbones: Mapping[str, int], network: Linker) -> None:
     """Report the external routers that may join otherwise separate groups of interior routers."""
     external = [
         (native, address)

@@ -11,8 +11,9 @@ from momlint.base.hosts import ANY_HOST, is_loopback
 from momlint.base.phrasing import joined
 from momlint.network.addresses import Address, read_address, read_port
 from momlint.network.locations import TOP, At, Token
+from momlint.network.model import Node
+from momlint.products.builder import BrokerBuilder
 from momlint.products.context import Context
-from momlint.products.form import Broker, NativeFile
 from momlint.products.qpid.addressing import check_containers, diversions, is_enabled
 from momlint.products.qpid.model import ROUTER_ROLES, Connector, Listener, Router
 from momlint.products.qpid.syntax import Section, parse
@@ -27,7 +28,7 @@ _SERVICE_PORTS: Final = {"": "5672", "amqp": "5672", "amqps": "5671", "http": "8
 _MAX_COST: Final = 2**31 - 1
 
 
-def read(file: File, context: Context) -> NativeFile:
+def read(file: File, context: Context) -> BrokerBuilder:
     """Read a router's configuration file."""
     native, is_text = open_config("qpid", file, context)
     sections = parse(native, 0, context.variables) if is_text else []
@@ -40,7 +41,7 @@ def read(file: File, context: Context) -> NativeFile:
     return native
 
 
-def read_router(native: NativeFile, sections: Sequence[Section], context: Context, at: At) -> None:
+def read_router(native: BrokerBuilder, sections: Sequence[Section], context: Context, at: At) -> None:
     """Add the router that `sections` describe to `native`. `at` locates it if it has no ``router`` section."""
     native.ports_known = not native.problems
     main, *repeated = [one for one in sections if one.kind == "router"] or [
@@ -49,7 +50,7 @@ def read_router(native: NativeFile, sections: Sequence[Section], context: Contex
     for one in repeated:
         refuse(native, one.at, "there is more than one `router` section", "merge the sections")
     router = native.server = Router(_choice(native, main, "mode", _MODES), _id(native, main))
-    broker = Broker("", main.at, transit=router.mode != "edge")
+    broker = Node("", main.at, transit=router.mode != "edge")
     native.brokers.append(broker)
     if router.id:
         native.called = router.id.text
@@ -71,7 +72,7 @@ def read_router(native: NativeFile, sections: Sequence[Section], context: Contex
     _check_names(native, sections)
 
 
-def _id(native: NativeFile, section: Section) -> Token | None:
+def _id(native: BrokerBuilder, section: Section) -> Token | None:
     token = section.get("id", "routerId")
     if token is None or not token.text or unknown_names(token.text):
         return None
@@ -81,7 +82,7 @@ def _id(native: NativeFile, section: Section) -> Token | None:
     return token
 
 
-def _choice(native: NativeFile, section: Section, name: str, choices: Sequence[str]) -> str | None:
+def _choice(native: BrokerBuilder, section: Section, name: str, choices: Sequence[str]) -> str | None:
     """Return the value of an enumeration whose default is the first choice, or None if it is unknown or invalid."""
     token = section.get(name)
     if token is None:
@@ -96,7 +97,7 @@ def _choice(native: NativeFile, section: Section, name: str, choices: Sequence[s
     return None
 
 
-def _role(native: NativeFile, section: Section, mode: str | None) -> str | None:
+def _role(native: BrokerBuilder, section: Section, mode: str | None) -> str | None:
     role = _choice(native, section, "role", _ROLES)
     needs_interior = role == "inter-router" or (role == "edge" and section.kind == "listener")
     if (mode == "edge" and needs_interior) or (mode == "standalone" and role in ("inter-router", "edge")):
@@ -106,7 +107,7 @@ def _role(native: NativeFile, section: Section, mode: str | None) -> str | None:
     return role
 
 
-def _cost(native: NativeFile, section: Section, role: str | None) -> int:
+def _cost(native: BrokerBuilder, section: Section, role: str | None) -> int:
     token = section.get("cost")
     if token is None or role != "inter-router" or native.is_unknown(token.text, token.at, "cost"):
         return 1
@@ -116,7 +117,7 @@ def _cost(native: NativeFile, section: Section, role: str | None) -> int:
     return 1
 
 
-def _port(native: NativeFile, section: Section, role: str | None) -> int | None:
+def _port(native: BrokerBuilder, section: Section, role: str | None) -> int | None:
     """Return a section's port. Report an unknown port only if it could link routers."""
     text, at = section.get("port") or Token("", section.at)
     port = read_port(_SERVICE_PORTS.get(text, text))
@@ -125,7 +126,7 @@ def _port(native: NativeFile, section: Section, role: str | None) -> int | None:
     return port
 
 
-def _listener(native: NativeFile, section: Section, role: str | None) -> Listener:
+def _listener(native: BrokerBuilder, section: Section, role: str | None) -> Listener:
     host, port = section.text("host", "addr").lower().strip("[]"), _port(native, section, role)
     if port is not None:
         native.brokers[0].ports.add(port)
@@ -145,7 +146,7 @@ def _listener(native: NativeFile, section: Section, role: str | None) -> Listene
     )
 
 
-def _connector(native: NativeFile, section: Section, role: str | None, context: Context) -> Connector:
+def _connector(native: BrokerBuilder, section: Section, role: str | None, context: Context) -> Connector:
     text, at = section.get("host", "addr") or Token("127.0.0.1", section.at)
     if role in ROUTER_ROLES:
         host = peer_address(native, text, at, "connector's host", context.variables)
@@ -160,7 +161,7 @@ def _connector(native: NativeFile, section: Section, role: str | None, context: 
     return Connector(name, address, role, _cost(native, section, role), bool(section.text("sslProfile")), section.at)
 
 
-def _check_names(native: NativeFile, sections: Sequence[Section]) -> None:
+def _check_names(native: BrokerBuilder, sections: Sequence[Section]) -> None:
     """Report the sections and attributes that neither router's schema lists."""
     support = support_of("qpid")
     unknown = []

@@ -8,8 +8,8 @@ from collections.abc import Iterator, Mapping
 from typing import Final, NamedTuple
 
 from momlint.network.locations import At, Token
+from momlint.products.builder import BrokerBuilder
 from momlint.products.config_tree import MAX_DEPTH, BadSyntax
-from momlint.products.form import NativeFile
 from momlint.products.settings import refuse
 from momlint.products.template_filling import Rendered, has_hidden, report_gap, reveal
 
@@ -40,7 +40,7 @@ class Section(NamedTuple):
         return token.text if token else ""
 
 
-def parse(native: NativeFile, number: int, variables: Mapping[str, str]) -> list[Section]:
+def parse(native: BrokerBuilder, number: int, variables: Mapping[str, str]) -> list[Section]:
     """Return the sections of the text with index `number`. Report a syntax error and return none."""
     rendered = Rendered(native, number, variables, _HARMLESS.match)
     source = re.sub(r"(?m)^[ \t]*#.*", lambda match: " " * len(match[0]), rendered.source)
@@ -70,7 +70,7 @@ def _lines(source: str, rendered: Rendered) -> Iterator[Token]:
         yield Token(line, rendered.place(match.start(), match.start() + len(line)))
 
 
-def _sections(source: str, rendered: Rendered, native: NativeFile) -> Iterator[Section]:
+def _sections(source: str, rendered: Rendered, native: BrokerBuilder) -> Iterator[Section]:
     section, depth = None, 0
     for line, at in _lines(source, rendered):
         if depth:

@@ -2,7 +2,8 @@
 
 import re
 
-from momlint.products.product import Family, Product, has
+from momlint.network.protocols import Family
+from momlint.products.product import Product, has
 
 
 def has_static_shovels(data: bytes) -> bool:
@@ -29,7 +30,7 @@ def _detect(data: bytes) -> bool:
     )
 
 
-_FAMILY = Family("amqp", "amqp", {"visited": "broker"}, mqtt_prefix="amq.topic", connect=f"{__name__}.links:connect")
+_FAMILY = Family("amqp", "amqp", {"visited": "broker"}, mqtt_prefix="amq.topic", link=f"{__name__}.links:connect")
 RABBITMQ = Product(
     "rabbitmq",
     "RabbitMQ",

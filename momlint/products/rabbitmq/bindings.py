@@ -10,7 +10,7 @@ from typing import Final
 from momlint.base.phrasing import listed
 from momlint.findings import Severity
 from momlint.network.locations import Token
-from momlint.products.form import NativeFile
+from momlint.products.builder import BrokerBuilder
 from momlint.products.rabbitmq.declarations import Vhost
 from momlint.products.rabbitmq.json_objects import JsonObject
 from momlint.products.rabbitmq.model import rabbit, set_severity
@@ -21,7 +21,7 @@ from momlint.source.values import Table
 _MAX_COMPARISONS: Final = 10_000
 
 
-def check_bindings(native: NativeFile, vhost: Vhost) -> None:
+def check_bindings(native: BrokerBuilder, vhost: Vhost) -> None:
     """Check the names and keys in the bindings of a virtual host."""
     definitions = rabbit(native).definitions
     exchanges = [end for one in vhost.bindings for end in (one.source, one.destination)[: 1 + one.to_exchange]]
@@ -57,7 +57,7 @@ def ignored_header(binding: JsonObject) -> Token | None:
     return next((arguments.key(key) for key in arguments.table if key.startswith("x-") and key not in own), None)
 
 
-def report_undeclared(native: NativeFile, token: Token, message: str, what: str) -> bool:
+def report_undeclared(native: BrokerBuilder, token: Token, message: str, what: str) -> bool:
     """Report a reference to an undeclared object, unless unknown input could declare it. Return whether it did."""
     if rabbit(native).definitions.partial or unknown_names(token.text):
         return False
@@ -76,7 +76,7 @@ def similar_name(name: str, declared: Collection[str]) -> str | None:
     return next(iter(get_close_matches(name[:255], candidates, cutoff=0.83)), None)
 
 
-def _check_names(native: NativeFile, used: list[Token], declared: Collection[str], what: str) -> None:
+def _check_names(native: BrokerBuilder, used: list[Token], declared: Collection[str], what: str) -> None:
     """Report undeclared names. If applications may declare them, report only misspellings of an unbound object."""
     missing = [one for one in used if one.text and one.text not in declared and not one.text.startswith("amq.")]
     unbound = set(declared).difference(one.text for one in used)
@@ -92,14 +92,14 @@ def _check_names(native: NativeFile, used: list[Token], declared: Collection[str
             set_severity(native, Severity.WARNING)
 
 
-def check_direct_key(native: NativeFile, key: Token, exchange: str) -> None:
+def check_direct_key(native: BrokerBuilder, key: Token, exchange: str) -> None:
     """Report a wildcard in a key that binds to a direct exchange."""
     if not {"*", "#"}.isdisjoint(key.text.split(".")) and not unknown_names(key.text):
         message = f"`{exchange}` is a direct exchange, so `{key.text}` matches only that exact routing key"
         _report_literal(native, key, message, "bind each routing key separately, or use a topic exchange")
 
 
-def _check_topic_key(native: NativeFile, key: Token) -> None:
+def _check_topic_key(native: BrokerBuilder, key: Token) -> None:
     """Report a binding key that uses MQTT or NATS wildcards."""
     signs = [sign for sign in ("+", ">") if sign in key.text.split(".")]
     if signs:
@@ -114,5 +114,5 @@ def _check_topic_key(native: NativeFile, key: Token) -> None:
         )
 
 
-def _report_literal(native: NativeFile, key: Token, message: str, help_: str) -> None:
+def _report_literal(native: BrokerBuilder, key: Token, message: str, help_: str) -> None:
     native.report("MOM806", key.at, message, help_, label="matched literally", about={"filter": key.text})

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from momlint.products.form import NativeFile
+from momlint.products.builder import BrokerBuilder
 from momlint.products.rabbitmq.clusters import Groups
 from momlint.products.rabbitmq.forwarding import Forwarding
 from momlint.products.rabbitmq.model import rabbit
@@ -32,7 +32,7 @@ class ClusterNames:
             if pull.one.what == "exchange":
                 joined.join(pull.source, pull.target)
                 taking |= {pull.source, pull.target}
-        first: dict[tuple[str, str, VhostId], NativeFile] = {}
+        first: dict[tuple[str, str, VhostId], BrokerBuilder] = {}
         reported: set[str] = set()
         for spot in sorted(
             (one for one in taking if one.file is not None), key=lambda one: (one.file or "", one.vhost)

@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Hashable, Sequence
 from typing import Generic, TypeVar
 
-from momlint.products.form import NativeFile
-from momlint.products.network import Network
+from momlint.products.builder import BrokerBuilder
+from momlint.products.linker import Linker
 from momlint.products.rabbitmq.model import NodeSettings, rabbit
 from momlint.products.rabbitmq.reader import load_inputs
 
@@ -31,7 +31,7 @@ class Groups(Generic[_T]):
         self._parent[second] = first
 
 
-def merge_nodes(files: Sequence[NativeFile], network: Network) -> dict[str, NativeFile]:
+def merge_nodes(files: Sequence[BrokerBuilder], network: Linker) -> dict[str, BrokerBuilder]:
     """Map each node's id to the node that represents its cluster. The other nodes lose their links."""
     groups: Groups[Hashable] = Groups()
     for native in files:
@@ -42,7 +42,7 @@ def merge_nodes(files: Sequence[NativeFile], network: Network) -> dict[str, Nati
             if member is not None:
                 groups.join(native.id, member.id)
     _join_likely_nodes(files, network, groups)
-    clusters: dict[Hashable, list[NativeFile]] = {}
+    clusters: dict[Hashable, list[BrokerBuilder]] = {}
     for native in sorted(files, key=lambda one: (not one.links, not _node(one).files)):
         clusters.setdefault(groups.root(native.id), []).append(native)
     for leader, *others in clusters.values():
@@ -53,7 +53,7 @@ def merge_nodes(files: Sequence[NativeFile], network: Network) -> dict[str, Nati
     return {native.id: clusters[groups.root(native.id)][0] for native in files}
 
 
-def _reload(leader: NativeFile, others: Sequence[NativeFile]) -> None:
+def _reload(leader: BrokerBuilder, others: Sequence[BrokerBuilder]) -> None:
     """Read `leader` again with the inputs of other nodes, because a declaration on one node applies to all."""
     before, ports, peers = rabbit(leader), leader.brokers[0].ports, [*leader.peers]
     inputs = [rabbit(one).inputs for one in (leader, *others)]
@@ -72,13 +72,13 @@ def _reload(leader: NativeFile, others: Sequence[NativeFile]) -> None:
         broker.ports = ports
 
 
-def _node(native: NativeFile) -> NodeSettings:
+def _node(native: BrokerBuilder) -> NodeSettings:
     return rabbit(native).node or NodeSettings()
 
 
-def _join_likely_nodes(files: Sequence[NativeFile], network: Network, groups: Groups[Hashable]) -> None:
+def _join_likely_nodes(files: Sequence[BrokerBuilder], network: Linker, groups: Groups[Hashable]) -> None:
     """Join nodes that a script probably clusters: they load the same file, and have a cookie or a cluster name."""
-    by_definitions: dict[tuple[str, ...], list[NativeFile]] = {}
+    by_definitions: dict[tuple[str, ...], list[BrokerBuilder]] = {}
     for native in files:
         node, name = _node(native), rabbit(native).definitions.cluster
         if node.files and (node.has_cookie or name) and not (node.members or node.discovery):
@@ -98,7 +98,7 @@ def _join_likely_nodes(files: Sequence[NativeFile], network: Network, groups: Gr
             )
 
 
-def _merge(native: NativeFile, leader: NativeFile, network: Network) -> None:
+def _merge(native: BrokerBuilder, leader: BrokerBuilder, network: Linker) -> None:
     """Give a node's virtual hosts the names that they have in `leader`, and remove its links."""
     name, keys = network.name_of(leader), rabbit(leader).keys
     for vhost, own_key in rabbit(native).keys.items():
@@ -113,7 +113,7 @@ def _merge(native: NativeFile, leader: NativeFile, network: Network) -> None:
         native.incomplete(native.brokers[0].at, message, "load the same definitions on every node of a cluster")
 
 
-def _declarations(native: NativeFile) -> set[tuple[object, ...]]:
+def _declarations(native: BrokerBuilder) -> set[tuple[object, ...]]:
     """Summarise a node's routing objects without their locations."""
     found: set[tuple[object, ...]] = set()
     for name, vhost in rabbit(native).definitions.vhosts.items() if rabbit(native).node else ():

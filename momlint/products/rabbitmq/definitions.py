@@ -6,8 +6,8 @@ from typing import Final
 
 from momlint.base.versions import parse_version
 from momlint.network.locations import At, Token
+from momlint.products.builder import BrokerBuilder
 from momlint.products.context import Context
-from momlint.products.form import NativeFile
 from momlint.products.rabbitmq.bindings import ignored_header
 from momlint.products.rabbitmq.declarations import (
     EXPORT,
@@ -38,7 +38,7 @@ _KINDS: Final = {
 }
 
 
-def read_definitions(native: NativeFile, inputs: Inputs) -> Definitions:
+def read_definitions(native: BrokerBuilder, inputs: Inputs) -> Definitions:
     """Import the files, apply the requests, and return the resulting declarations. Report invalid ones."""
     document = Document(native, inputs.context.variables)
     store = Store(document)
@@ -270,7 +270,7 @@ def apply_queue_policies(vhost: Vhost, queue: Queue) -> None:
         queue.expires = queue.expires or _expires(by_operator.definition, "")
 
 
-def limit_of(native: NativeFile, value: JsonObject, default: int, where: At) -> tuple[int, At]:
+def limit_of(native: BrokerBuilder, value: JsonObject, default: int, where: At) -> tuple[int, At]:
     """Return an upstream's ``max-hops`` and its location, or `default` and `where` if it is not set."""
     if "max-hops" not in value:
         return default, where

@@ -4,7 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from momlint.products.form import Link, NativeFile
+from momlint.network.model import Route
+from momlint.products.builder import BrokerBuilder
 from momlint.products.rabbitmq.declarations import Policy, Upstream, Vhost
 from momlint.products.rabbitmq.definitions import limit_of
 from momlint.products.rabbitmq.guarantees import link_guarantees, policy_guarantees
@@ -15,7 +16,7 @@ from momlint.products.rabbitmq.uris import check_vhost_path, first_address
 from momlint.source.template_variables import unknown_names
 
 
-def federate(native: NativeFile, vhost: Vhost) -> None:
+def federate(native: BrokerBuilder, vhost: Vhost) -> None:
     """Add one link for the exchanges and one for the queues that each upstream feeds."""
     objects = federable_objects(vhost)
     for policy in vhost.policies:
@@ -75,12 +76,12 @@ def _named_by_policy(vhost: Vhost, built_in: str) -> bool:
     return policy is not None and policy.pattern is not None and "amq" in policy.pattern.pattern
 
 
-def _link(native: NativeFile, vhost: Vhost, what: What, upstream: Upstream) -> Federation | None:
+def _link(native: BrokerBuilder, vhost: Vhost, what: What, upstream: Upstream) -> Federation | None:
     server, address = rabbit(native), first_address(native, upstream.uris)
     if address is None:
         return None
     check_vhost_path(native, address)
-    link = Link(
+    link = Route(
         server.unique_id(vhost.name, f"{upstream.name}.queues" if what == "queue" else upstream.name),
         server.keys[vhost.name],
         False,
@@ -98,7 +99,7 @@ def _link(native: NativeFile, vhost: Vhost, what: What, upstream: Upstream) -> F
     return server.federations[-1]
 
 
-def _upstreams(native: NativeFile, vhost: Vhost, policy: Policy) -> Iterator[Upstream]:
+def _upstreams(native: BrokerBuilder, vhost: Vhost, policy: Policy) -> Iterator[Upstream]:
     """Yield the declared upstreams that a policy selects."""
     single = policy.definition.text("federation-upstream")
     several = policy.definition.text("federation-upstream-set")
@@ -117,7 +118,7 @@ def _upstreams(native: NativeFile, vhost: Vhost, policy: Policy) -> Iterator[Ups
         yield from (one for name, one in vhost.upstreams.items() if compiled and compiled.search(name[:255]))
 
 
-def _overridden(native: NativeFile, upstream: Upstream, value: JsonObject) -> Upstream:
+def _overridden(native: BrokerBuilder, upstream: Upstream, value: JsonObject) -> Upstream:
     """Return an upstream with the overrides of an upstream set member applied."""
     hops, at = limit_of(native, value, upstream.hops, upstream.at)
     return upstream._replace(

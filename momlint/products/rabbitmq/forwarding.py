@@ -7,9 +7,10 @@ from dataclasses import replace
 from typing import NamedTuple
 
 from momlint.network.locations import TOP, At
+from momlint.network.model import Client, Filter, Node
+from momlint.network.peers import MqttBridge
 from momlint.products.amqp_keys import Words, covered, normal, quoted, words_of
-from momlint.products.form import Broker, NativeFile, Pass, Subscription
-from momlint.products.network import MqttBridge
+from momlint.products.builder import BrokerBuilder
 from momlint.products.rabbitmq.mixed_types import crossing
 from momlint.products.rabbitmq.model import DECLARE_LINKS, ShovelLink, rabbit
 from momlint.products.rabbitmq.peers import Peers, Pull, VhostId
@@ -41,7 +42,7 @@ class Forwarding:
         self.pulls = [(pull, self.pull_routes(pull)) for pull in self.peers.pulls]
         self.shovels = [(one, self.shovel_route(one[1], one[2])) for one in self.peers.shovels]
         #: The exchanges and queues that links publish to, each with the location of one such link.
-        self.arrivals: dict[VhostId, dict[Entry, tuple[NativeFile, At]]] = {}
+        self.arrivals: dict[VhostId, dict[Entry, tuple[BrokerBuilder, At]]] = {}
 
     def run(self) -> None:
         """Set the filters of every link, add the subscriptions, and report approximations."""
@@ -127,7 +128,7 @@ class Forwarding:
         place = next(n for n, one in enumerate(pull.native.links) if one is links[0])
         pull.native.links[place + 1 : place + 1] = links[1:]
 
-    def fill_shovel(self, native: NativeFile, shovel: ShovelLink, route: Route, target: VhostId) -> None:
+    def fill_shovel(self, native: BrokerBuilder, shovel: ShovelLink, route: Route, target: VhostId) -> None:
         """Set the filters of a shovel's link.
 
         A link needs two different ends, so a shovel within one virtual host becomes a node with a link in and out.
@@ -138,12 +139,12 @@ class Forwarding:
         self.arrive(native, link.at, target, arrivals)
         if route.source == target:
             node = (native.id, f"shovel:{link.id}")
-            native.brokers.append(Broker(node[1], link.at))
-            back = [Pass(f"{self.labels.of(one)}.#", "", "", link.at) for one in arrivals]
+            native.brokers.append(Node(node[1], link.at))
+            back = [Filter(f"{self.labels.of(one)}.#", "", "", link.at) for one in arrivals]
             native.links.append(replace(link, id=f"{link.id}.out", near=node, passes=back))
             link.other = node
 
-    def arrive(self, native: NativeFile, at: At, target: VhostId, arrivals: Sequence[Entry]) -> None:
+    def arrive(self, native: BrokerBuilder, at: At, target: VhostId, arrivals: Sequence[Entry]) -> None:
         """Record that the link at `at` publishes to these exchanges and queues."""
         known = self.arrivals.setdefault(target, {})
         for entry in arrivals:
@@ -178,7 +179,7 @@ class Forwarding:
                         kept = passed if passed.denied else passed._replace(strip=f"{label}.{cut}", add=add)
                         link.passes.append(kept._replace(denied=passed.denied or one.denied))
 
-    def add_subscriptions(self, spot: VhostId, entries: dict[Entry, tuple[NativeFile, At]]) -> None:
+    def add_subscriptions(self, spot: VhostId, entries: dict[Entry, tuple[BrokerBuilder, At]]) -> None:
         """Add a subscription for each key pattern that routes incoming messages to a queue.
 
         If an exchange has no bound queue, clients are assumed to bind one at run time, for all keys.
@@ -203,11 +204,11 @@ class Forwarding:
             for flow in flows:
                 if not covered(flow.pattern, done):
                     done.append(flow.pattern)
-                    native.subscriptions.append(Subscription(key, topic_filter(label, flow.pattern), flow.at or at))
+                    native.subscriptions.append(Client(key, topic_filter(label, flow.pattern), flow.at or at))
             if not flows:
                 exchange = routing.vhost.exchanges.get(name) if kind == "exchange" else None
                 where = exchange.at if exchange is not None and exchange.declared else routing.vhost.at
-                native.subscriptions.append(Subscription(key, f"{label}.#", where))
+                native.subscriptions.append(Client(key, f"{label}.#", where))
 
 
 def _words_of_mqtt(filter_: str) -> Words:
@@ -221,5 +222,5 @@ def _words_of_mqtt(filter_: str) -> Words:
     return normal([*found, "#"] if rest else found)
 
 
-def _located(filters: Sequence[Pass], at: At) -> list[Pass]:
-    return [Pass(filter_, strip, add, at, denied) for filter_, strip, add, _, denied in filters]
+def _located(filters: Sequence[Filter], at: At) -> list[Filter]:
+    return [Filter(filter_, strip, add, at, denied) for filter_, strip, add, _, denied in filters]

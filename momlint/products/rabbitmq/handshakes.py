@@ -7,14 +7,16 @@ from collections.abc import Mapping
 
 from momlint.formats.containers import Container
 from momlint.network.addresses import read_port
-from momlint.products.form import NativeFile
-from momlint.products.network import Network
+from momlint.products.builder import BrokerBuilder
+from momlint.products.linker import Linker
 from momlint.products.rabbitmq.model import rabbit
 from momlint.products.refused_links import direct_peer, is_literal, report_refused, tls_fault
 from momlint.source.origin import Sourced
 
 
-def read_listeners(native: NativeFile, container: Container, settings: Mapping[str, Sourced]) -> dict[int | None, bool]:
+def read_listeners(
+    native: BrokerBuilder, container: Container, settings: Mapping[str, Sourced]
+) -> dict[int | None, bool]:
     """Return whether each AMQP port uses TLS. The result is empty if anything else may change the listeners."""
     is_official = re.fullmatch(r"(?:docker\.io/)?(?:library/)?rabbitmq", container.repository)
     may_change = container.is_built or container.is_scripted or container.edited or container.product
@@ -34,7 +36,7 @@ def read_listeners(native: NativeFile, container: Container, settings: Mapping[s
     return listeners
 
 
-def check_schemes(native: NativeFile, network: Network) -> None:
+def check_schemes(native: BrokerBuilder, network: Linker) -> None:
     """Report ``amqp://`` to a TLS listener and ``amqps://`` to a plain one."""
     for address in dict.fromkeys(native.peers):
         scheme, separator, _ = address.text.partition("://")

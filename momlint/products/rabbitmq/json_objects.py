@@ -6,7 +6,7 @@ import re
 from collections.abc import Iterator, Mapping
 
 from momlint.network.locations import At, Token
-from momlint.products.form import NativeFile
+from momlint.products.builder import BrokerBuilder
 from momlint.source.json_values import JsonTable
 from momlint.source.template_variables import expand, unknown_names
 from momlint.source.values import Scalar, Table, Value
@@ -15,7 +15,7 @@ from momlint.source.values import Scalar, Table, Value
 class Document:
     """All JSON input of a broker. `partial` says whether some of the content that was asked for is unknown."""
 
-    def __init__(self, native: NativeFile, variables: Mapping[str, str]) -> None:
+    def __init__(self, native: BrokerBuilder, variables: Mapping[str, str]) -> None:
         self.native = native
         self.variables = variables
         self.partial = False

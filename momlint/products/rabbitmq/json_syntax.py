@@ -8,7 +8,7 @@ from dataclasses import replace
 from typing import Final
 
 from momlint.network.locations import At
-from momlint.products.form import NativeFile
+from momlint.products.builder import BrokerBuilder
 from momlint.products.rabbitmq.json_objects import Document, JsonObject
 from momlint.products.template_masking import RENDER, mask_template
 from momlint.products.text import read_text
@@ -62,7 +62,7 @@ def _hide_placeholders(content: str, file: str, document: Document) -> str:
     return _STRING_OR_PLACEHOLDER.sub(hide, content) if PLACEHOLDER.search(content) else content
 
 
-def _is_json(content: str, native: NativeFile, number: int, *, is_template: bool) -> bool:
+def _is_json(content: str, native: BrokerBuilder, number: int, *, is_template: bool) -> bool:
     """Check the syntax with Python's strict parser, and report errors and repeated keys."""
     file, text = native.texts[number]
     repeats: set[bool] = set()

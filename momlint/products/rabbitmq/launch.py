@@ -9,8 +9,8 @@ from typing import Final
 
 from momlint.formats.containers import Container
 from momlint.network.addresses import read_address, read_port
+from momlint.products.builder import BrokerBuilder
 from momlint.products.context import Context
-from momlint.products.form import NativeFile
 from momlint.products.rabbitmq import RABBITMQ
 from momlint.products.rabbitmq.handshakes import read_listeners
 from momlint.products.rabbitmq.model import Inputs, NodeSettings, rabbit
@@ -39,7 +39,7 @@ _PORTS: Final = (5672, 5671, 1883, 8883, 15675, 15676)
 _EXPORT: Final = "export the broker's definitions to the repository, and load them with `load_definitions`"
 
 
-def launch(container: Container, context: Context) -> NativeFile | None:
+def launch(container: Container, context: Context) -> BrokerBuilder | None:
     """Read the broker that a container runs, or return None if it does not run RabbitMQ."""
     if any(path.startswith("/bitnami/rabbitmq/conf/") for path in container.paths):
         # The Bitnami image fills its own configuration folder from that one.
@@ -55,7 +55,7 @@ def launch(container: Container, context: Context) -> NativeFile | None:
     erlang = [_erlang_text(file) for path, file in configs if path.endswith(".config")]
     erlang += [value for name, value in container.environment.items() if re.fullmatch("RABBITMQ_SERVER_.*ARGS", name)]
     files = _definitions_files(startup, settings, erlang)
-    native = NativeFile("rabbitmq", [], id=context.id)
+    native = BrokerBuilder("rabbitmq", [], id=context.id)
     if not files:
         native.at(container.service)  # The first text is the broker's main file.
     queue_type = settings["default_queue_type"].value if "default_queue_type" in settings else ""
@@ -148,7 +148,7 @@ def _definitions_files(startup: ScriptLaunch, settings: Mapping[str, Sourced], e
 
 
 def _add_ports(
-    native: NativeFile, startup: ScriptLaunch, settings: Mapping[str, Sourced], erlang: list[Sourced]
+    native: BrokerBuilder, startup: ScriptLaunch, settings: Mapping[str, Sourced], erlang: list[Sourced]
 ) -> None:
     """Give each virtual host the default ports and those of the configured listeners."""
     values = [value for key, value in settings.items() if re.search(r"listeners\.(?:tcp|ssl)\.|web_mqtt.*port$", key)]
@@ -160,7 +160,7 @@ def _add_ports(
 
 
 def _node(
-    native: NativeFile,
+    native: BrokerBuilder,
     startup: ScriptLaunch,
     settings: Mapping[str, Sourced],
     erlang: list[Sourced],

@@ -8,8 +8,8 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from momlint.products.form import NativeFile
-from momlint.products.network import Network
+from momlint.products.builder import BrokerBuilder
+from momlint.products.linker import Linker
 from momlint.products.rabbitmq.bindings import check_bindings
 from momlint.products.rabbitmq.cluster_names import ClusterNames
 from momlint.products.rabbitmq.forwarding import Forwarding
@@ -25,7 +25,7 @@ from momlint.products.rabbitmq.queues import check_federated_queues, merge_compe
 from momlint.products.rabbitmq.run_time import dead_letter_shovel_queues, federate_run_time_objects
 
 
-def connect(files: Sequence[NativeFile], network: Network) -> None:
+def connect(files: Sequence[BrokerBuilder], network: Linker) -> None:
     """Resolve the links, set their filters, add subscriptions, and report faults that involve several brokers."""
     for native in files:
         server = rabbit(native)
@@ -61,7 +61,7 @@ def connect(files: Sequence[NativeFile], network: Network) -> None:
     names.check_paths()
 
 
-def _check_vhosts(native: NativeFile, forwarding: Forwarding, *, has_links: bool) -> None:
+def _check_vhosts(native: BrokerBuilder, forwarding: Forwarding, *, has_links: bool) -> None:
     definitions = rabbit(native).definitions
     for name, vhost in definitions.vhosts.items():
         check_bindings(native, vhost)
@@ -70,7 +70,7 @@ def _check_vhosts(native: NativeFile, forwarding: Forwarding, *, has_links: bool
             find_losses(native, vhost, forwarding.traffic.tapped.get(VhostId(native.id, name), ()))
 
 
-def _explain_plugins(files: Sequence[NativeFile], peers: Peers) -> None:
+def _explain_plugins(files: Sequence[BrokerBuilder], peers: Peers) -> None:
     """Withdraw the note about an unused plugin at each end of a link. Both ends usually enable the same plugins."""
     linked = {spot.file for _, _, *ends in (*peers.pulls, *peers.shovels) for spot in ends}
     for native in files:

@@ -12,7 +12,7 @@ from collections.abc import Iterable
 from momlint.findings import Related
 from momlint.network.locations import Token
 from momlint.products.amqp_keys import EVERYTHING, TooMany, Words, covered, example, literal, meet
-from momlint.products.form import NativeFile
+from momlint.products.builder import BrokerBuilder
 from momlint.products.rabbitmq.bindings import similar_name
 from momlint.products.rabbitmq.dead_letter_cycles import CycleSearch
 from momlint.products.rabbitmq.declarations import Binding, Exchange, Queue, Vhost
@@ -20,7 +20,7 @@ from momlint.products.rabbitmq.model import rabbit
 from momlint.products.rabbitmq.routing import QUEUES, Routing, binding_words
 
 
-def find_losses(native: NativeFile, vhost: Vhost, tapped: Iterable[str]) -> None:
+def find_losses(native: BrokerBuilder, vhost: Vhost, tapped: Iterable[str]) -> None:
     """Report the message losses in a virtual host. `tapped` lists the exchanges that links consume from."""
     dead = [queue for queue in vhost.queues.values() if queue.dead is not None]
     alternate = [exchange for exchange in vhost.exchanges.values() if exchange.alternate is not None]
@@ -29,7 +29,7 @@ def find_losses(native: NativeFile, vhost: Vhost, tapped: Iterable[str]) -> None
 
 
 class _Losses:
-    def __init__(self, native: NativeFile, vhost: Vhost, tapped: set[str]) -> None:
+    def __init__(self, native: BrokerBuilder, vhost: Vhost, tapped: set[str]) -> None:
         self.native = native
         self.vhost = vhost
         self.routing = Routing(vhost, tapped)

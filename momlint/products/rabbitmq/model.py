@@ -10,8 +10,9 @@ from momlint.findings import Problem, Severity
 from momlint.formats.containers import Request
 from momlint.network.addresses import Address
 from momlint.network.locations import At, Token
+from momlint.network.model import Route
+from momlint.products.builder import BrokerBuilder
 from momlint.products.context import Context
-from momlint.products.form import Link, NativeFile
 from momlint.products.rabbitmq.declarations import Definitions, Upstream, Vhost
 from momlint.source.files import File
 from momlint.source.origin import Sourced
@@ -32,7 +33,7 @@ class Federation:
     what: What
     upstream: Upstream
     address: Address | None
-    link: Link
+    link: Route
     pairs: list[tuple[str, str]] = field(default_factory=list)
 
     @property
@@ -65,7 +66,7 @@ class ShovelLink:
 
     source: End
     target: End
-    link: Link
+    link: Route
     republishes: bool = False
 
 
@@ -138,7 +139,7 @@ class Rabbit:
         return found
 
 
-def rabbit(native: NativeFile) -> Rabbit:
+def rabbit(native: BrokerBuilder) -> Rabbit:
     """Return the RabbitMQ-specific part of a broker."""
     assert isinstance(native.server, Rabbit)
     return native.server
@@ -154,6 +155,6 @@ def upstream_vhost(federation: Federation) -> str:
     return federation.address.path if federation.address is not None and federation.address.path else federation.vhost
 
 
-def set_severity(native: NativeFile, severity: Severity) -> None:
+def set_severity(native: BrokerBuilder, severity: Severity) -> None:
     """Override the severity of the problem that was reported last."""
     native.problems[-1] = replace(native.problems[-1], severity=severity)

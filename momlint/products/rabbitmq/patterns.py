@@ -8,7 +8,7 @@ import warnings
 from typing import Final
 
 from momlint.network.locations import Token
-from momlint.products.form import NativeFile
+from momlint.products.builder import BrokerBuilder
 from momlint.source.template_variables import unknown_names
 
 # Nested repetitions, repeated alternatives and back references can take exponential time.
@@ -20,7 +20,7 @@ _CHARACTERS: Final = f"x1{string.ascii_letters}{string.digits}._-/:{string.punct
 _MAX_EXAMPLES: Final = 8
 
 
-def compile_pattern(native: NativeFile, pattern: Token) -> re.Pattern[str] | None:
+def compile_pattern(native: BrokerBuilder, pattern: Token) -> re.Pattern[str] | None:
     """Compile a policy's regular expression. Return None if it is unknown, unsupported or could be very slow."""
     text = pattern.text
     if unknown_names(text):

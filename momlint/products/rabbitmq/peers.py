@@ -8,8 +8,10 @@ from typing import NamedTuple
 from momlint.base.hosts import is_loopback
 from momlint.network.addresses import Address
 from momlint.network.locations import At, Token
-from momlint.products.form import Broker, Link, NativeFile
-from momlint.products.network import MqttBridge, Network, Queue
+from momlint.network.model import Node, Route
+from momlint.network.peers import MqttBridge, Queue
+from momlint.products.builder import BrokerBuilder
+from momlint.products.linker import Linker
 from momlint.products.rabbitmq.bindings import check_direct_key
 from momlint.products.rabbitmq.clusters import merge_nodes
 from momlint.products.rabbitmq.declarations import Vhost
@@ -29,7 +31,7 @@ class VhostId(NamedTuple):
 class Pull(NamedTuple):
     """A federation link whose two ends are resolved."""
 
-    native: NativeFile
+    native: BrokerBuilder
     one: Federation
     source: VhostId
     target: VhostId
@@ -38,9 +40,9 @@ class Pull(NamedTuple):
 class Peers:
     """The resolved links. `by_file` maps each node's id to the node that represents its cluster."""
 
-    def __init__(self, nodes: Sequence[NativeFile], network: Network) -> None:
+    def __init__(self, nodes: Sequence[BrokerBuilder], network: Linker) -> None:
         by_file = merge_nodes(nodes, network)
-        self._nodes: dict[str, list[NativeFile]] = {}
+        self._nodes: dict[str, list[BrokerBuilder]] = {}
         for node in sorted(nodes, key=lambda one: by_file[one.id] is not one):
             self._nodes.setdefault(by_file[node.id].id, []).append(node)
         self.by_file = by_file
@@ -48,9 +50,9 @@ class Peers:
         self.network = network
         self.pulls: list[Pull] = []
         #: Each shovel with the broker that runs it, its source and its destination.
-        self.shovels: list[tuple[NativeFile, ShovelLink, VhostId, VhostId]] = []
+        self.shovels: list[tuple[BrokerBuilder, ShovelLink, VhostId, VhostId]] = []
         #: The external virtual hosts that shovels use, each with the broker whose files locate its declarations.
-        self.external: dict[VhostId, tuple[NativeFile, Vhost]] = {}
+        self.external: dict[VhostId, tuple[BrokerBuilder, Vhost]] = {}
 
     def resolve(self) -> None:
         """Resolve every link, and remove those that cannot carry messages."""
@@ -73,7 +75,7 @@ class Peers:
                             "if the hosts are nodes of one cluster, list them as its `hosts` in a manifest",
                         )
 
-    def _declare(self, native: NativeFile, end: End) -> None:
+    def _declare(self, native: BrokerBuilder, end: End) -> None:
         """Add a shovel's declarations to the virtual host at one of its ends."""
         spot = self.spot(native, end.address, end.vhost)
         owner = spot.file
@@ -109,7 +111,7 @@ class Peers:
         definitions = None if spot.file is None else rabbit(self.by_file[spot.file]).definitions
         return definitions is None or definitions.partial or definitions.open
 
-    def spot(self, native: NativeFile, address: Address | None, vhost: str) -> VhostId:
+    def spot(self, native: BrokerBuilder, address: Address | None, vhost: str) -> VhostId:
         """Return the virtual host at an address. Create it if its broker declares virtual hosts at run time."""
         there = native if at_self(address) or address is None else self.file_at(native, address)
         if there is not None:
@@ -118,13 +120,13 @@ class Peers:
                 first = there.brokers[0]
                 server.keys[vhost] = vhost
                 server.definitions.vhosts[vhost] = Vhost(vhost, first.at)
-                there.brokers.append(Broker(vhost, first.at, first.hosts, first.ports))
+                there.brokers.append(Node(vhost, first.at, first.hosts, first.ports))
             return VhostId(there.id, vhost)
         assert address is not None
         # One broker serves both default ports, with and without TLS.
         return VhostId(None, vhost, (address.host, 5672 if address.port == 5671 else address.port))
 
-    def file_at(self, native: NativeFile, address: Address) -> NativeFile | None:
+    def file_at(self, native: BrokerBuilder, address: Address) -> BrokerBuilder | None:
         """Return the broker at an address, or None if it is external."""
         if address.unknown:
             return None
@@ -146,14 +148,14 @@ class Peers:
         """Return the declarations of a virtual host, including those that static shovels make on an external one."""
         return self.external[spot][1] if spot in self.external else self.vhost(spot)
 
-    def lead(self, link: Link, spot: VhostId) -> None:
+    def lead(self, link: Route, spot: VhostId) -> None:
         """Set a link's remote end to a virtual host."""
         if spot.file is None:
             link.external_id = spot
         else:
             link.other = (spot.file, rabbit(self.by_file[spot.file]).keys[spot.vhost])
 
-    def pull(self, native: NativeFile, one: Federation) -> None:
+    def pull(self, native: BrokerBuilder, one: Federation) -> None:
         """Resolve a federation link, or remove it and report why."""
         source = self.spot(native, one.address, upstream_vhost(one))
         target = VhostId(native.id, one.vhost)
@@ -187,7 +189,7 @@ class Peers:
         self.lead(one.link, source)
         self.pulls.append(Pull(native, one, source, target))
 
-    def no_vhost(self, native: NativeFile, at: At, spot: VhostId) -> None:
+    def no_vhost(self, native: BrokerBuilder, at: At, spot: VhostId) -> None:
         """Report a URI whose virtual host is not declared."""
         assert spot.file is not None
         native.report(
@@ -199,7 +201,7 @@ class Peers:
             about={"broker": spot.vhost},
         )
 
-    def check_exchange(self, native: NativeFile, token: Token, spot: VhostId) -> bool:
+    def check_exchange(self, native: BrokerBuilder, token: Token, spot: VhostId) -> bool:
         """Return whether an exchange may exist in a virtual host. Report MOM808 if it does not."""
         there = self.vhost(spot)
         if spot.file is None or there is None or self.is_partial(spot) or token.text in there.exchanges:
@@ -214,7 +216,7 @@ class Peers:
         )
         return False
 
-    def add_shovel(self, native: NativeFile, shovel: ShovelLink) -> None:
+    def add_shovel(self, native: BrokerBuilder, shovel: ShovelLink) -> None:
         """Resolve a shovel, or remove its link and report why."""
         ends: list[VhostId | None] = []
         for end in (shovel.source, shovel.target):
@@ -251,7 +253,7 @@ class Peers:
         self.lead(link, far)
         self.shovels.append((native, shovel, source, target))
 
-    def check_key(self, native: NativeFile, end: End, there: Vhost) -> None:
+    def check_key(self, native: BrokerBuilder, end: End, there: Vhost) -> None:
         """Report a shovel whose source exchange needs a binding key and has none (MOM805)."""
         exchange = there.exchanges.get(end.name.text)
         kind = "" if exchange is None or exchange.assumed else exchange.kind
@@ -281,5 +283,5 @@ class Peers:
                 self.pulls.remove(pull)
 
 
-def _remove_link(native: NativeFile, link: Link) -> None:
+def _remove_link(native: BrokerBuilder, link: Route) -> None:
     native.links[:] = [one for one in native.links if one is not link]

@@ -2,13 +2,13 @@
 
 from __future__ import annotations
 
-from momlint.products.form import NativeFile
-from momlint.products.network import Network
+from momlint.products.builder import BrokerBuilder
+from momlint.products.linker import Linker
 from momlint.products.rabbitmq.model import rabbit, upstream_vhost
 from momlint.source.template_variables import unknown_names
 
 
-def check_permissions(native: NativeFile, network: Network) -> None:
+def check_permissions(native: BrokerBuilder, network: Linker) -> None:
     """Report each link of `native` whose user may not read and write everything in the remote virtual host."""
     broker = rabbit(native)
     ends = [(one.link, one.address, upstream_vhost(one)) for one in broker.federations]

@@ -2,13 +2,13 @@
 
 from __future__ import annotations
 
-from momlint.products.form import NativeFile
-from momlint.products.network import Network
+from momlint.products.builder import BrokerBuilder
+from momlint.products.linker import Linker
 from momlint.products.rabbitmq.model import rabbit
 from momlint.products.refused_links import report_refused
 
 
-def check_plugins(native: NativeFile, network: Network) -> None:
+def check_plugins(native: BrokerBuilder, network: Linker) -> None:
     """Check the plugins that the links of a broker need at both ends."""
     broker = rabbit(native)
     for plugin, links in (("shovel", broker.shovels), ("federation", broker.federations)):
@@ -25,6 +25,6 @@ def check_plugins(native: NativeFile, network: Network) -> None:
             report_refused(native, one.link.at, message, "add `rabbitmq_federation` to its `enabled_plugins`")
 
 
-def _lacks(native: NativeFile, plugin: str) -> bool:
+def _lacks(native: BrokerBuilder, plugin: str) -> bool:
     node = rabbit(native).node
     return node is not None and node.plugins is not None and plugin not in node.plugins

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from momlint.findings import Severity
-from momlint.products.form import NativeFile
+from momlint.products.builder import BrokerBuilder
 from momlint.products.rabbitmq.bindings import report_undeclared
 from momlint.products.rabbitmq.declarations import Policy, Vhost
 from momlint.products.rabbitmq.federation import federable_objects
@@ -13,7 +13,7 @@ from momlint.products.rabbitmq.model import rabbit, set_severity
 from momlint.products.rabbitmq.patterns import example_names
 
 
-def check_policies(native: NativeFile, vhost: Vhost, *, has_links: bool) -> None:
+def check_policies(native: BrokerBuilder, vhost: Vhost, *, has_links: bool) -> None:
     """Check the references of each policy, the objects that it applies to, and that each upstream is used.
 
     `has_links` says whether the deployment has any link.
@@ -44,7 +44,7 @@ def check_policies(native: NativeFile, vhost: Vhost, *, has_links: bool) -> None
         _check_unused(native, vhost, is_partial=is_partial)
 
 
-def _report_no_upstreams(native: NativeFile, vhost: Vhost, *, has_links: bool) -> None:
+def _report_no_upstreams(native: BrokerBuilder, vhost: Vhost, *, has_links: bool) -> None:
     """Report the federation policies of a broker whose set-up commands declare no upstream.
 
     The set `all` may be empty. That is assumed only if the broker's start-up is known and no proof depends on it.
@@ -63,7 +63,7 @@ def _report_no_upstreams(native: NativeFile, vhost: Vhost, *, has_links: bool) -
             )
 
 
-def _check_references(native: NativeFile, vhost: Vhost) -> bool:
+def _check_references(native: BrokerBuilder, vhost: Vhost) -> bool:
     """Report and return whether a policy or set names an upstream or set that is not declared."""
     before = len(native.problems)
     names = [member.upstream for members in vhost.sets.values() for member in members]
@@ -84,7 +84,7 @@ def _check_references(native: NativeFile, vhost: Vhost) -> bool:
     return len(native.problems) > before
 
 
-def _check_unused(native: NativeFile, vhost: Vhost, *, is_partial: bool) -> None:
+def _check_unused(native: BrokerBuilder, vhost: Vhost, *, is_partial: bool) -> None:
     definitions = rabbit(native).definitions
     used = {upstream.name for policy in vhost.policies for upstream in policy.upstreams}
     has_policy = any(policy.federates for one in definitions.vhosts.values() for policy in one.policies)
@@ -101,7 +101,7 @@ def _check_unused(native: NativeFile, vhost: Vhost, *, is_partial: bool) -> None
 
 
 def _check_tie(
-    native: NativeFile, vhost: Vhost, policy: Policy, matched: Sequence[tuple[str, str]], tied: set[Policy]
+    native: BrokerBuilder, vhost: Vhost, policy: Policy, matched: Sequence[tuple[str, str]], tied: set[Policy]
 ) -> None:
     """Report a policy that shares the highest priority for an object with a different policy (MOM817)."""
     for name, kind in () if policy in tied else matched:
@@ -120,7 +120,7 @@ def _check_tie(
             return
 
 
-def _check_override(native: NativeFile, vhost: Vhost, policy: Policy, matched: Sequence[tuple[str, str]]) -> None:
+def _check_override(native: BrokerBuilder, vhost: Vhost, policy: Policy, matched: Sequence[tuple[str, str]]) -> None:
     """Report a policy that always loses to policies that lack its keys (MOM805)."""
     winners = [vhost.policy(*one) or policy for one in matched]
     if not winners or any(one.priority == policy.priority or _replaces(one, policy) for one in winners):

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from momlint.findings import Severity
-from momlint.products.form import NativeFile
+from momlint.products.builder import BrokerBuilder
 from momlint.products.rabbitmq.bindings import report_undeclared, similar_name
 from momlint.products.rabbitmq.model import ShovelLink, rabbit, set_severity
 from momlint.products.rabbitmq.peers import Peers, Pull, VhostId
@@ -11,7 +11,7 @@ from momlint.products.rabbitmq.peers import Peers, Pull, VhostId
 
 def merge_competing_shovels(peers: Peers) -> None:
     """Report shovels that split a queue between destinations (MOM818). Keep one of those with the same destination."""
-    consumers: dict[tuple[VhostId, str], dict[object, tuple[NativeFile, ShovelLink]]] = {}
+    consumers: dict[tuple[VhostId, str], dict[object, tuple[BrokerBuilder, ShovelLink]]] = {}
     kept = []
     for native, shovel, source, target in peers.shovels:
         vhost, name, end = peers.vhost(source), shovel.source.name, shovel.target
@@ -29,7 +29,7 @@ def merge_competing_shovels(peers: Peers) -> None:
     peers.shovels = kept
 
 
-def _report_split(native: NativeFile, shovel: ShovelLink, owner: NativeFile, first: ShovelLink) -> None:
+def _report_split(native: BrokerBuilder, shovel: ShovelLink, owner: BrokerBuilder, first: ShovelLink) -> None:
     native.report(
         "MOM818",
         shovel.source.name.at,

@@ -7,8 +7,9 @@ the topics that cross each link once all brokers are known. The model follows te
 from __future__ import annotations
 
 from momlint.network.locations import TOP, Token
+from momlint.network.model import Node
+from momlint.products.builder import BrokerBuilder
 from momlint.products.context import Context
-from momlint.products.form import Broker, NativeFile
 from momlint.products.rabbitmq.declarations import Vhost
 from momlint.products.rabbitmq.definitions import read_definitions
 from momlint.products.rabbitmq.federation import federate
@@ -21,9 +22,9 @@ from momlint.source.files import File
 from momlint.source.template_variables import unknown_names
 
 
-def read(file: File, context: Context) -> NativeFile:
+def read(file: File, context: Context) -> BrokerBuilder:
     """Read a definitions file or an Erlang configuration. Bad content becomes a problem, never an exception."""
-    native = NativeFile("rabbitmq", [], id=context.id, ports_known=False)
+    native = BrokerBuilder("rabbitmq", [], id=context.id, ports_known=False)
     imported, erlang = broker_files(file, context.files)
     if imported[:1] != [file]:
         native.texts.append((file.name, read_text(file.data, file.name, latin1=file in erlang)[0]))
@@ -31,7 +32,7 @@ def read(file: File, context: Context) -> NativeFile:
     return native
 
 
-def load_inputs(native: NativeFile, inputs: Inputs) -> None:
+def load_inputs(native: BrokerBuilder, inputs: Inputs) -> None:
     """Add the virtual hosts, federation links and shovels that `inputs` declare to a broker."""
     definitions = read_definitions(native, inputs)
     for file in inputs.erlang:
@@ -49,7 +50,7 @@ def load_inputs(native: NativeFile, inputs: Inputs) -> None:
         native.called = definitions.cluster.text
         hosts = {native.called.rpartition("@")[2].lower()}
     for name, vhost in definitions.vhosts.items():
-        native.brokers.append(Broker(keys[name], vhost.at, hosts, {5671, 5672}))
+        native.brokers.append(Node(keys[name], vhost.at, hosts, {5671, 5672}))
         federate(native, vhost)
         for shovel in vhost.shovels:
             read_shovel(native, vhost, shovel)

@@ -8,7 +8,7 @@ from typing import Final
 from momlint.base.phrasing import listed
 from momlint.findings import Severity
 from momlint.network.locations import At, Token
-from momlint.products.form import NativeFile
+from momlint.products.builder import BrokerBuilder
 from momlint.products.rabbitmq.declarations import FEDERATION_KEYS, Definitions
 from momlint.products.rabbitmq.json_objects import JsonObject
 from momlint.products.rabbitmq.model import set_severity
@@ -23,7 +23,7 @@ _COMMENTS: Final = ("_", "//", "#", "comment", "description", "note")
 class SettingChecks:
     """Checks keys against the sections of ``support/rabbitmq.toml``."""
 
-    def __init__(self, native: NativeFile, definitions: Definitions) -> None:
+    def __init__(self, native: BrokerBuilder, definitions: Definitions) -> None:
         self._native = native
         self._definitions = definitions
         self._support = support_of("rabbitmq")
@@ -86,6 +86,6 @@ def assumption(definitions: Definitions) -> str:
     return definitions.version.assumed("RabbitMQ", support_of("rabbitmq").current)
 
 
-def refuse(native: NativeFile, at: At, what: str, help_: str) -> None:
+def refuse(native: BrokerBuilder, at: At, what: str, help_: str) -> None:
     """Report a declaration that the broker refuses (MOM813)."""
     native.report("MOM813", at, f"{what}; the broker refuses it", help_)

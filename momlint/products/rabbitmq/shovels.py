@@ -8,7 +8,8 @@ from urllib.parse import unquote
 
 from momlint.network.addresses import Address
 from momlint.network.locations import Token
-from momlint.products.form import Link, NativeFile
+from momlint.network.model import Route
+from momlint.products.builder import BrokerBuilder
 from momlint.products.rabbitmq.declarations import EXPORT, Shovel, Vhost
 from momlint.products.rabbitmq.definitions import queue_of
 from momlint.products.rabbitmq.guarantees import link_guarantees
@@ -20,7 +21,7 @@ from momlint.products.rabbitmq.uris import check_vhost_path, first_address
 _ADDRESS: Final = re.compile(r"/(queue|amq/queue|exchange|topic)s?/([^/]*)(?:/(.*))?")
 
 
-def read_shovel(native: NativeFile, vhost: Vhost, shovel: Shovel) -> None:
+def read_shovel(native: BrokerBuilder, vhost: Vhost, shovel: Shovel) -> None:
     """Add the link for a shovel, or report why it has none."""
     value, server = shovel.value, rabbit(native)
     for key in ("src-delete-after", "delete-after", "src-delete-after-duration"):
@@ -39,7 +40,7 @@ def read_shovel(native: NativeFile, vhost: Vhost, shovel: Shovel) -> None:
         _declare_queue(shovel, "src", source)
         _declare_queue(shovel, "dest", target)
     at = value.uris("dest-uri")[0].at
-    link = Link(server.unique_id(vhost.name, shovel.name), server.keys[vhost.name], True, at, [], unguarded=True)
+    link = Route(server.unique_id(vhost.name, shovel.name), server.keys[vhost.name], True, at, [], unguarded=True)
     link.addresses = [end.address for end in (source, target) if end.address is not None]
     link.guarantees = link_guarantees(value.unchecked("ack-mode"), value.uris("src-uri"), value.uris("dest-uri"))
     if source.what == "queue":
@@ -60,7 +61,7 @@ def _declare_queue(shovel: Shovel, side: str, end: End) -> None:
         end.declares.queues[end.name.text] = queue_of(end.name, shovel.value.child(f"{side}-queue-args"), "")
 
 
-def _end(native: NativeFile, shovel: Shovel, side: str, source: End | None) -> End | None:
+def _end(native: BrokerBuilder, shovel: Shovel, side: str, source: End | None) -> End | None:
     """Return the ``src`` or ``dest`` end of a shovel. A destination without a name has the name of `source`."""
     value = shovel.value
     uris = value.uris(f"{side}-uri")
@@ -106,7 +107,7 @@ def _end(native: NativeFile, shovel: Shovel, side: str, source: End | None) -> E
     return None
 
 
-def _amqp10_end(native: NativeFile, shovel: Shovel, side: str, address: Address | None, vhost: str) -> End | None:
+def _amqp10_end(native: BrokerBuilder, shovel: Shovel, side: str, address: Address | None, vhost: str) -> End | None:
     """Return an end that uses an AMQP 1.0 address. A bare name is a queue."""
     token = shovel.value.text(f"{side}-address")
     if token is None:
@@ -125,5 +126,5 @@ def _amqp10_end(native: NativeFile, shovel: Shovel, side: str, address: Address 
     return End("exchange", Token(name, token.at), Token(key, token.at) if key else None, address, vhost)
 
 
-def _refuse(native: NativeFile, shovel: Shovel, fault: str, help_: str) -> None:
+def _refuse(native: BrokerBuilder, shovel: Shovel, fault: str, help_: str) -> None:
     native.report("MOM813", shovel.at, f"the shovel `{shovel.name}` {fault}; the broker refuses it", help_)

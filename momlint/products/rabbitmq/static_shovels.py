@@ -6,8 +6,8 @@ import zlib
 from dataclasses import replace
 
 from momlint.network.locations import Token
+from momlint.products.builder import BrokerBuilder
 from momlint.products.context import Context
-from momlint.products.form import NativeFile
 from momlint.products.rabbitmq import has_static_shovels
 from momlint.products.rabbitmq.declarations import Binding, Definitions, Exchange, Shovel, Vhost
 from momlint.products.rabbitmq.definitions import assume_bound_exchanges, queue_of
@@ -19,7 +19,7 @@ from momlint.source.files import File
 from momlint.source.values import Invalid, Scalar, Source, Table, Value, folder_of
 
 
-def read_static_shovels(native: NativeFile, file: File, context: Context, definitions: Definitions) -> None:
+def read_static_shovels(native: BrokerBuilder, file: File, context: Context, definitions: Definitions) -> None:
     """Add the shovels in `file` to `definitions`, in the form of dynamic shovels."""
     text = read_text(file.data, file.name, latin1=True)[0]
     if not has_static_shovels(text.text.encode()):

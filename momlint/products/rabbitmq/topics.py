@@ -6,8 +6,8 @@ from collections.abc import Callable, Iterable, Iterator, Sequence
 from functools import cache
 
 from momlint.network.locations import At
+from momlint.network.model import Filter
 from momlint.products.amqp_keys import EVERYTHING, Words, covered
-from momlint.products.form import Pass
 from momlint.products.rabbitmq.declarations import BUILT_IN
 from momlint.products.rabbitmq.routing import Entry, Flow
 
@@ -59,7 +59,7 @@ def _prefix_free(names: set[str]) -> Callable[[str], str]:
     return write
 
 
-def passes(label: str, flows: Sequence[tuple[Flow, str]], at: At) -> Iterator[Pass]:
+def passes(label: str, flows: Sequence[tuple[Flow, str]], at: At) -> Iterator[Filter]:
     """Yield the link filters for the messages under the prefix `label`. Each flow comes with its new prefix.
 
     The first matching filter applies.
@@ -70,7 +70,7 @@ def passes(label: str, flows: Sequence[tuple[Flow, str]], at: At) -> Iterator[Pa
         if flow.without and excluded:
             without, excluded = sorted(frozenset.intersection(*excluded)), []
             denied = [words for words in without if not covered(words, done)]
-            yield from (Pass(topic_filter(label, words), "", "", at, denied=True) for words in denied)
+            yield from (Filter(topic_filter(label, words), "", "", at, denied=True) for words in denied)
             done += without
         if not covered(flow.pattern, done):
             done.append(flow.pattern)
@@ -82,12 +82,12 @@ def topic_filter(label: str, words: Words) -> str:
     return ".".join((label, *words))
 
 
-def _pass(label: str, words: Words, target: str, at: At) -> Pass:
+def _pass(label: str, words: Words, target: str, at: At) -> Filter:
     """Return a link filter that forwards a routing key pattern and replaces the prefix `label` with `target`."""
     if label == target:
-        return Pass(topic_filter(label, words), "", "", at)
+        return Filter(topic_filter(label, words), "", "", at)
     if not words:
-        return Pass(label, "", f"{target}.", at)
+        return Filter(label, "", f"{target}.", at)
     # The key needs at least one word, or the prefix with its dot would not match.
     given = ("*", "#") if words == EVERYTHING else words
-    return Pass(topic_filter(label, given), f"{label}.", f"{target}.", at)
+    return Filter(topic_filter(label, given), f"{label}.", f"{target}.", at)

@@ -6,8 +6,8 @@ from collections.abc import Sequence
 from typing import NamedTuple
 
 from momlint.network.locations import TOP
+from momlint.network.model import Filter
 from momlint.products.amqp_keys import EVERYTHING, Words, literal
-from momlint.products.form import Pass
 from momlint.products.rabbitmq.model import rabbit
 from momlint.products.rabbitmq.peers import Peers, VhostId
 from momlint.products.rabbitmq.routing import Entry, Flow, Routing
@@ -34,7 +34,7 @@ class Messages(NamedTuple):
 
     entries: frozenset[Entry]
     arrivals: tuple[Entry, ...]
-    passes: list[Pass]
+    passes: list[Filter]
     #: Each entry with the target at which its messages arrive.
     steps: list[tuple[Entry, Entry]]
 
@@ -78,7 +78,7 @@ class Traffic:
         if route not in self._messages:
             entries = self.entries(route.source, route.what, route.name)
             steps: list[tuple[Entry, Entry]] = []
-            filters: list[Pass] = []
+            filters: list[Filter] = []
             for entry, flows in entries.items():
                 taken = flows
                 if route.keys is not None:

@@ -9,7 +9,7 @@ from urllib.parse import unquote
 
 from momlint.network.addresses import Address, read_address
 from momlint.network.locations import Token
-from momlint.products.form import NativeFile
+from momlint.products.builder import BrokerBuilder
 from momlint.products.rabbitmq.model import rabbit
 from momlint.products.refused_links import report_refused
 from momlint.source.template_variables import unknown_names
@@ -19,7 +19,7 @@ _PORTS: Final = {"amqp": 5672, "amqps": 5671}
 _VHOST_QUERY: Final = re.compile(r"[?&]hostname=vhost(?::|%3[Aa])([^&]+)")
 
 
-def first_address(native: NativeFile, uris: Sequence[Token]) -> Address | None:
+def first_address(native: BrokerBuilder, uris: Sequence[Token]) -> Address | None:
     """Return the first of alternative URIs as an address, or None if it is invalid or has an unknown path.
 
     An address without a host means the local broker. The addresses are added to `native.peers`.
@@ -33,7 +33,7 @@ def first_address(native: NativeFile, uris: Sequence[Token]) -> Address | None:
     return addresses[0]
 
 
-def check_vhost_path(native: NativeFile, address: Address) -> None:
+def check_vhost_path(native: BrokerBuilder, address: Address) -> None:
     """Report an AMQP 0-9-1 URI with a stray slash. A path of one slash names the empty virtual host, not ``/``."""
     if address.host and not address.path and address.text.endswith("/"):
         message = f"`{address.text}` ends with a slash, so it names an empty virtual host and the link cannot connect"
@@ -43,7 +43,7 @@ def check_vhost_path(native: NativeFile, address: Address) -> None:
         native.report("MOM813", address.at, message, "write each slash in its name as `%2f`")
 
 
-def _address(native: NativeFile, uri: Token) -> Address | None:
+def _address(native: BrokerBuilder, uri: Token) -> Address | None:
     found = read_address(uri.text, uri.at)
     login = re.search(r"://([^:@/]*)[^@]*@", uri.text)
     rabbit(native).users[uri.at] = unquote(login[1]) if login else "guest"
@@ -64,7 +64,7 @@ def _address(native: NativeFile, uri: Token) -> Address | None:
     return found._replace(port=(found.port or port) if found.host else None)
 
 
-def _report_cause(native: NativeFile, uri: Token) -> bool:
+def _report_cause(native: BrokerBuilder, uri: Token) -> bool:
     """Report why a URI is unknown, if the packaging gives a reason. Return whether it does."""
     if cause := rabbit(native).causes.get(uri.text):
         help_ = f"pass the URI with `--var {unknown_names(uri.text)[0]}=VALUE`"

@@ -23,7 +23,7 @@ from typing import TYPE_CHECKING, Literal, NamedTuple, TypeAlias
 
 if TYPE_CHECKING:
     from momlint.network.locations import At
-    from momlint.products.form import NativeFile
+    from momlint.products.builder import BrokerBuilder
 
 Status: TypeAlias = Literal["modelled", "irrelevant", "not_modelled"]
 STATUSES: tuple[Status, ...] = ("modelled", "irrelevant", "not_modelled")
@@ -53,7 +53,7 @@ class Support(NamedTuple):
         patterns = [one for one in settings if "*" in one and fnmatchcase(name, one)]
         return settings[max(patterns, key=len)] if patterns else None
 
-    def check(self, native: NativeFile, section: str, name: str, at: At) -> Status | None:
+    def check(self, native: BrokerBuilder, section: str, name: str, at: At) -> Status | None:
         """Return the status of a setting that is in use, and report MOM816 if it is not modelled."""
         setting = self.find(section, name)
         if setting is not None and setting.status == "not_modelled":

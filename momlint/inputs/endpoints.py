@@ -1,15 +1,16 @@
-"""The input and the result of address resolution."""
+"""Describes where each broker runs and under which names, for address resolution."""
 
 from __future__ import annotations
 
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from functools import cached_property
-from typing import Literal, NamedTuple, TypeAlias
+from typing import NamedTuple
 
 from momlint.base.hosts import CLUSTER_NETWORK
 from momlint.network.addresses import Address
-from momlint.products.form import NativeFile
+from momlint.network.broker import Broker
+from momlint.products.naming import host_names_of
 
 
 class Placement(NamedTuple):
@@ -45,7 +46,7 @@ class Endpoint:
     Endpoints with the same `slot` and `variant` always run together. Those that differ only in `variant` never do.
     """
 
-    native: NativeFile
+    broker: Broker
     slot: str
     variant: str = ""
     folders: tuple[str, ...] = ("",)
@@ -59,21 +60,21 @@ class Endpoint:
     @property
     def identity(self) -> str:
         """Return a key that all variants of this broker share."""
-        return self.slot if self.placement is None else self.native.id
+        return self.slot if self.placement is None else self.broker.id
 
     @cached_property
     def addresses(self) -> dict[tuple[str, int | None], Address]:
         """Return the addresses that the broker connects to, by host and port."""
-        return {(one.host, one.port): one for one in self.native.addresses()}
+        return {(one.host, one.port): one for one in self.broker.addresses()}
 
     @cached_property
     def ports(self) -> frozenset[int]:
         """Return the ports of the known listeners."""
-        return frozenset(port for broker in self.native.brokers for port in broker.ports)
+        return self.broker.ports
 
     def listens(self, port: int | None) -> bool:
         """Return whether the broker may have a listener on `port`."""
-        return port is None or port in self.ports or not self.native.ports_known
+        return port is None or port in self.ports or not self.broker.ports_known
 
     def forwarded(self, host: str) -> Mapping[int, int | None]:
         """Return the ports that a Kubernetes Service forwards under this host name. Other names have none."""
@@ -85,24 +86,6 @@ class Endpoint:
         return self.listens(port) or (port is not None and port in published and self.listens(published[port]))
 
 
-class Resolution(NamedTuple):
-    """What an address leads to. `targets` are broker ids; several variants of one broker may be among them.
-
-    ``closed`` is a broker without a listener on that port. ``similar`` means that the names only resemble each other.
-    ``service`` is a container that is not a known broker. ``private`` is an external broker that only the connecting
-    broker reaches under this address. ``declared`` is a manifest's broker without a file, and its target is a name.
-    ``claimed`` is a broker of a manifest that omits the connecting broker. ``ignored`` is a configuration file that
-    Git ignores.
-    """
-
-    kind: Literal[
-        "found", "closed", "declared", "claimed", "ignored", "ambiguous", "similar", "service", "private", "external"
-    ]
-    targets: tuple[str, ...] = ()
-    #: The published port or the Kubernetes Service's ports, each with its container port if that is known.
-    forwarded: tuple[tuple[int, int | None], ...] = ()
-
-
-EXTERNAL = Resolution("external")
-#: The id of the connecting broker, the host and the port.
-PeerKey: TypeAlias = tuple[str, str, int | None]
+def endpoint_of(broker: Broker) -> Endpoint:
+    """Create the endpoint for a broker whose deployment is already known, so that folders do not matter."""
+    return Endpoint(broker, broker.id, file_names=host_names_of(broker.file))

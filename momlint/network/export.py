@@ -1,4 +1,4 @@
-"""Writes joined broker configuration as a topology file or as a manifest."""
+"""Writes a lowered network as a topology file or as a manifest."""
 
 from __future__ import annotations
 
@@ -6,8 +6,8 @@ import re
 from collections.abc import Callable, Iterator, Mapping, Sequence
 
 from momlint.findings import Severity
-from momlint.products.joining import Joined
-from momlint.products.wiring import Wiring
+from momlint.network.lowering import Lowered
+from momlint.network.network import Network
 from momlint.report.masking import mask
 from momlint.source import MappingNode, Node, ScalarNode, SequenceNode, Source
 
@@ -15,7 +15,7 @@ from momlint.source import MappingNode, Node, ScalarNode, SequenceNode, Source
 Quote = Callable[[str], str]
 
 
-def topology_lines(joined: Joined, name: str, quote: Quote, codes: Mapping[str, str] | None = None) -> Iterator[str]:
+def topology_lines(joined: Lowered, name: str, quote: Quote, codes: Mapping[str, str] | None = None) -> Iterator[str]:
     """Yield the topology as YAML, with the source line of each link in a comment.
 
     Problems in the original files become ``findings``, and suppression comments become ``ignore``. `codes` maps rule
@@ -47,7 +47,7 @@ def topology_lines(joined: Joined, name: str, quote: Quote, codes: Mapping[str, 
         yield f"  - {{code: {quote(code)}, about: {quote(where)}}}\n"
 
 
-def _silenced(joined: Joined, codes: Mapping[str, str]) -> Iterator[tuple[str, str]]:
+def _silenced(joined: Lowered, codes: Mapping[str, str]) -> Iterator[tuple[str, str]]:
     """Yield each suppressed code with a text that identifies the generated line."""
     for source in joined.sources:
         for one in source.suppressions:
@@ -70,7 +70,7 @@ def _lines(node: Node) -> Iterator[int]:
         yield from _lines(one)
 
 
-def _section(joined: Joined, section: str, quote: Quote) -> Iterator[str]:
+def _section(joined: Lowered, section: str, quote: Quote) -> Iterator[str]:
     begun = False
     for source in joined.sources:
         node = source.documents[0].find((section,))
@@ -120,21 +120,23 @@ def _key(text: str, quote: Quote) -> str:
     return text if re.fullmatch(r"[a-z_]+", text) else quote(text)
 
 
-def manifest_lines(wirings: Sequence[Wiring], quote: Quote, title: str | None = None) -> Iterator[str]:
+def manifest_lines(networks: Sequence[Network], quote: Quote, title: str | None = None) -> Iterator[str]:
     """Yield a manifest that names each broker and the addresses under which the others reach it."""
-    brokers = [(wiring, native) for wiring in wirings for native in wiring.files.values()]
+    brokers = [(network.peers, broker) for network in networks for broker in network.brokers.values()]
     known: dict[str | None, dict[str, None]] = {}
-    for wiring, native in brokers:
-        for address in native.addresses():
-            known.setdefault(wiring.name_at(native, address), {})[mask(address.text)] = None
+    for peers, broker in brokers:
+        for address in broker.addresses():
+            foreign = peers.foreign(broker, address)
+            name = peers.name_of(foreign) if foreign else peers.name_at(broker, address)
+            known.setdefault(name, {})[mask(address.text)] = None
     yield "momlint: 1\n"
     if title is not None:
         yield f"name: {quote(title)}\n"
     yield "brokers:\n"
-    for wiring, native in brokers:
-        name = wiring.name_of(native)
+    for peers, broker in brokers:
+        name = peers.name_of(broker)
         hosts = f", hosts: [{', '.join(map(quote, known[name]))}]" if name in known else ""
-        yield f"  {quote(name)}: {{config: {quote(native.file)}, kind: {native.kind}{hosts}}}\n"
+        yield f"  {quote(name)}: {{config: {quote(broker.file)}, kind: {broker.kind}{hosts}}}\n"
     if None in known:
         yield "# These addresses match none of the files. Add each to the `hosts` of its broker:\n"
         yield from (f"#   {text if text.isprintable() else repr(text)}\n" for text in known[None])

@@ -10,11 +10,12 @@ from graphlib import CycleError, TopologicalSorter
 from itertools import combinations
 from typing import Final, NamedTuple
 
-from momlint.products.form import Link, NativeFile, Pass
+from momlint.network.model import Filter, Route
+from momlint.network.network import Network
+from momlint.products.builder import BrokerBuilder
 from momlint.products.mqtt.filters import is_filter, published
 from momlint.products.mqtt.samples import SAMPLE, may_overlap
 from momlint.products.mqtt.server import server_of
-from momlint.products.wiring import Wiring
 
 #: The largest number of filter pairs that are compared.
 MAX_PAIRS: Final = 500_000
@@ -23,9 +24,9 @@ MAX_PAIRS: Final = 500_000
 class _Hop(NamedTuple):
     """A filter of a link from `tail` to `head`. `result` matches the topics that arrive."""
 
-    native: NativeFile
-    link: Link
-    entry: Pass
+    native: BrokerBuilder
+    link: Route
+    entry: Filter
     tail: str
     head: str
     result: str
@@ -38,7 +39,7 @@ class Decision(NamedTuple):
     is_irrelevant: bool = False
 
 
-def decide(wiring: Wiring) -> Decision:
+def decide(wiring: Network) -> Decision:
     """Decide a topology whose only unknown input is in `NativeFile.unknown_topics`."""
     manifest, files = wiring.manifest, wiring.files.values()
     if len(wiring.guards) > 1 or manifest.declares_links or manifest.prefixes or manifest.routing - {"protocol"}:
@@ -54,7 +55,7 @@ def decide(wiring: Wiring) -> Decision:
 
 
 class _Graph:
-    def __init__(self, wiring: Wiring) -> None:
+    def __init__(self, wiring: Network) -> None:
         self.external = {one.name for group in wiring.implied.values() for one in group if one.external}
         self.hops: list[_Hop] = []
         self.leaving: dict[str, list[int]] = {}
@@ -63,7 +64,7 @@ class _Graph:
                 for ends in [(tail, head), *((tail, one) if link.outward else (one, head) for one in standby)]:
                     self._add(native, link, *ends)
 
-    def _add(self, native: NativeFile, link: Link, tail: str, head: str) -> None:
+    def _add(self, native: BrokerBuilder, link: Route, tail: str, head: str) -> None:
         for one in link.passes:
             if not one.denied:
                 result = published(one)

@@ -5,7 +5,6 @@ from __future__ import annotations
 import re
 from collections.abc import Callable, Iterator
 
-from momlint.products.registry import PRODUCTS
 from momlint.source.comments import Comments
 from momlint.source.decoding import Text
 from momlint.source.suppressions import Suppression, find_suppressions
@@ -39,17 +38,16 @@ class _Signs:
         return None if found is None else found.start()
 
 
-def suppressions_of(text: Text, kind: str) -> list[Suppression]:
-    """Return the ``momlint: ignore`` comments in a configuration file of the product `kind`."""
+def suppressions_of(text: Text, signs: tuple[str, ...]) -> list[Suppression]:
+    """Return the ``momlint: ignore`` comments in a configuration file whose comments start with `signs`."""
     if "momlint" not in text.text:
         return []
-    product = PRODUCTS[kind]
-    signs = product.comments
-    if ".xml" in product.suffixes and text.text.lstrip().startswith("<"):
+    if _XML_SIGN in signs and text.text.lstrip().startswith("<"):
         return list(_xml_suppressions(text))
     return find_suppressions(text, LineComments(text, _Signs(signs)), signs)
 
 
+_XML_SIGN = "<!--"
 _XML_COMMENT = re.compile(r"<!--.*?-->", re.DOTALL)
 _XML_MEANT = re.compile(
     r"<!--\s*momlint(?:\s*:\s*|\s+)(?:ignore|disable|suppress|skip|allow|noqa|nolint|off)(?![\w-])", re.IGNORECASE

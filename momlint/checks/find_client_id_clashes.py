@@ -1,0 +1,39 @@
+"""Reports connections that use the same client id at one broker (MOM809)."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from momlint.base.hosts import is_loopback
+from momlint.findings import Problem
+from momlint.network.broker import Broker
+from momlint.network.model import ClientId
+from momlint.network.network import Network
+
+
+def find(network: Network) -> Iterator[Problem]:
+    """Yield a problem for each connection that uses another connection's client id at the same broker."""
+    peers = network.peers
+    seen: dict[tuple[object, ...], tuple[Broker, ClientId]] = {}
+    for broker in network.brokers.values():
+        for client in broker.client_ids:
+            address = client.address
+            # A default client id starts with the host name, so it can only clash on the same machine.
+            if not client.explicit and not is_loopback(address.host):
+                continue
+            target = peers.name_at(broker, address) or f"{address.host}:{address.port}"
+            owner = broker.id if peers.resolution(broker, address).kind in ("private", "ambiguous") else None
+            other, first = seen.setdefault((owner, target, client.explicit, client.name), (broker, client))
+            if first is not client:
+                what = f"client id `{client.name}`" if client.explicit else f"default client id of `{client.name}`"
+                what = "same user name" if client.is_user_name else what
+                yield Problem(
+                    "MOM809",
+                    client.at.span,
+                    f"two connections have the {what} at `{target}`, {client.effect}",
+                    client.advice,
+                    (other.related(first.at, "the same client id"),),
+                    broker.file_of(client.at),
+                    "already used by another connection",
+                    {"broker": target},
+                )

@@ -1,0 +1,25 @@
+"""Reports the standby addresses whose broker speaks another protocol than the first (MOM816)."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from momlint.findings import Problem
+from momlint.network.ends import changes_protocol
+from momlint.network.gaps import gap
+from momlint.network.network import Network
+
+
+def find(network: Network) -> Iterator[Problem]:
+    """Yield a gap for each such address. The failure analysis leaves it out."""
+    peers = network.peers
+    for broker, route, *_ in network.all_links():
+        for address in route.remote.addresses[1:] if not route.remote.broker else ():
+            target = peers.target(broker, address)
+            if target is not None and changes_protocol(broker, route, address, peers):
+                yield gap(
+                    address.at.span,
+                    f"the standby broker `{peers.name_of(target)}` is not checked: its protocol differs from the first",
+                    "use brokers of one product for all addresses of a bridge",
+                    file=broker.file_of(address.at),
+                )

@@ -1,0 +1,78 @@
+"""Chooses among the brokers that an address may lead to."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Callable, Iterable, Sequence
+
+from momlint.base.labels import VARIANT_WORDS
+from momlint.inputs.endpoints import Endpoint
+from momlint.network.peers import Resolution
+
+
+def same_environment(source: Endpoint, found: list[Endpoint]) -> list[Endpoint]:
+    """Prefer the projects whose paths name the source's environment, so ``edge/prod`` finds ``hub/prod``.
+
+    Among those, prefer a folder with the same name as the source's.
+    """
+
+    def environment(one: Endpoint) -> list[str]:
+        return sorted(word for word in re.findall(r"[^\W_]+", one.slot.lower()) if word in VARIANT_WORDS)
+
+    found = [one for one in found if len(found) > 1 and environment(one) == environment(source)] or found
+    return [one for one in found if one.slot.split("/")[-2:-1] == source.slot.split("/")[-2:-1]] or found
+
+
+def series(endpoint: Endpoint) -> str:
+    """Return the path of a broker's file without its number or letter, as in ``broker2b.xml`` or ``brokerA.xml``."""
+    return re.sub(r"(?:[0-9]+[a-z]?|(?<=[a-z])[A-Z]|(?<=[a-z][_-])[A-Za-z])(?=[._-][^/]*$)", "*", endpoint.slot)
+
+
+def run_together(one: Endpoint, other: Endpoint) -> bool:
+    """Return whether two brokers can be part of the same deployment."""
+    are_alternatives = one.slot == other.slot and one.variant != other.variant
+    return not are_alternatives and one.slot not in other.unused_in and other.slot not in one.unused_in
+
+
+def is_sealed(target: Endpoint, source: Endpoint) -> bool:
+    """Return whether `target` is a container that publishes no port, and `source` belongs to another project."""
+    placement = target.placement
+    return (
+        placement is not None and target.slot != source.slot and placement.stack != "host" and not placement.published
+    )
+
+
+def through_service(
+    candidates: Sequence[Endpoint], host: str, port: int | None, directly: Callable[[Endpoint, int | None], bool]
+) -> Resolution:
+    """Choose among the brokers that have a host name, after a Kubernetes Service has mapped the port."""
+
+    def is_open(one: Endpoint) -> bool:
+        ports = one.forwarded(host)
+        return port in ports and one.listens(ports[port]) if ports and port else directly(one, port)
+
+    resolution = decide(candidates, is_open)
+    target = next(one for one in candidates if one.broker.id in resolution.targets)
+    return resolution._replace(forwarded=tuple(target.forwarded(host).items()))
+
+
+def through_published(candidates: Sequence[Endpoint], port: int | None) -> Resolution:
+    """Choose among the brokers that have a port of the machine, and follow it into the container."""
+    resolution = decide(candidates, lambda _: True)
+    placements = (one.placement for one in candidates)
+    inner, *others = {one.published.get(port or 0) if one and one.stack != "host" else None for one in placements}
+    if resolution.kind != "found" or port is None or inner is None or others:
+        return resolution
+    return decide(candidates, lambda one: one.listens(inner))._replace(forwarded=((port, inner),))
+
+
+def decide(candidates: Sequence[Endpoint], is_open: Callable[[Endpoint], bool]) -> Resolution:
+    listening = {one.identity for one in candidates if is_open(one)}
+    best = [one for one in candidates if one.identity in listening] or candidates
+    if len({one.identity for one in best}) > 1:
+        return Resolution("ambiguous", ids_of(best))
+    return Resolution("found" if listening else "closed", ids_of(best))
+
+
+def ids_of(endpoints: Iterable[Endpoint]) -> tuple[str, ...]:
+    return tuple(sorted({one.broker.id for one in endpoints}))

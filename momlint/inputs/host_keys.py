@@ -1,0 +1,104 @@
+"""Derives the names and ports by which an address can find a broker."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Hashable, Iterator
+
+from momlint.base.labels import VARIANT_WORDS
+from momlint.inputs.endpoints import Endpoint
+from momlint.network.addresses import Address
+from momlint.products.naming import COMMON_WORDS
+
+_MAX_WORDS = 12
+
+
+def keys_of(endpoint: Endpoint) -> Iterator[Hashable]:
+    """Yield the look-up keys, such as names and ports, by which an address can find a broker."""
+    for host, port in endpoint.hosts:
+        yield from (("declared", host, port), ("declared", host))
+    if endpoint.broker.fragment and endpoint.name is None:
+        return  # Its main file is missing, so its name and listeners are unknown.
+    if endpoint.broker.kind == "mosquitto" and not (
+        endpoint.placement or endpoint.addresses or endpoint.broker.ports_known
+    ):
+        yield "main"  # Its listeners and bridges are in other files.
+    names = names_of(endpoint)
+    yield from (("name", name) for name in names)
+    yield from (("listener", host) for node in endpoint.broker.nodes for host in node.hosts)
+    placement = endpoint.placement
+    if placement is None or placement.stack == "host":
+        yield from (("port", port) for port in endpoint.ports)
+    if placement is not None:
+        yield from (("stack", placement.stack), ("slot", endpoint.slot))
+        yield from (("port", port) for port in placement.published)
+        for network, name in placement.names:
+            yield from (("network", network, name), ("service", name))
+            names.add(name)
+    for name in names:
+        words = _words(name)
+        distinctive = "".join(word for word in words if word not in COMMON_WORDS)
+        if distinctive:
+            yield "similar", "".join(words) if distinctive.isdigit() else distinctive
+        yield from (("word", word) for word in (*words, _without_common_words(name)) if word not in COMMON_WORDS)
+
+
+def weak_keys(host: str) -> list[Hashable]:
+    """Return keys that match ``hub01`` to ``hub``, ``north`` to ``site-north`` and ``broker2`` to ``mosquitto2``."""
+    rest = _without_common_words(first_label(host))
+    return [("word", rest), ("similar", rest.rstrip("0123456789"))] if rest else []
+
+
+def _without_common_words(name: str) -> str:
+    return "".join(word for word in re.findall(r"\d+|[^\W\d_]+", name) if word not in COMMON_WORDS)
+
+
+def names_of(endpoint: Endpoint) -> set[str]:
+    """Return the names that match a host or its first label. A service name must match the whole host instead."""
+    stated = (endpoint.broker.called, None if endpoint.placement else endpoint.name)
+    return {*endpoint.file_names, *(name.lower() for name in stated if name)}
+
+
+def is_self(source: Endpoint, address: Address) -> bool:
+    """Return whether an address that matches the broker's own name really leads back to it."""
+    broker = source.broker
+    if not source.accepts(address.port):
+        return False
+    stated = {name.lower() for name in (broker.called, None if source.placement else source.name) if name}
+    stated.update(host for node in broker.nodes for host in node.hosts)
+    if address.host in stated or first_label(address.host) in stated - COMMON_WORDS:
+        return True
+    # Cluster members often list themselves. A bridge's file or folder is often named after the remote broker.
+    label = address.host.partition(".")[0]
+    is_member = broker.ports_known and any(one.host == address.host for one in broker.peers)
+    is_whole_name = label == address.host and source.placement is None and (broker.ports_known or bool(broker.peers))
+    return label not in COMMON_WORDS and (is_member or is_whole_name)
+
+
+def is_variant_of(source: Endpoint, address: Address) -> bool:
+    """Return whether a standalone broker such as ``hub-dev`` may run as the host ``hub`` and listen on that port.
+
+    Only products that connect to themselves count, as a shovel or a cluster route does.
+    """
+    names = ([word for word in _words(name) if word not in VARIANT_WORDS] for name in source.file_names)
+    is_own_port = source.listens(address.port) and address in source.broker.peers
+    return source.placement is None and is_own_port and _words(address.host) in names
+
+
+def first_label(host: str) -> str:
+    """Return the first label of a host name, or an empty string if it says nothing about the broker."""
+    label = host.partition(".")[0]
+    is_public = host.count(".") > 1 and not host.endswith((".local", ".internal", ".svc", ".lan"))
+    return "" if label.isdigit() or (is_public and label in COMMON_WORDS) else label
+
+
+def _words(name: str) -> list[str]:
+    return re.findall(r"[^\W_]+", name)[:_MAX_WORDS]
+
+
+def word_runs(host: str) -> list[str]:
+    """Return every run of consecutive words in a host name, without its domain."""
+    labels = host.split(".")
+    words = _words(".".join(labels[:-2] or labels[:1]))
+    runs = ("".join(words[start:end]) for start in range(len(words)) for end in range(start + 1, len(words) + 1))
+    return [run for run in runs if not run.isdigit()]

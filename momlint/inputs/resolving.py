@@ -1,0 +1,257 @@
+"""Resolves the addresses in broker configuration to brokers, without DNS.
+
+Each broker is indexed under every enclosing folder. A look-up walks up from the connecting broker's folder and stops at
+the first folder with a candidate, so its cost does not grow with the number of brokers.
+"""
+
+from __future__ import annotations
+
+import copy
+import re
+from collections import defaultdict
+from collections.abc import Callable, Hashable, Iterable, Sequence
+
+from momlint.base.hosts import ANY_DOMAIN, is_loopback
+from momlint.inputs.broker_choice import (
+    decide,
+    ids_of,
+    is_sealed,
+    run_together,
+    same_environment,
+    series,
+    through_published,
+    through_service,
+)
+from momlint.inputs.endpoints import Endpoint
+from momlint.inputs.host_keys import first_label, is_self, is_variant_of, keys_of, names_of, weak_keys, word_runs
+from momlint.network.addresses import Address
+from momlint.network.peers import EXTERNAL, PeerKey, Resolution
+
+#: The names under which a container reaches the machine that runs it.
+_DOCKER_HOST = frozenset(
+    ("host.docker.internal", "gateway.docker.internal", "host.containers.internal", "host-gateway", "172.17.0.1")
+)
+_PRIVATE = Resolution("private")
+
+
+class AddressIndex:
+    """Finds the broker at an address. `declared` names a manifest's brokers that have no configuration file."""
+
+    def __init__(self, endpoints: Sequence[Endpoint], declared: Iterable[str] = ()) -> None:
+        self._declared = {name.lower(): name for name in declared}
+        self._index: dict[tuple[str, Hashable], list[Endpoint]] = defaultdict(list)
+        self._slots: dict[tuple[str, str], set[str]] = defaultdict(set)
+        self._ports_used: dict[tuple[str, str], set[int | None]] = defaultdict(set)
+        for endpoint in endpoints:
+            keys = set(keys_of(endpoint))
+            for folder in endpoint.folders:
+                self._slots[folder, endpoint.broker.family.name].add(endpoint.identity)
+                for key in keys:
+                    self._index[folder, key].append(endpoint)
+                for host, port in endpoint.addresses:
+                    self._ports_used[folder, host].add(port)
+        self._has_several_families = len({endpoint.broker.family.name for endpoint in endpoints}) > 1
+        #: Whether look-ups find the brokers that the source's own protocol cannot reach, instead of those that it can.
+        self._is_foreign = False
+
+    def peers(self, source: Endpoint) -> dict[PeerKey, Resolution]:
+        """Resolve every address of a broker."""
+        return {(source.broker.id, *key): self._any(source, address) for key, address in source.addresses.items()}
+
+    def _any(self, source: Endpoint, address: Address) -> Resolution:
+        """Resolve an address. A broker of another family counts only if none of the source's own is there."""
+        own = self._resolve(source, address)
+        if not self._has_several_families or own.kind not in ("external", "service", "private", "similar"):
+            return own
+        others = copy.copy(self)
+        others._is_foreign = True
+        foreign = others._resolve(source, address)
+        # A name from a file's path is weak evidence, so the port must match too.
+        if foreign.kind == "found" or (foreign.kind == "closed" and source.placement is not None):
+            return foreign._replace(kind="foreign")
+        return foreign if foreign.kind == "ambiguous" else own
+
+    def _resolve(self, source: Endpoint, address: Address) -> Resolution:
+        host, port = address.host, address.port
+        for keys in ([("declared", host, port)], [("declared", host, None) if port else ("declared", host)]):
+            if found := self._nearest(source, keys):
+                return decide(found, lambda _: True)
+        if address.unknown:
+            return _PRIVATE
+        placement = source.placement
+        if placement is None:
+            if is_loopback(host) or host in _DOCKER_HOST:
+                return self._on_machine(source, port) or EXTERNAL
+            return self._by_name(source, address) or self._guess(source, address)
+        host = placement.extra_hosts.get(host, host)
+        if is_loopback(host) and placement.stack != "host":
+            local = self._nearest(source, [("stack", placement.stack)], lambda one: port in one.ports)
+            return decide(local, lambda _: True) if local else _PRIVATE
+        if is_loopback(host) or host in _DOCKER_HOST:
+            return self._on_machine(source, port) or self._unpublished(source, port)
+        names = sorted({(network, host) for network, _ in placement.names})
+        if found := self._nearest(source, [("network", *name) for name in names]):
+            return through_service(same_environment(source, found), host, port, Endpoint.listens)
+        if not placement.other_services.isdisjoint(names):
+            # The service's image may be built elsewhere from a configuration file in the project's folder.
+            loose = self._nearest(source, [("name", host)], lambda one: not one.placement, source.folders[:1])
+            return decide(loose, lambda one: one.listens(port)) if loose else Resolution("service")
+        if apart := self._nearest(source, [("service", host)], lambda one: one.slot == source.slot):
+            return Resolution("similar", ids_of(apart))  # The two services share no network.
+        if namespaces := placement.namespaces:
+            address = address._replace(host=host)
+            if elsewhere := self._in_other_namespace(source, namespaces, host):
+                return Resolution("similar", ids_of(elsewhere))
+        return self._by_name(source, address) or self._guess(source, address)
+
+    def _in_other_namespace(self, source: Endpoint, namespaces: set[str], host: str) -> list[Endpoint]:
+        """Return the pods that a cluster address would reach if it named their namespace."""
+        qualified = re.fullmatch(r"(.+?)\.[^.]+\.svc(?:\..*)?|([^.]+)\.[^.]+", host)
+        name = qualified[1] or qualified[2] if qualified else host
+
+        def accept(one: Endpoint) -> bool:
+            if any(host == other for other, _ in one.addresses):
+                return False  # This is the source or a copy of it.
+            others = one.placement.namespaces if one.placement else set()
+            # An object without a namespace counts as `default`, but may be applied to any namespace.
+            return bool(others) and (name != host or "default" not in namespaces | others)
+
+        return self._nearest(source, [("service", name)], accept)
+
+    def _nearest(
+        self,
+        source: Endpoint,
+        keys: Sequence[Hashable],
+        accept: Callable[[Endpoint], bool] = lambda _: True,
+        folders: Sequence[str] | None = None,
+    ) -> list[Endpoint]:
+        """Return the candidates in the nearest folder that has any. The source's own project and protocol win."""
+        family = source.broker.family
+        # A standalone file shares no network with other products, so only those beside it count.
+        for folder in source.folders[:2] if self._is_foreign and not source.placement else folders or source.folders:
+            indexed = (one for key in keys for one in self._index.get((folder, key), ()))
+            matching = [
+                one for one in indexed if family.connects_to(one.broker.family) != self._is_foreign and accept(one)
+            ]
+            found = [one for one in matching if run_together(source, one)]
+            if not found and source.placement is None and any(one.placement for one in matching):
+                return []  # A file that its project does not use must not join another copy of the project.
+            if found:
+                found = [one for one in found if source.placement and one.slot == source.slot] or found
+                return [one for one in found if one.broker.family is source.broker.family] or found
+        return []
+
+    def _by_name(self, source: Endpoint, address: Address) -> Resolution | None:
+        host, label = address.host, first_label(address.host)
+        keys = [("name", host), ("service", host), ("listener", host), ("name", label)]
+        own_name = not {host, label}.isdisjoint(names_of(source))
+
+        def accept(one: Endpoint) -> bool:
+            if one is source:
+                return is_self(source, address)
+            if one.broker.family is not source.broker.family and not self._are_neighbours(source, one):
+                return False
+            if host != label and label in one.file_names and is_sealed(one, source):
+                return False
+            # A broker with the same name and the same address is a copy of the source, not its peer.
+            return not (own_name and (host, address.port) in one.addresses and not is_self(one, address))
+
+        if found := self._nearest(source, keys, accept):
+            if is_variant_of(source, address) and not any(one.accepts(address.port) for one in found):
+                found = [source]
+            if source.placement is None:  # A pod with the same name as a file probably runs an image built from it.
+                found = [one for one in found if not (one.placement and one.placement.namespaces)] or found
+            if len({one.slot for one in found}) == 1:  # Other services may mount a file that is named like this one.
+                found = [one for one in found if ("service", host) in keys_of(one)] or found
+            if source.broker.family.routed:  # A router id may have been copied by mistake, so other names win.
+                found = [one for one in found if not {host, label}.isdisjoint({one.name, *one.file_names})] or found
+            return through_service(found, host, address.port, Endpoint.accepts)
+        name = self._declared.get(host) or self._declared.get(label)
+        return self._by_route(source, address) if name is None else Resolution("declared", (name,))
+
+    def _by_route(self, source: Endpoint, address: Address) -> Resolution | None:
+        """Resolve the generated host of an OpenShift route. Only its first label is known."""
+        label, _, domain = address.host.partition(".")
+        name = f"{label}.{ANY_DOMAIN}"
+        found = self._nearest(source, [("service", name)]) if "." in domain and ".svc" not in domain else []
+        if not found:
+            return None
+        # A route of the source's own workload, or one with several domains, exists in more than one cluster.
+        hosts = {host for one in (source, *found) for host, _ in one.addresses if host.startswith(f"{label}.")}
+        if len(hosts) > 1 or any(host in hosts for one in found for host, _ in one.addresses):
+            others = self._nearest(source, [("service", name)], lambda one: one not in found)
+            return Resolution("similar", ids_of(others or found))
+        return through_service(same_environment(source, found), name, address.port, Endpoint.accepts)
+
+    def _on_machine(self, source: Endpoint, port: int | None) -> Resolution | None:
+        """Resolve a port of the machine that the brokers share. A port is weak evidence, so only neighbours count."""
+        folders = source.folders[source.folders.index(self._neighbourhood(source)) :]
+        found = self._nearest(source, [("port", port)], lambda one: self._are_neighbours(source, one), folders)
+        found = found or self._nearest(source, [("port", port)], lambda one: self._connects_back(one, source), folders)
+        found = found or self._in_sibling_folder(source, port)
+        if source in found:
+            found = [source]  # No other broker on the machine can have the same port.
+        elif len(found) > 1 and source.placement is None:
+            found = [one for one in found if series(one) == series(source)] or found
+            if source.broker.family.routed:
+                found = [one for one in found if one.folders == source.folders] or found
+        return through_published(found, port) if found else None
+
+    def _in_sibling_folder(self, source: Endpoint, port: int | None) -> list[Endpoint]:
+        """Search the parent folder if the only neighbour of a loose file is probably its own main file."""
+        folder = source.folders[0]
+        mains = {one.identity for one in self._index.get((folder, "main"), ())}
+        if source.placement or self._slots[folder, source.broker.family.name] - mains != {source.identity} or not mains:
+            return []
+        return self._nearest(source, [("port", port)], lambda one: not one.placement, source.folders[:2])
+
+    def _connects_back(self, other: Endpoint, source: Endpoint) -> bool:
+        """Return whether brokers in the folder around `other` connect back to those around `source` over localhost.
+
+        Only the brokers around `source` may listen on the port.
+        """
+        there, here = self._neighbourhood(other), self._neighbourhood(source)
+        keys = [("port", port) for host in ("localhost", "127.0.0.1") for port in self._ports_used[there, host]]
+        return any((here, key) in self._index and (there, key) not in self._index for key in keys)
+
+    def _unpublished(self, source: Endpoint, port: int | None) -> Resolution:
+        """Resolve a host port that no service publishes, although another broker of the project listens on it."""
+        found = self._nearest(source, [("slot", source.slot)], lambda one: one is not source and port in one.ports)
+        return Resolution("similar", ids_of(found)) if found else EXTERNAL
+
+    def _guess(self, source: Endpoint, address: Address) -> Resolution:
+        """Resolve a host that no broker is named after."""
+        ports = self._ports_used[self._neighbourhood(source), address.host]
+        if len(ports) > 1:
+            # If every port used with this host belongs to a different neighbour, the host is their shared machine.
+            found = {port: self._on_machine(source, port) or EXTERNAL for port in ports}
+            if len({one.targets for one in found.values() if one.kind in ("found", "closed")}) == len(ports):
+                resolution = found[address.port]
+                if source.broker.id not in resolution.targets or address in source.broker.peers:
+                    return resolution
+
+        def accept(one: Endpoint) -> bool:
+            is_copy = (address.host, address.port) in one.addresses and names_of(one) == names_of(source)
+            return one.broker.family is source.broker.family and not is_copy
+
+        def accept_weak(one: Endpoint) -> bool:
+            is_client = (address.host, address.port) in one.addresses
+            return accept(one) and not is_client and self._neighbourhood(one) == self._neighbourhood(source)
+
+        similar = self._nearest(source, [("similar", words) for words in word_runs(address.host)], accept)
+        similar = similar or self._nearest(source, weak_keys(address.host), accept_weak, [self._neighbourhood(source)])
+        return Resolution("similar", ids_of(similar)) if similar else EXTERNAL
+
+    def _neighbourhood(self, endpoint: Endpoint) -> str:
+        """Return the nearest folder that holds another broker with the same link protocol."""
+        family = endpoint.broker.family.name
+        return next((one for one in endpoint.folders if len(self._slots[one, family]) > 1), endpoint.folders[-1])
+
+    def _are_neighbours(self, source: Endpoint, other: Endpoint) -> bool:
+        return self._neighbourhood(other) in source.folders or self._neighbourhood(source) in other.folders
+
+
+def resolve_among(endpoints: Sequence[Endpoint], declared: Sequence[str] = ()) -> dict[PeerKey, Resolution]:
+    """Resolve all addresses of brokers that run together. `declared` names further brokers without files."""
+    index = AddressIndex(endpoints, declared)
+    return {key: resolution for endpoint in endpoints for key, resolution in index.peers(endpoint).items()}

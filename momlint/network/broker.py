@@ -1,0 +1,123 @@
+"""One broker's part of a message network, as its product reads it."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import dataclass, field, replace
+from typing import TypeVar
+
+from momlint.findings import Problem, Related
+from momlint.network.addresses import Address
+from momlint.network.gaps import is_unread
+from momlint.network.locations import At
+from momlint.network.model import Client, ClientId, Listener, Node, Route
+from momlint.network.protocols import Family
+from momlint.source.decoding import Text
+from momlint.source.origin import Origin
+
+
+class Settings:
+    """The base class of what a product reads besides the shared records. Linking must not change it."""
+
+    __slots__ = ()
+
+
+S = TypeVar("S", bound=Settings)
+
+
+class BrokerView:
+    """Read access to a `Broker`, or to the builder of one."""
+
+    __slots__ = ()
+    id: str
+    kind: str
+    texts: Sequence[tuple[str, Text]]
+    called: str | None
+    settings: Settings
+    nodes: Sequence[Node]
+    listeners: Sequence[Listener]
+    routes: Sequence[Route]
+    client_ids: Sequence[ClientId]
+    problems: Sequence[Problem]
+    peers: Sequence[Address]
+    ports_known: bool
+    has_own_network: bool
+
+    @property
+    def file(self) -> str:
+        """Return the name of the main file."""
+        return self.texts[0][0]
+
+    @property
+    def ports(self) -> frozenset[int]:
+        """Return the ports of the known listeners."""
+        return frozenset(listener.port for listener in self.listeners)
+
+    @property
+    def is_fully_read(self) -> bool:
+        """Return whether no unread input can add settings to the broker."""
+        return not any(problem.code in ("MOM101", "MOM813") or is_unread(problem) for problem in self.problems)
+
+    def file_of(self, at: At) -> str:
+        """Return the name of the file that contains a location."""
+        return self.texts[at.text][0]
+
+    def addresses(self) -> Iterator[Address]:
+        """Yield every address that the broker connects to, possibly more than once."""
+        yield from (address for route in self.routes for address in route.addresses())
+        yield from (client.address for client in self.client_ids)
+        yield from self.peers
+
+    def related(self, at: At, message: str) -> Related:
+        """Create a related location for a problem."""
+        return Related(self.file_of(at), at.span, message)
+
+    def settings_as(self, kind: type[S]) -> S:
+        """Return the product's own settings."""
+        assert isinstance(self.settings, kind)
+        return self.settings
+
+
+@dataclass(frozen=True, slots=True, eq=False)
+class Broker(BrokerView):
+    """A broker's configuration. `texts` holds the name and text of its main file and its includes."""
+
+    #: Identifies the broker. Several brokers may run the same file.
+    id: str
+    kind: str
+    family: Family
+    texts: tuple[tuple[str, Text], ...]
+    #: The signs that start a comment in `texts`.
+    comments: tuple[str, ...] = ()
+    #: The name that the configuration gives the broker.
+    called: str | None = None
+    settings: Settings = field(default_factory=Settings)
+    nodes: tuple[Node, ...] = ()
+    listeners: tuple[Listener, ...] = ()
+    routes: tuple[Route, ...] = ()
+    clients: tuple[Client, ...] = ()
+    client_ids: tuple[ClientId, ...] = ()
+    #: The faults and the gaps, in reading order.
+    problems: tuple[Problem, ...] = ()
+    #: The addresses that linking needs, besides those of `routes`.
+    peers: tuple[Address, ...] = ()
+    #: Whether `listeners` is complete. If not, any port is accepted.
+    ports_known: bool = True
+    #: Whether the file can only be part of another broker's configuration.
+    fragment: bool = False
+    #: Whether the nodes run elsewhere, and are the same as those of other files that have a host in common.
+    shares_nodes: bool = False
+    #: The real locations of the `texts` that the reader generated.
+    origins: Mapping[str, Origin] = field(default_factory=dict)
+    #: Whether `file` is a configuration file, and not the packaging file of a broker without one.
+    has_config: bool = True
+    #: Whether the broker is known to have its own network stack. Other services may join that stack.
+    has_own_network: bool = False
+    #: Other files that reading depended on, such as ACLs, property files and ``.env``.
+    consulted: tuple[str, ...] = ()
+    #: The hosts that come from a README, and may be mere examples.
+    example_hosts: frozenset[str] = frozenset()
+
+    def with_problems(self, *problems: Problem) -> Broker:
+        """Return the broker with further problems."""
+        return replace(self, problems=(*self.problems, *problems)) if problems else self

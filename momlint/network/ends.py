@@ -1,0 +1,94 @@
+"""Names the ends of routes, and adds the brokers that only an address stands for."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator
+
+from momlint.base.hosts import is_loopback
+from momlint.base.labels import reserve
+from momlint.network.addresses import Address
+from momlint.network.broker import Broker
+from momlint.network.model import End, Route
+from momlint.network.network import Implied, Link
+from momlint.network.peers import Peers
+
+#: The usual ports of one MQTT broker: plain, TLS, and TLS for clients behind a firewall.
+_MQTT_PORTS = (1883, 8883, 443)
+#: An AWS IoT broker has a host name with this marker and a legacy one without it.
+_AWS_ATS = re.compile(r"-ats(?=\.iot\.[\w-]+\.amazonaws\.com$)")
+
+
+class EndNames:
+    """The names of one network. Unless `are_external`, brokers without files count as ordinary ones."""
+
+    def __init__(self, peers: Peers, *, are_external: bool) -> None:
+        self.implied: dict[str, list[Implied]] = {id_: [] for id_ in peers.brokers}
+        self.spellings: dict[str, str] = {}
+        self._peers = peers
+        self._are_external = are_external
+        self._external: dict[tuple[object, ...], str] = {}
+        self._taken = {peers.name(broker.id, node.key) for broker in peers.brokers.values() for node in broker.nodes}
+        self._taken.update(peers.manifest.others)
+        self._ends = {
+            broker.id: [
+                (route, self._local(broker, route.local), self._name(broker, route.remote)) for route in broker.routes
+            ]
+            for broker in peers.brokers.values()
+        }
+
+    def links(self, broker: Broker) -> Iterator[Link]:
+        """Yield a link for each route of a broker that leads somewhere."""
+        for route, local, remote in self._ends[broker.id]:
+            if local is not None and remote is not None:
+                standby = (name for name in dict.fromkeys(self._standby(broker, route)) if name not in (local, remote))
+                tail, head = (local, remote) if route.outward else (remote, local)
+                yield Link(broker, route, tail, head, tuple(standby))
+
+    def _local(self, broker: Broker, end: End) -> str | None:
+        return self._name(broker, end) if end.broker or end.addresses else self._peers.name(broker.id, end.key)
+
+    def _name(self, broker: Broker, end: End) -> str | None:
+        if end.broker:
+            return self._peers.name(end.broker, end.key)
+        if not end.addresses:
+            return None
+        address = end.addresses[0]
+        name = self._peers.name_at(broker, address, end.key)
+        if name is not None:
+            if name not in self._taken:
+                self.implied[broker.id].append(Implied(reserve(name, self._taken), address.at, external=False))
+            return name
+        if self._peers.manifest.closed and not address.unknown:
+            return None
+        # The same placeholder or ambiguous name may stand for a different broker in each file.
+        owner = broker.id if self._peers.resolution(broker, address).kind in ("private", "ambiguous") else None
+        key = owner, *(end.external_id or _external_id(broker, end, address))
+        spelling = f"{address.text}/{end.key}" if end.key else address.text
+        if key not in self._external:
+            self._external[key] = reserve(spelling, self._taken)
+            self.implied[broker.id].append(Implied(self._external[key], address.at, self._are_external))
+        self.spellings.setdefault(spelling, self._external[key])
+        return self._external[key]
+
+    def _standby(self, broker: Broker, route: Route) -> Iterator[str]:
+        """Yield the nodes that a route fails over to, in order."""
+        yield from (self._peers.name(*node) for node in route.remote.standby)
+        for address in route.remote.addresses[1:] if not route.remote.broker else ():
+            name = self._peers.name_at(broker, address, route.remote.key)
+            if name in self._taken and name and not changes_protocol(broker, route, address, self._peers):
+                yield name
+
+
+def changes_protocol(broker: Broker, route: Route, standby: Address, peers: Peers) -> bool:
+    """Return whether only one of a route's first address and `standby` leads to the broker's own family."""
+    target = peers.target(broker, standby)
+    return target is not None and not route.republishes and (target.family is not broker.family) != route.forgets
+
+
+def _external_id(broker: Broker, end: End, address: Address) -> tuple[object, ...]:
+    """Identify the external broker at an address. Local ports stay separate, because they are often tunnels."""
+    is_mqtt = (end.protocol or broker.family.protocol) == "mqtt"
+    if is_mqtt and address.port in _MQTT_PORTS and not is_loopback(address.host):
+        return "mqtt", _AWS_ATS.sub("", address.host)
+    return address.host, address.port, address.path, end.key

@@ -1,0 +1,112 @@
+"""Links brokers into a network. Linking changes none of its input, so the same brokers can be linked many times."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from dataclasses import replace
+from typing import Literal, TypeAlias
+
+from momlint.base.loading import load
+from momlint.network.attaching import attach, requests_of
+from momlint.network.broker import Broker
+from momlint.network.ends import EndNames
+from momlint.network.gaps import gap
+from momlint.network.mqtt_bridges import adapt_bridges, with_bridges
+from momlint.network.network import Network
+from momlint.network.peers import (
+    Attachment,
+    Linked,
+    Manifest,
+    PeerKey,
+    Peers,
+    Queue,
+    Request,
+    Resolution,
+    Transfer,
+    Unattached,
+)
+from momlint.network.protocols import Family, common_syntax
+
+#: A hypothesis about incomplete input: unknown filters pass everything, unevaluated access control blocks all that it
+#: can, similar names are the same broker, or external brokers have subscribers like the checked ones.
+Assumption: TypeAlias = Literal["open-filters", "blocked-links", "similar-names", "external-subscribers"]
+
+
+def link(
+    brokers: Sequence[Broker],
+    resolutions: Mapping[PeerKey, Resolution],
+    names: Mapping[str, str],
+    manifest: Manifest,
+    assumption: Assumption | None = None,
+) -> Network:
+    """Link brokers whose addresses are resolved. `names` holds a unique name for each broker id."""
+    by_id = {broker.id: broker for broker in brokers}
+    if assumption == "similar-names":
+        resolutions = {key: _found_if_similar(resolution, by_id) for key, resolution in resolutions.items()}
+    syntax = manifest.syntax or common_syntax([broker.family.syntax for broker in brokers])
+    families = {broker.family.name: broker.family for broker in brokers}
+    peers = adapt_bridges(Peers(by_id, resolutions, names, manifest, syntax))
+    transfers: list[Transfer] = [
+        transfer
+        for family in families.values()
+        if family.transfers is not None
+        for transfer in load(family.transfers)(_members(family, peers), peers)
+    ]
+    peers = replace(peers, requests=requests_of(transfers, peers))
+    guards = {name: family.guard for name, family in families.items()}
+    answers: dict[Request, Attachment | Unattached] = {}
+    checked: set[Queue] = set()
+    for family in families.values():
+        if family.link is not None:
+            linked: Linked = load(family.link)(_members(family, peers), peers)
+            peers = with_bridges(_with_brokers(peers, linked.brokers), linked.mqtt_bridges)
+            peers = replace(peers, renamed={**peers.renamed, **linked.names})
+            guards[family.name] = family.guard if linked.guard is None else linked.guard
+            answers.update(linked.attachments)
+            checked |= linked.checked_queues
+    owners, destinations = attach(transfers, peers, answers)
+    peers = _with_unchecked_queues(_with_brokers(peers, owners), checked)
+    if assumption == "blocked-links":
+        peers = _with_brokers(peers, [_blocked(broker) for broker in peers.brokers.values()])
+    ends = EndNames(peers, are_external=assumption != "external-subscribers")
+    links = {id_: tuple(ends.links(broker)) for id_, broker in peers.brokers.items()}
+    implied = {id_: tuple(nodes) for id_, nodes in ends.implied.items()}
+    problems = tuple(problem for broker in peers.brokers.values() for problem in broker.problems)
+    used = frozenset((owner, address) for owner, route in transfers for address in route.addresses())
+    return Network(peers, links, implied, guards, ends.spellings, destinations, used, frozenset(checked), problems)
+
+
+def _found_if_similar(resolution: Resolution, brokers: Mapping[str, Broker]) -> Resolution:
+    is_single = resolution.kind == "similar" and len(brokers.keys() & resolution.targets) == 1
+    return resolution._replace(kind="found") if is_single else resolution
+
+
+def _members(family: Family, peers: Peers) -> list[Broker]:
+    return [broker for broker in peers.brokers.values() if broker.family is family]
+
+
+def _with_brokers(peers: Peers, brokers: Sequence[Broker]) -> Peers:
+    return replace(peers, brokers={**peers.brokers, **{broker.id: broker for broker in brokers}})
+
+
+def _with_unchecked_queues(peers: Peers, checked: set[Queue]) -> Peers:
+    """Record a gap for each declared queue that no product has checked."""
+    first = next(iter(peers.brokers.values()))
+    help_ = "list only brokers that have a `config` and run the same product: ActiveMQ, Artemis or RabbitMQ"
+    gaps = [
+        gap(node.at.span, f"the queue `{queue.name}` is not checked", help_, file=first.file_of(node.at))
+        for queue in peers.manifest.queues
+        if queue not in checked
+        for node in first.nodes[:1]
+    ]
+    return _with_brokers(peers, [first.with_problems(*gaps)])
+
+
+def _blocked(broker: Broker) -> Broker:
+    """Return a broker whose routes carry only what they certainly carry."""
+    routes = (
+        route if route.certain is None else route._replace(filters=route.certain)
+        for route in broker.routes
+        if route.certain != ()
+    )
+    return replace(broker, routes=tuple(routes))

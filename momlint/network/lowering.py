@@ -1,0 +1,187 @@
+"""Lowers a network to documents in the topology language.
+
+Each YAML node keeps the position of the setting that it comes from. Later stages therefore treat broker configuration
+and topology files alike.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from typing import NamedTuple
+
+from momlint.findings import Problem
+from momlint.network.broker import Broker
+from momlint.network.comments import suppressions_of
+from momlint.network.gaps import may_hide_route
+from momlint.network.locations import TOP
+from momlint.network.model import Filter, Route
+from momlint.network.network import Link, Network
+from momlint.network.traits import link_traits
+from momlint.network.yaml_nodes import mapping_node, number_node, sequence_node, value_node
+from momlint.source import Node, Source, Tree
+from momlint.source.link_traits import LinkTraits
+
+
+class Lowered(NamedTuple):
+    """A network and its documents."""
+
+    network: Network
+    sources: list[Source]
+
+    @property
+    def problems(self) -> Sequence[Problem]:
+        """Return the problems in the configuration files."""
+        return self.network.problems
+
+    @property
+    def kinds(self) -> dict[str, str]:
+        """Return the product of each configuration file, including fragments."""
+        return {file: broker.kind for broker in self.network.brokers.values() for file, _ in broker.texts}
+
+    @property
+    def routed(self) -> bool:
+        """Return whether the brokers are routers."""
+        return self.network.routed
+
+    @property
+    def has_unknown_links(self) -> bool:
+        """Return whether input that was not understood may add links or change their costs."""
+        return any(problem.code in ("MOM101", "MOM813") or may_hide_route(problem) for problem in self.problems)
+
+    def link_traits(self) -> dict[str, LinkTraits]:
+        """Return the traits of each link, by link id."""
+        return link_traits(self.network)
+
+
+def lower(network: Network, *, in_manifest: bool) -> Lowered:
+    """Build one document for each text of each broker. `in_manifest` says that a manifest declares the brokers."""
+    return Lowered(network, [*(_RoutedDocuments if network.routed else _Documents)(network, in_manifest).sources()])
+
+
+class _Documents:
+    def __init__(self, network: Network, in_manifest: bool) -> None:
+        self._network = network
+        self._peers = network.peers
+        self._in_manifest = in_manifest
+        self._guard_per_broker = len(network.guards) > 1 and "guard" not in network.peers.manifest.routing
+        self._declared: set[str] = set()
+
+    def sources(self) -> Iterator[Source]:
+        """Yield the documents. The first one has the ``routing`` section."""
+        routing = self._routing()
+        for broker in self._network.brokers.values():
+            for number, (file, text) in enumerate(broker.texts):
+                root: dict[str, Node] = {"momlint": number_node(1, TOP)}
+                if routing:
+                    root["routing"], routing = value_node(routing, TOP), {}
+                brokers = self._brokers(broker, number)
+                links = [link for link in self._network.links[broker.id] if link.route.at.text == number]
+                nodes = [
+                    self._link(part) for link in links for part in _split(link, self._peers.name_of(broker), brokers)
+                ]
+                if brokers:
+                    root["brokers"] = mapping_node(brokers, TOP)
+                if nodes:
+                    root["links"] = sequence_node(nodes, TOP)
+                if subscriptions := list(self._subscriptions(broker, number)):
+                    root["subscriptions"] = sequence_node(subscriptions, TOP)
+                tree = Tree(mapping_node(root, TOP), 0, TOP.span)
+                yield Source(file, text, [tree], [], suppressions_of(text, broker.comments), 0)
+
+    def _routing(self) -> dict[str, object]:
+        routing: dict[str, object] = {"protocol": "relay", "syntax": self._peers.syntax}
+        if not self._guard_per_broker:
+            routing["guard"] = next(iter(self._network.guards.values()))
+        return {key: value for key, value in routing.items() if key not in self._peers.manifest.routing}
+
+    def _syntax(self, broker: Broker, stated: str | None = None) -> str | None:
+        """Return the topic syntax of a setting, or None if it is the topology's syntax."""
+        syntax = stated or broker.family.syntax
+        return None if syntax == self._peers.syntax else syntax
+
+    def _brokers(self, broker: Broker, number: int) -> dict[str, Node]:
+        guard = self._network.guards[broker.family.name] if self._guard_per_broker else None
+        shared = _present({"guard": guard, "prefix": self._peers.prefix(broker) or None})
+        declared: dict[str, Node] = {}
+        for node in broker.nodes:
+            name = self._peers.name(broker.id, node.key)
+            fields = shared if node.transit else {**shared, "transit": False}
+            adds_nothing = self._in_manifest and not (node.key or fields or broker.family.routed)
+            if node.at.text == number and name not in self._declared and not adds_nothing:
+                self._declared.add(name)
+                declared[name] = value_node(fields, node.at)
+        for implied in sorted(self._network.implied[broker.id], key=lambda implied: not implied.external):
+            if implied.at.text == number:
+                declared[implied.name] = value_node(
+                    _present({"external": implied.external, "guard": guard}), implied.at
+                )
+        return declared
+
+    def _subscriptions(self, broker: Broker, number: int) -> Iterator[Node]:
+        for client in () if self._peers.manifest.declares_interest else broker.clients:
+            if client.at.text == number:
+                name = self._peers.name(broker.id, client.key)
+                fields = _present({"at": name, "filter": client.pattern, "local": True, "syntax": self._syntax(broker)})
+                yield value_node(fields, client.at)
+
+    def _link(self, link: Link) -> Node:
+        route, owner = link.route, self._peers.name_of(link.owner)
+        is_local = route.connection is not None and not route.global_connection
+        remote = link.head if route.outward else link.tail
+        fields: dict[str, object] = {
+            "id": f"{owner}.{route.id}",
+            "from": link.tail,
+            "to": link.head,
+            "connection": f"{owner}.{route.connection}" if is_local else route.connection,
+            "max_hops": route.max_hops,
+            "counter": route.counter,
+            "demand_hops": route.demand_hops,
+            "per_subscription": route.per_subscription,
+            "unguarded": route.unguarded,
+            "forgets": route.forgets,
+            "syntax": self._syntax(link.owner, route.syntax),
+            "echo": route.echoes,
+            "alternatives": {remote: link.alternatives} if link.alternatives else None,
+        }
+        entries = {key: value_node(value, route.at) for key, value in _present(fields).items()}
+        if not route.unfiltered:
+            entries["topics"] = sequence_node(map(_filter, route.filters), route.at)
+        return mapping_node(entries, route.at)
+
+
+class _RoutedDocuments(_Documents):
+    """Builds the documents of routers, whose links have a cost and no filters."""
+
+    def _routing(self) -> dict[str, object]:
+        return {} if "protocol" in self._peers.manifest.routing else {"protocol": "shortest-path"}
+
+    def _link(self, link: Link) -> Node:
+        name = f"{self._peers.name_of(link.owner)}.{link.route.id}"
+        return value_node({"id": name, "between": [link.tail, link.head], "cost": link.route.cost}, link.route.at)
+
+
+def _split(link: Link, owner: str, brokers: dict[str, Node]) -> tuple[Link, ...]:
+    """Lead a route that returns to its own node through an extra broker, because a link needs two ends."""
+    route = link.route
+    if link.tail != link.head or not route.republishes:
+        return (link,)
+    extra = f"{owner}/{route.id}"
+    brokers[extra] = value_node({}, route.at)
+    back = Route(f"{route.id} return", route.at, True, (), route.remote, unfiltered=True, forgets=True, echoes=True)
+    return link._replace(head=extra, alternatives=()), Link(link.owner, back, extra, link.head, ())
+
+
+def _filter(entry: Filter) -> Node:
+    fields = {
+        "filter": entry.pattern,
+        "strip": entry.strip,
+        "add": entry.add,
+        "deny": entry.denied,
+        "to": entry.to,
+        "to_syntax": entry.to_syntax,
+    }
+    return value_node({key: value for key, value in fields.items() if value}, entry.at)
+
+
+def _present(fields: dict[str, object]) -> dict[str, object]:
+    return {key: value for key, value in fields.items() if value is not None and value is not False}

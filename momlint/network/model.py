@@ -1,0 +1,186 @@
+"""The records of a message network. All are immutable, and each has its source location."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping
+from types import MappingProxyType
+from typing import Final, Literal, NamedTuple, TypeAlias
+
+from momlint.network.addresses import Address
+from momlint.network.locations import At
+from momlint.network.protocols import Protocol, Syntax
+
+
+class NodeId(NamedTuple):
+    """Identifies a node by `Broker.id` and `Node.key`."""
+
+    broker: str
+    key: str = ""
+
+
+class Node(NamedTuple):
+    """A space of topics: a broker, or its virtual host or account `key`. `hosts` are the names that it states."""
+
+    key: str
+    at: At
+    hosts: frozenset[str] = frozenset()
+    #: Whether a router forwards the messages of other routers.
+    transit: bool = True
+
+
+class Listener(NamedTuple):
+    """A port on which a broker accepts connections. `protocols` is empty if it may be any of the product's."""
+
+    port: int
+    at: At
+    protocols: frozenset[Protocol] = frozenset()
+    #: The location of the bind address, if the port accepts only connections from the broker's own machine.
+    loopback: At | None = None
+
+
+DestinationKind: TypeAlias = Literal["topic", "queue", "stream"]
+
+
+class Destination(NamedTuple):
+    """A named place for messages. The consumers of a queue compete, and those of a topic or stream each get a copy."""
+
+    node: NodeId
+    name: str
+    kind: DestinationKind
+    at: At
+
+
+class Filter(NamedTuple):
+    """Selects the topics that match `pattern`, removes the prefix `strip` and adds the prefix `add`.
+
+    If `denied`, the route blocks these topics. If `to` is set, it publishes all of them as that one topic, which is
+    written in `to_syntax` or else in the route's syntax. A route applies its first matching filter.
+    """
+
+    pattern: str
+    strip: str
+    add: str
+    at: At
+    denied: bool = False
+    to: str = ""
+    to_syntax: Syntax | None = None
+
+
+class End(NamedTuple):
+    """One end of a route: the node `key` of the broker with the id `broker`.
+
+    If `broker` is empty, the end is at the first of `addresses`, and the others are standby addresses. Without
+    addresses, a local end is at the route's own broker, and a remote end leads nowhere.
+
+    An end with a `protocol` is a client of the destination `name`. The broker at that end decides which topics the name
+    stands for (see `momlint.network.attaching`).
+    """
+
+    broker: str = ""
+    key: str = ""
+    addresses: tuple[Address, ...] = ()
+    #: The nodes that the route fails over to, in order.
+    standby: tuple[NodeId, ...] = ()
+    protocol: Protocol | None = None
+    name: str = ""
+    #: Identifies an external broker, if different addresses can mean the same one.
+    external_id: tuple[object, ...] = ()
+
+
+HERE: Final = End()
+
+
+class Route(NamedTuple):
+    """One direction in which messages move. They go from `local` to `remote` if `outward`.
+
+    `id` is unique within the broker that declares the route. Either end may be at another broker.
+    """
+
+    id: str
+    at: At
+    outward: bool
+    filters: tuple[Filter, ...]
+    remote: End
+    local: End = HERE
+    #: Whether the configuration sets no filter.
+    unfiltered: bool = False
+    #: Overrides the topic syntax of the broker's family.
+    syntax: Syntax | None = None
+    #: The filters that certainly pass, if unevaluated access control or a condition may block the others.
+    certain: tuple[Filter, ...] | None = None
+    #: Whether the route publishes like a client, so that it can also lead back to the node that it starts at.
+    republishes: bool = False
+    #: The cost of a link between routers. Such a link carries all messages in both directions.
+    cost: int = 1
+
+    # Loop prevention.
+    #: The split-horizon group. It is unique within the broker or, with `global_connection`, the network.
+    connection: str | None = None
+    global_connection: bool = False
+    #: Whether the receiver may send a message back over the connection.
+    echoes: bool = False
+    #: Whether the route is exempt from loop prevention. `forgets` also resets hop counts and visited lists.
+    unguarded: bool = False
+    forgets: bool = False
+    #: The hop limit, and the name of the counter that it applies to.
+    max_hops: int | None = None
+    counter: str | None = None
+    #: The greatest distance to a subscription, and whether each subscription gets its own copy.
+    demand_hops: int | None = None
+    per_subscription: bool = False
+    #: The clause that names the assumed version, if the loop prevention depends on it.
+    assumption: str = ""
+
+    # Facts for repairs; see `momlint.source.link_traits`.
+    #: The name that the routes of one bridge share. The default is `id`.
+    bridge: str = ""
+    #: Locates the whole bridge, if `at` locates only one direction.
+    extent: At | None = None
+    #: Whether `extent` holds all the settings that affect the route.
+    is_self_contained: bool = False
+    guarantees: frozenset[str] = frozenset()
+    #: The QoS level of the filter at each location.
+    qos: Mapping[At, int] = MappingProxyType({})
+    unmodelled: str = ""
+    settings: str = ""
+    removable: bool = True
+
+    @property
+    def source(self) -> End:
+        """Return the end that messages leave."""
+        return self.local if self.outward else self.remote
+
+    @property
+    def target(self) -> End:
+        """Return the end that messages reach."""
+        return self.remote if self.outward else self.local
+
+    def addresses(self) -> Iterator[Address]:
+        """Yield the addresses of both ends."""
+        yield from self.local.addresses
+        yield from self.remote.addresses
+
+    def may_block(self, certain: tuple[Filter, ...] = ()) -> Route:
+        """Return the route with the record that all its filters except `certain` may be blocked."""
+        return self._replace(certain=tuple(kept for kept in certain if self.certain is None or kept in self.certain))
+
+
+class Client(NamedTuple):
+    """An application that subscribes to `pattern` at the node `key`, as far as the configuration shows."""
+
+    key: str
+    pattern: str
+    at: At
+
+
+class ClientId(NamedTuple):
+    """The client id of a connection to `address`. `effect` describes a clash, and `advice` is the advice for it."""
+
+    name: str
+    explicit: bool
+    address: Address
+    at: At
+    effect: str = "and knock each other out"
+    advice: str = "give each connection a `remote_clientid` of its own"
+    #: Whether the id is a user name. Findings omit it, because it may be a token.
+    is_user_name: bool = False

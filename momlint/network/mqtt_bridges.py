@@ -1,0 +1,78 @@
+"""Adapts the MQTT bridges that end at a broker of another family.
+
+Such a broker keeps the levels of an MQTT topic as the words of its own topic, and may put a prefix in front.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from dataclasses import replace
+
+from momlint.network.broker import Broker
+from momlint.network.gaps import Gap, gap
+from momlint.network.model import Route
+from momlint.network.peers import MqttBridge, Peers
+from momlint.network.protocols import SEPARATORS
+
+
+def adapt_bridges(peers: Peers) -> Peers:
+    """Return `peers` with the adapted bridges, both in their brokers and in `Peers.mqtt_bridges`."""
+    bridges: list[MqttBridge] = []
+    brokers = {**peers.brokers}
+    for owner in peers.brokers.values():
+        for route in owner.routes if owner.family.protocol == "mqtt" else ():
+            target = peers.target(owner, route.remote.addresses[0]) if route.remote.addresses else None
+            if target is not None and target.family is not owner.family:
+                bridges.append(_adapted(owner, route, target, peers))
+                brokers[owner.id] = brokers[owner.id].with_problems(*_gaps(bridges[-1], peers.name_of(target)))
+    return with_bridges(replace(peers, brokers=brokers, mqtt_bridges=tuple(bridges)), bridges)
+
+
+def with_bridges(peers: Peers, bridges: Sequence[MqttBridge]) -> Peers:
+    """Give the owners of `bridges` these routes and their gaps."""
+    brokers = {**peers.brokers}
+    for bridge in bridges:
+        owner = brokers[bridge.owner.id]
+        routes = tuple(bridge.route if route.id == bridge.route.id else route for route in owner.routes)
+        brokers[owner.id] = replace(owner, routes=routes).with_problems(*bridge.gaps)
+    return replace(peers, brokers=brokers)
+
+
+def _adapted(owner: Broker, route: Route, target: Broker, peers: Peers) -> MqttBridge:
+    """Adapt a route. Hop counts and visited lists do not survive the change of protocol, and the target echoes."""
+    keys = [node.key for node in target.nodes]
+    separator = SEPARATORS[peers.syntax]
+    prefix = peers.prefix(target).removesuffix(separator).replace(separator, ".") or target.family.mqtt_prefix
+    route = route._replace(remote=route.remote._replace(key="" if "" in keys else keys[0]), forgets=True, syntax="mqtt")
+    if route.outward:
+        added = f"{prefix}.".replace(".", "/") if target.family.mqtt_prefix else ""
+        filters = tuple(
+            entry
+            if entry.denied
+            else entry._replace(to=added + entry.to)
+            if entry.to
+            else entry._replace(add=added + entry.add)
+            for entry in route.filters
+        )
+        route = route._replace(echoes=True, filters=filters)
+    return MqttBridge(owner, route, target, prefix)
+
+
+def _gaps(bridge: MqttBridge, name: str) -> Iterator[Gap]:
+    owner, route, nodes = bridge.owner, bridge.route, bridge.target.nodes
+    if len(nodes) > 1 and route.remote.key:
+        at = route.remote.addresses[0].at
+        yield gap(
+            at.span,
+            f"`{name}` has {len(nodes)} virtual hosts or accounts; momlint assumes the bridge uses `{nodes[0].key}`",
+            "if the bridge uses a different virtual host or account, check it in a separate manifest",
+            file=owner.file_of(at),
+        )
+    for entry in route.filters:
+        if "." in entry.pattern + entry.strip + entry.add + entry.to:
+            yield gap(
+                entry.at.span,
+                f"`{name}` treats the dot in `{entry.pattern}` as a separator, which momlint does not model",
+                "avoid dots in topics that cross from MQTT to another protocol",
+                file=owner.file_of(entry.at),
+            )

@@ -1,0 +1,72 @@
+"""A linked message network: the brokers of one topology, and the named ends of each route."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping
+from dataclasses import dataclass
+from typing import NamedTuple
+
+from momlint.findings import Problem
+from momlint.network.addresses import Address
+from momlint.network.broker import Broker
+from momlint.network.locations import At
+from momlint.network.model import Destination, Route
+from momlint.network.peers import Peers, Queue
+
+
+class Link(NamedTuple):
+    """A route of the broker `owner`, with the names of its ends and of the standby nodes for its remote end."""
+
+    owner: Broker
+    route: Route
+    tail: str
+    head: str
+    alternatives: tuple[str, ...]
+
+
+class Implied(NamedTuple):
+    """A node that a route names and no file declares."""
+
+    name: str
+    at: At
+    external: bool
+
+
+@dataclass(frozen=True, slots=True)
+class Network:
+    """The result of `momlint.network.linking.link`. `links` and `implied` have an entry for each broker id."""
+
+    peers: Peers
+    links: Mapping[str, tuple[Link, ...]]
+    implied: Mapping[str, tuple[Implied, ...]]
+    #: The loop prevention of each family.
+    guards: Mapping[str, Mapping[str, object]]
+    #: The name of the external broker that each spelling of an address reaches.
+    spellings: Mapping[str, str]
+    #: The destinations that transfers attach to, and the addresses that each broker's transfers account for.
+    destinations: tuple[Destination, ...]
+    transfer_addresses: frozenset[tuple[str, Address]]
+    checked_queues: frozenset[Queue]
+    #: The faults and gaps of all brokers, and of the network as a whole.
+    problems: tuple[Problem, ...]
+    #: Whether there are unknown topics, and none of their values causes a loop.
+    is_loop_free: bool = False
+
+    @property
+    def brokers(self) -> Mapping[str, Broker]:
+        """Return the brokers by id."""
+        return self.peers.brokers
+
+    @property
+    def routed(self) -> bool:
+        """Return whether the brokers are routers."""
+        return next(iter(self.brokers.values())).family.routed
+
+    @property
+    def external(self) -> set[str]:
+        """Return the names of the external brokers."""
+        return {node.name for nodes in self.implied.values() for node in nodes if node.external}
+
+    def all_links(self) -> Iterator[Link]:
+        """Yield the links of all brokers."""
+        return (link for links in self.links.values() for link in links)

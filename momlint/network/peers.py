@@ -1,0 +1,208 @@
+"""What a product knows about a deployment when it links its brokers, and what it returns."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, field
+from typing import Literal, NamedTuple, TypeAlias
+
+from momlint.network.addresses import Address
+from momlint.network.broker import Broker, BrokerView
+from momlint.network.gaps import Gap
+from momlint.network.locations import At
+from momlint.network.model import Destination, Filter, NodeId, Route
+from momlint.network.protocols import Protocol, Syntax, translated
+
+
+class Resolution(NamedTuple):
+    """What an address leads to. `targets` are broker ids; several variants of one broker may be among them.
+
+    ``closed`` is a broker without a listener on that port. ``foreign`` is a broker that the connecting product reaches
+    only through a shared protocol. ``similar`` means that the names only resemble each other. ``service`` is a
+    container that is not a known broker. ``private`` is an external broker that only the connecting broker reaches
+    under this address. ``declared`` is a manifest's broker without a file, and its target is a name. ``claimed`` is a
+    broker of a manifest that omits the connecting broker. ``ignored`` is a configuration file that Git ignores.
+    """
+
+    kind: Literal[
+        "found",
+        "closed",
+        "foreign",
+        "declared",
+        "claimed",
+        "ignored",
+        "ambiguous",
+        "similar",
+        "service",
+        "private",
+        "external",
+    ]
+    targets: tuple[str, ...] = ()
+    #: The published port or the Kubernetes Service's ports, each with its container port if that is known.
+    forwarded: tuple[tuple[int, int | None], ...] = ()
+
+
+EXTERNAL = Resolution("external")
+#: The id of the connecting broker, the host and the port.
+PeerKey: TypeAlias = tuple[str, str, int | None]
+
+
+class Queue(NamedTuple):
+    """A queue that a manifest declares, with the names of the brokers that its clients use."""
+
+    name: str
+    producers: tuple[str, ...]
+    consumers: tuple[str, ...]
+
+
+class Manifest(NamedTuple):
+    """The settings of a manifest that affect linking.
+
+    `routing` holds the keys that its ``routing`` section sets. `others` are its brokers without files. `closed`
+    forbids external brokers. `subscriptions` holds (filter, syntax) by broker name, and `prefixes` holds topic prefixes
+    by broker id. If `declares_interest`, it has topics or subscriptions, which replace the brokers' own clients.
+    """
+
+    routing: frozenset[str] = frozenset()
+    syntax: Syntax | None = None
+    others: tuple[str, ...] = ()
+    closed: bool = False
+    subscriptions: Mapping[str, Sequence[tuple[str, Syntax | None]]] = {}
+    declares_interest: bool = False
+    prefixes: Mapping[str, str] = {}
+    queues: tuple[Queue, ...] = ()
+    topics: tuple[str, ...] = ()
+    declares_failures: bool = False
+    declares_links: bool = False
+
+
+class MqttBridge(NamedTuple):
+    """A route of the MQTT broker `owner` to a broker of another family, which stores the topics under `prefix`."""
+
+    owner: Broker
+    route: Route
+    target: Broker
+    prefix: str
+    #: The gaps that the target's product finds, located in the owner's texts.
+    gaps: tuple[Gap, ...] = ()
+
+
+class Transfer(NamedTuple):
+    """A route of the broker `owner` whose two ends each have a protocol and a name. Its filters come from attaching.
+
+    A route with the same id, if the owner has one, is replaced.
+    """
+
+    owner: str
+    route: Route
+
+
+class Request(NamedTuple):
+    """Asks `broker` what a client of the destination `name` consumes, or else where its messages go.
+
+    `key` is the node that the client's end names, and `address` is None if the client is part of the broker itself.
+    `port` is the port on which the broker gets the connection. `at` is a location in the texts of `owner`.
+    """
+
+    broker: str
+    protocol: Protocol
+    name: str
+    consumes: bool
+    key: str
+    address: Address | None
+    port: int | None
+    owner: str
+    at: At
+
+
+class Attachment(NamedTuple):
+    """A product's answer to a `Request`, written in `syntax`.
+
+    A consumer gets the topics that `filters` select. A producer's messages get the topic `topic`.
+    """
+
+    destination: Destination
+    syntax: Syntax
+    filters: tuple[Filter, ...] = ()
+    topic: str = ""
+
+
+class Unattached(NamedTuple):
+    """Says why a product cannot answer a `Request`. It becomes a gap at the client."""
+
+    reason: str
+
+
+class Linked(NamedTuple):
+    """The result of linking the brokers of one family."""
+
+    brokers: Sequence[Broker]
+    #: New names for nodes. Nodes that get the same name are the same node.
+    names: Mapping[NodeId, str] = {}
+    #: Replaces the family's loop prevention.
+    guard: Mapping[str, object] | None = None
+    checked_queues: frozenset[Queue] = frozenset()
+    attachments: Mapping[Request, Attachment | Unattached] = {}
+    #: The MQTT bridges whose routes the family has adjusted to its brokers.
+    mqtt_bridges: Sequence[MqttBridge] = ()
+
+
+@dataclass(frozen=True, slots=True)
+class Peers:
+    """The brokers of one topology, by id, with their names and resolved addresses."""
+
+    brokers: Mapping[str, Broker]
+    resolutions: Mapping[PeerKey, Resolution]
+    names: Mapping[str, str]
+    manifest: Manifest
+    syntax: Syntax
+    renamed: Mapping[NodeId, str] = field(default_factory=dict)
+    mqtt_bridges: tuple[MqttBridge, ...] = ()
+    requests: tuple[Request, ...] = ()
+
+    def resolution(self, broker: BrokerView, address: Address) -> Resolution:
+        """Return what an address of a broker leads to."""
+        return self.resolutions.get((broker.id, address.host, address.port), EXTERNAL)
+
+    def target(self, broker: BrokerView, address: Address) -> Broker | None:
+        """Return the broker that a route to `address` reaches without attachment, or None."""
+        return self._present(self.resolution(broker, address), "found", "closed")
+
+    def foreign(self, broker: BrokerView, address: Address) -> Broker | None:
+        """Return the broker of another family at `address` that only a `Transfer` can reach, or None."""
+        return self._present(self.resolution(broker, address), "foreign")
+
+    def _present(self, resolution: Resolution, *kinds: str) -> Broker | None:
+        present = (self.brokers[id_] for id_ in resolution.targets if id_ in self.brokers)
+        return next(present, None) if resolution.kind in kinds else None
+
+    def port_at(self, broker: BrokerView, address: Address) -> int | None:
+        """Return the port on which the broker at `address` gets the connection, or None if it is unknown."""
+        forwarded = dict(self.resolution(broker, address).forwarded)
+        return forwarded.get(address.port) if forwarded and address.port else address.port
+
+    def name(self, id_: str, key: str = "") -> str:
+        """Return the name of a broker's node in reports."""
+        return self.renamed.get(NodeId(id_, key)) or (f"{self.names[id_]}/{key}" if key else self.names[id_])
+
+    def name_of(self, broker: BrokerView) -> str:
+        """Return a broker's name in reports."""
+        return self.names[broker.id]
+
+    def name_at(self, broker: BrokerView, address: Address, key: str = "") -> str | None:
+        """Return the name of the node at `address`, or None if it is external."""
+        target = self.target(broker, address)
+        if target is not None:
+            return self.name(target.id, key)
+        kind, targets, _ = self.resolution(broker, address)
+        return targets[0] if kind == "declared" else None
+
+    def prefix(self, broker: Broker) -> str:
+        """Return the prefix that a broker adds to topics in the topology's syntax."""
+        return self.manifest.prefixes.get(broker.id, broker.family.default_prefix(self.syntax))
+
+    def subscribed(self, broker: BrokerView, key: str) -> list[str]:
+        """Return the filters that the manifest subscribes to at a node, in the product's topic syntax."""
+        own = self.brokers[broker.id].family.syntax
+        subscriptions = self.manifest.subscriptions.get(self.name(broker.id, key), ())
+        return [translated(pattern, syntax or self.syntax, own) for pattern, syntax in subscriptions]

@@ -1,0 +1,71 @@
+"""The protocols by which brokers connect, and the topic syntax of each."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Final, Literal, NamedTuple, TypeAlias
+
+Syntax: TypeAlias = Literal["mqtt", "amqp", "nats", "jms", "kafka"]
+#: The protocols that several products speak.
+Protocol: TypeAlias = Literal["mqtt", "amqp091", "amqp10", "nats", "kafka"]
+
+#: The syntax of the destination names of each protocol.
+NAME_SYNTAX: Final[dict[Protocol, Syntax]] = {
+    "mqtt": "mqtt",
+    "amqp091": "amqp",
+    "amqp10": "amqp",
+    "nats": "nats",
+    "kafka": "kafka",
+}
+SEPARATORS: Final[dict[Syntax, str]] = {"mqtt": "/", "amqp": ".", "nats": ".", "jms": ".", "kafka": "."}
+#: The wildcard for one word, and the wildcard for all remaining words.
+_WILDCARDS: Final = {"amqp": ("*", "#"), "nats": ("*", ">"), "jms": ("*", ">"), "mqtt": ("+", "#")}
+
+
+class Family(NamedTuple):
+    """Products that link to each other with their own protocol. `guard` is its loop prevention, as in a topology file.
+
+    Functions are named as ``module:function``, so that they load only when needed. None may change its arguments.
+    """
+
+    name: str
+    syntax: Syntax
+    guard: Mapping[str, object]
+    #: The protocol whose destination names are the family's topics. It needs no attachment by the product.
+    protocol: Protocol | None = None
+    #: Whether an MQTT bridge can connect, and the dotted prefix under which the broker then stores its topics.
+    accepts_mqtt: bool = True
+    mqtt_prefix: str = ""
+    #: Whether the brokers forward along least-cost paths. Otherwise they are bridged.
+    routed: bool = False
+    #: ``(brokers, peers) -> Iterable[Transfer]`` yields the routes that have an end at a broker of another family.
+    transfers: str | None = None
+    #: ``(brokers, peers) -> Linked`` completes the routes that depend on several brokers, and answers `Peers.requests`.
+    link: str | None = None
+    #: ``(network) -> Network`` removes the gaps that cannot change the verdict.
+    review: str | None = None
+
+    def connects_to(self, other: Family) -> bool:
+        """Return whether the family's own routes can end at a broker of `other`."""
+        return self is other or (self.protocol == "mqtt" and other.accepts_mqtt)
+
+    def default_prefix(self, syntax: Syntax) -> str:
+        """Return the prefix that a broker adds to the topics of another protocol, written in `syntax`."""
+        if not self.mqtt_prefix or syntax in (self.syntax, "kafka"):
+            return ""
+        return f"{self.mqtt_prefix}.".replace(".", SEPARATORS[syntax])
+
+
+def common_syntax(used: list[Syntax]) -> Syntax:
+    """Choose the topic syntax for a topology whose brokers use these. MQTT's is preferred."""
+    # Kafka topic names have no words, so they cannot express the other families' topics.
+    preferred: tuple[Syntax, ...] = ("mqtt", *used)
+    return next((syntax for syntax in preferred if syntax in used and syntax != "kafka"), used[0])
+
+
+def translated(pattern: str, before: Syntax, after: Syntax) -> str:
+    """Convert a filter from the syntax `before` to the syntax `after`."""
+    if before == after or "kafka" in (before, after):
+        return pattern
+    wildcards = dict(zip(_WILDCARDS[before], _WILDCARDS[after], strict=True))
+    return SEPARATORS[after].join(wildcards.get(word, word) for word in pattern.split(SEPARATORS[before]))

@@ -1,0 +1,131 @@
+"""Collects the records of one broker while its product reads or links it."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, field, replace
+
+from momlint.findings import Problem, Related, Severity
+from momlint.network.addresses import Address
+from momlint.network.broker import Broker, BrokerView, Settings
+from momlint.network.gaps import Effect, gap
+from momlint.network.locations import At
+from momlint.network.model import Client, ClientId, Listener, Node, Route
+from momlint.source.decoding import Text
+from momlint.source.origin import Origin, Sourced
+from momlint.source.template_variables import depends_on, unknown_names
+
+
+@dataclass(slots=True, eq=False)
+class BrokerBuilder(BrokerView):
+    """A `Broker` under construction; see there for the fields. It never leaves the product's own functions."""
+
+    kind: str
+    texts: list[tuple[str, Text]]
+    id: str = ""
+    called: str | None = None
+    settings: Settings = field(default_factory=Settings)
+    nodes: list[Node] = field(default_factory=list)
+    listeners: list[Listener] = field(default_factory=list)
+    routes: list[Route] = field(default_factory=list)
+    clients: list[Client] = field(default_factory=list)
+    client_ids: list[ClientId] = field(default_factory=list)
+    problems: list[Problem] = field(default_factory=list)
+    peers: list[Address] = field(default_factory=list)
+    ports_known: bool = True
+    fragment: bool = False
+    shares_nodes: bool = False
+    origins: dict[str, Origin] = field(default_factory=dict)
+    has_own_network: bool = False
+
+    def __post_init__(self) -> None:
+        self.id = self.id or (self.file if self.texts else "")
+
+    @classmethod
+    def of(cls, broker: Broker) -> BrokerBuilder:
+        """Start from a copy of a broker's records. The copy shares the product's `settings`."""
+        return cls(
+            broker.kind,
+            [*broker.texts],
+            broker.id,
+            broker.called,
+            broker.settings,
+            [*broker.nodes],
+            [*broker.listeners],
+            [*broker.routes],
+            [*broker.clients],
+            [*broker.client_ids],
+            [*broker.problems],
+            [*broker.peers],
+            broker.ports_known,
+            broker.fragment,
+            broker.shares_nodes,
+            {**broker.origins},
+            broker.has_own_network,
+        )
+
+    def build(self, base: Broker) -> Broker:
+        """Return `base` with the collected records."""
+        return replace(
+            base,
+            id=self.id,
+            kind=self.kind,
+            texts=tuple(self.texts),
+            called=self.called,
+            settings=self.settings,
+            nodes=tuple(self.nodes),
+            listeners=tuple(self.listeners),
+            routes=tuple(self.routes),
+            clients=tuple(self.clients),
+            client_ids=tuple(self.client_ids),
+            problems=tuple(self.problems),
+            peers=tuple(self.peers),
+            ports_known=self.ports_known,
+            fragment=self.fragment,
+            shares_nodes=self.shares_nodes,
+            origins=self.origins,
+        )
+
+    def at(self, sourced: Sourced) -> At:
+        """Return the location of a string from a packaging file, and add that file to `texts`."""
+        names = [name for name, _ in self.texts]
+        if sourced.file not in names:
+            names.append(sourced.file)
+            self.texts.append((sourced.file, sourced.text))
+        start, end = sourced.span
+        return At(start.line - 1, start.column - 1, end.line - 1, end.column - 1, names.index(sourced.file))
+
+    def incomplete(self, at: At, message: str, help_: str, *, effect: Effect = Effect.ROUTE) -> None:
+        """Record a gap: input that could affect routing and was not evaluated."""
+        self.problems.append(gap(at.span, message, help_, file=self.file_of(at), effect=effect))
+
+    def is_unknown(self, text: str, at: At, what: str, *, effect: Effect = Effect.ROUTE) -> bool:
+        """Record a gap and return True if `text` contains a placeholder. `what` is a noun: "bridge address"."""
+        names = unknown_names(text)
+        if names:
+            message = f"the {what} depends on `{names[0]}`, which has no value"
+            if f"${{{names[0]}}}" in text:  # Interpreters write their unknown values in this form.
+                message = depends_on(f"the {what}", names[0])
+            is_variable = names[0].replace(".", "_").replace("-", "_").isidentifier()
+            help_ = (
+                f"set it with `--var {names[0]}=VALUE`"
+                if is_variable
+                else "use a literal value or a variable, or check the rendered file instead"
+            )
+            self.incomplete(at, message, help_, effect=effect)
+        return bool(names)
+
+    def report(
+        self,
+        code: str,
+        at: At,
+        message: str,
+        help_: str = "",
+        *,
+        label: str = "",
+        related: tuple[Related, ...] = (),
+        about: dict[str, str] | None = None,
+        severity: Severity | None = None,
+    ) -> None:
+        """Record a fault at a location in this configuration. Use `incomplete` for a gap."""
+        problem = Problem(code, at.span, message, help_, related, self.file_of(at), label, dict(about or {}), severity)
+        self.problems.append(problem)

@@ -1,0 +1,44 @@
+"""Collects the result of linking the brokers of one family, and leaves the brokers that were read unchanged."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from dataclasses import replace
+
+from momlint.network.addresses import Address
+from momlint.network.broker import Broker, BrokerView
+from momlint.network.model import NodeId
+from momlint.network.peers import Attachment, Linked, MqttBridge, Peers, Queue, Request, Unattached
+from momlint.products.builder import BrokerBuilder
+
+
+class Linker:
+    """Builds a `Linked`. `brokers` are working copies, and `requests` are those that they must answer."""
+
+    def __init__(self, brokers: Sequence[Broker], peers: Peers) -> None:
+        self.peers = peers
+        self.manifest = peers.manifest
+        self.by_id = {broker.id: BrokerBuilder.of(broker) for broker in brokers}
+        self.brokers = [*self.by_id.values()]
+        self.requests = [request for request in peers.requests if request.broker in self.by_id]
+        self.mqtt_bridges: list[MqttBridge] = [
+            bridge for bridge in peers.mqtt_bridges if bridge.target.id in self.by_id
+        ]
+        self.guard: Mapping[str, object] | None = None
+        self.checked_queues: set[Queue] = set()
+        self.attachments: dict[Request, Attachment | Unattached] = {}
+
+    def broker_at(self, broker: BrokerView, address: Address) -> BrokerBuilder | None:
+        """Return the broker of this family at `address`, or None if it is external, unknown or of another family."""
+        target = self.peers.target(broker, address)
+        return None if target is None else self.by_id.get(target.id)
+
+    def rename(self, names: Mapping[NodeId, str]) -> None:
+        """Name nodes. Nodes that get the same name are the same node."""
+        self.peers = replace(self.peers, renamed={**self.peers.renamed, **names})
+
+    def build(self) -> Linked:
+        """Return the result."""
+        brokers = [builder.build(self.peers.brokers[id_]) for id_, builder in self.by_id.items()]
+        queues = frozenset(self.checked_queues)
+        return Linked(brokers, self.peers.renamed, self.guard, queues, self.attachments, self.mqtt_bridges)
