@@ -37,7 +37,7 @@ def read(text: str) -> BrokerBuilder:
 
 
 def accepted(native: BrokerBuilder) -> list[tuple[str, list[tuple[str, str]]]]:
-    return [(link.id, [(one.filter, one.add) for one in link.passes if not one.denied]) for link in native.links]
+    return [(link.id, [(one.pattern, one.add) for one in link.filters if not one.denied]) for link in native.routes]
 
 
 # -- properties and regular expressions ------------------------------------------------------------------------------
@@ -118,7 +118,7 @@ def test_one_wildcard_covers_another() -> None:
 def test_a_flow_that_is_enabled_renames() -> None:
     native = read(clusters("A", "B", "C") + flow("A", "B", "A->B.topics = x, y.*\n") + "B->C.enabled = false\n")
     assert accepted(native) == [("A->B", [("x", "A."), ("y*", "A.")])]
-    assert [broker.key for broker in native.brokers] == ["A", "B", "C"]
+    assert [broker.key for broker in native.nodes] == ["A", "B", "C"]
     assert native.problems == []
 
 
@@ -132,20 +132,20 @@ def test_a_flow_inherits_global_settings() -> None:
 
 def test_excluded_topics_are_not_replicated() -> None:
     native = read(clusters("A", "B") + flow("A", "B", "A->B.topics.exclude = secret.*\n"))
-    denied = [one.filter for one in native.links[0].passes if one.denied]
+    denied = [one.pattern for one in native.routes[0].filters if one.denied]
     assert "secret*" in denied
     assert "__*" in denied
     assert "*.replica" not in denied
     older = read(clusters("A", "B") + flow("A", "B", "topics.blacklist = secret.*\n"))
-    assert "secret*" in [one.filter for one in older.links[0].passes if one.denied]
+    assert "secret*" in [one.pattern for one in older.routes[0].filters if one.denied]
 
 
 def test_link_and_filter_locations() -> None:
     text = clusters("A", "B") + flow("A", "B", "A->B.topics = x, \\\n   y.*\n")
     for written in (text, text.replace("\n", "\r\n")):
-        (link,) = read(written).links
+        (link,) = read(written).routes
         assert link.at[:4] == (3, 0, 3, len("A->B.enabled = true"))
-        assert [one.at[:4] for one in link.passes if not one.denied] == [(4, 14, 4, 15), (5, 3, 5, 6)]
+        assert [one.at[:4] for one in link.filters if not one.denied] == [(4, 14, 4, 15), (5, 3, 5, 6)]
 
 
 # -- invalid input ----------------------------------------------------------------------------------------------------

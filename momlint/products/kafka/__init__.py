@@ -29,7 +29,7 @@ def _detect(data: bytes) -> bool:
 
 
 # Loop prevention depends on the cluster aliases, so `connect` sets it.
-_FAMILY = Family("kafka", "kafka", {}, "kafka", accepts_mqtt=False, link=f"{__name__}.clusters:connect")
+_FAMILY = Family("kafka", "kafka", {}, "kafka", accepts_mqtt=False, link=f"{__name__}.clusters:link")
 MIRRORMAKER = Product(
     "mm2",
     "MirrorMaker 2",

@@ -3,102 +3,127 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import dataclass
 from itertools import product
+from typing import TypeAlias
 
-from momlint.network.model import Filter, Route
+from momlint.network.broker import Broker
+from momlint.network.locations import At
+from momlint.network.model import Filter, NodeId, Route
+from momlint.network.peers import Linked, Peers
 from momlint.products.builder import BrokerBuilder
-from momlint.products.kafka.flows import Flow
+from momlint.products.kafka.flows import Flow, flows_of
 from momlint.products.kafka.globs import covers
 from momlint.products.kafka.hosts import SITE, is_local, is_route_to
 from momlint.products.linker import Linker
 
+#: The name of each cluster, by broker id and alias.
+Names: TypeAlias = Mapping[NodeId, str]
 
-def _cluster_names(files: Sequence[BrokerBuilder], names: dict[str, str]) -> dict[tuple[str, str], str]:
-    """Map each (file id, alias) to a cluster name. Aliases that share a bootstrap server get the same name.
+
+@dataclass(slots=True)
+class _Owned:
+    """A flow of `broker` between two named clusters, and what linking makes of it."""
+
+    broker: BrokerBuilder
+    flow: Flow
+    source: str
+    target: str
+    route: Route
+    runs: bool
+
+
+def _cluster_names(brokers: Sequence[Broker], names: Mapping[str, str]) -> Names:
+    """Name the clusters. Aliases that share a bootstrap server get the same name.
 
     `names` holds each file's name, which distinguishes different clusters that have the same alias.
     """
-    clusters = [(native.id, broker) for native in files if native.kind == "mm2" for broker in native.brokers]
+    clusters = [(owner.id, node) for owner in brokers for node in owner.nodes]
     parent: dict[object, object] = {}
 
-    def root(one: object) -> object:
-        while parent.setdefault(one, one) != one:
-            one = parent[one]
-        return one
+    def root(item: object) -> object:
+        while parent.setdefault(item, item) != item:
+            item = parent[item]
+        return item
 
-    sites = {(server, is_local(broker.hosts)) for _, broker in clusters for server in broker.hosts}
-    for file, broker in clusters:
-        own = root((file, broker.key))
-        for server in sorted(broker.hosts):
-            # An alias only joins a cluster's local address to its external one.
+    sites = {(server, is_local(node.hosts)) for _, node in clusters for server in node.hosts}
+    for file, node in clusters:
+        own = root((file, node.key))
+        for server in sorted(node.hosts):
+            # An alias only joins a cluster's local address to its external item.
             if not server.startswith(SITE) or {(server, True), (server, False)} <= sites:
                 parent[root(("server", server))] = own
-    found: dict[tuple[str, str], str] = {}
+    found: dict[NodeId, str] = {}
     called: dict[object, str] = {}
     taken: set[str] = set()
-    for file, broker in clusters:
-        if not broker.key:
+    for file, node in clusters:
+        if not node.key:
             continue
-        cluster = root((file, broker.key))
+        cluster = root((file, node.key))
         if cluster not in called:
-            name = broker.key if broker.key not in taken else f"{names[file]}/{broker.key}"
+            name = node.key if node.key not in taken else f"{names[file]}/{node.key}"
             called[cluster] = name
             taken.add(name)
-        found[file, broker.key] = called[cluster]
+        found[NodeId(file, node.key)] = called[cluster]
     return found
 
 
-def _guard(files: Sequence[BrokerBuilder], names: dict[tuple[str, str], str]) -> dict[str, object]:
-    """Return the deployment's loop prevention, and add deny filters to the flows where it depends on topic names.
+def _guard(flows: list[_Owned], names: Names) -> dict[str, object]:
+    """Return the deployment's loop prevention, and add deny filters to `flows` where it depends on topic names.
 
     If every flow adds a prefix and each cluster has a single alias, a message never returns to a cluster. Otherwise
     each flow blocks only the topics whose names contain its own alias for the target.
     """
-    flows = [(native.id, flow) for native in files if isinstance(native.server, list) for flow in native.server]
-    separators = {flow.separator for _, flow in flows}
+    separators = {owned.flow.separator for owned in flows}
     alone = len(separators) == 1 and None not in separators
     separator = next(iter(separators), None) or ""
     plain = all(name == alias and separator not in alias for (_, alias), name in names.items())
-    if alone and plain and not any(flow.overrides_alias for _, flow in flows):
-        for _, flow in flows:
-            flow.link.passes = flow.passes
-            flow.link.max_hops = max(len(set(names.values())) - 1, 1)
+    if alone and plain and not any(owned.flow.overrides_alias for owned in flows):
+        max_hops = max(len(set(names.values())) - 1, 1)
+        for owned in flows:
+            owned.route = owned.route._replace(max_hops=max_hops)
         return {"visited": "broker"}
-    for _, flow in flows:
-        flow.link.passes = [*_returning(flow, flow.separator, "?*"), *flow.passes]
-    _add_heartbeats(files, flows, names)
+    for owned in flows:
+        denied = _returning(owned.flow, owned.flow.separator, "?*")
+        owned.route = owned.route._replace(filters=(*denied, *owned.route.filters))
+    _add_heartbeats(flows)
     return {}
 
 
-def _add_heartbeats(
-    files: Sequence[BrokerBuilder], flows: Sequence[tuple[str, Flow]], names: dict[tuple[str, str], str]
-) -> None:
+def _add_heartbeats(flows: Sequence[_Owned]) -> None:
     """Add the heartbeat topics to the flows if a cluster has several aliases. Otherwise they cannot loop."""
     prefixes: dict[str, set[str]] = defaultdict(set)
-    for file, flow in flows:
-        prefixes[names[file, flow.link.broker]].update((flow.heartbeats or ())[:1])
+    for owned in flows:
+        prefixes[owned.source].update((owned.flow.heartbeats or ())[:1])
     mismatched = [
-        (file, flow)
-        for file, flow in flows
-        if flow.heartbeats and flow.link.other and prefixes[names[flow.link.other]] - {flow.target + flow.heartbeats[1]}
+        owned
+        for owned in flows
+        if owned.flow.heartbeats and prefixes[owned.target] - {owned.flow.target + owned.flow.heartbeats[1]}
     ]
-    if mismatched and any(flow.emits for _, flow in flows):
-        for _, flow in flows:
-            if flow.heartbeats and not (flow.separator and any(one.filter == "*" for one in flow.passes)):
+    if mismatched and any(owned.flow.emits for owned in flows):
+        for owned in flows:
+            flow, route = owned.flow, owned.route
+            if flow.heartbeats and not (flow.separator and _has_every_topic(flow)):
                 add, separator = flow.heartbeats
-                own = [Filter(one, "", add, flow.link.at) for one in ("heartbeats", f"*{separator}heartbeats")]
-                others = [one for one in flow.link.passes if not any(covers(each.filter, one.filter) for each in own)]
-                flow.link.passes = [*_returning(flow, separator, "*heartbeats"), *own, *others]
+                own = [Filter(name, "", add, route.at) for name in ("heartbeats", f"*{separator}heartbeats")]
+                others = [
+                    entry for entry in route.filters if not any(covers(beat.pattern, entry.pattern) for beat in own)
+                ]
+                owned.route = route._replace(filters=(*_returning(flow, separator, "*heartbeats"), *own, *others))
         return
-    by_id = {native.id: native for native in files}
-    for file, flow in mismatched:
-        if flow.emits is None and all(one.filter != "*" for one in flow.passes):
-            by_id[file].incomplete(
-                flow.link.at,
+    for owned in mismatched:
+        flow = owned.flow
+        if flow.emits is None and not _has_every_topic(flow):
+            owned.broker.incomplete(
+                flow.route.at,
                 f"heartbeat topics bypass `topics` and may loop, because `{flow.target}` has another alias elsewhere",
                 "use one alias for each cluster in every file; a new alias renames the replicated topics",
             )
+
+
+def _has_every_topic(flow: Flow) -> bool:
+    return any(entry.pattern == "*" for entry in flow.route.filters)
 
 
 def _returning(flow: Flow, separator: str | None, rest: str) -> Iterator[Filter]:
@@ -106,91 +131,101 @@ def _returning(flow: Flow, separator: str | None, rest: str) -> Iterator[Filter]
     if separator is None or separator in flow.target:
         return  # No part of a topic name can equal this alias.
     for start in ("", f"*{separator}"):
-        yield Filter(f"{start}{flow.target}{separator}{rest}", "", "", flow.link.at, denied=True)
+        yield Filter(f"{start}{flow.target}{separator}{rest}", "", "", flow.route.at, denied=True)
 
 
-def _merge_repeats(files: Sequence[BrokerBuilder], names: dict[tuple[str, str], str]) -> bool:
-    """Remove exact repeats of a connector, and return whether parallel flows count as one.
+def _merge_repeats(flows: Sequence[_Owned]) -> bool:
+    """Stop exact repeats of a connector, and return whether parallel flows count as one.
 
     Connectors with one name replace each other, and MirrorMaker processes share the work of a flow. Connectors with
     different names each send a copy. MirrorMaker 1 and 2 are often the two stages of a migration.
     """
-    versions: dict[tuple[object, ...], set[tuple[tuple[str, bool], ...]]] = {}
-    has_process = False
-    generations: set[bool] = set()
-    for native in files:
-        flows: list[Flow] = native.server if isinstance(native.server, list) else []
-        for flow in flows:
-            assert flow.link.other is not None
-            key = flow.connector, names[native.id, flow.link.broker], names[flow.link.other], flow.add, flow.target
-            filters = tuple((one.filter, one.denied) for one in flow.passes)
-            has_process |= flow.connector is None
-            generations.add(flow.is_legacy)
-            if filters in versions.setdefault(key, set()) and flow.connector is not None:
-                native.links.remove(flow.link)
-            versions[key].add(filters)
-    return has_process or len(generations) > 1 or any(len(one) > 1 for one in versions.values())
+    versions: dict[tuple[object, ...], set[tuple[tuple[str, bool], ...]]] = defaultdict(set)
+    for owned in flows:
+        flow = owned.flow
+        key = flow.connector, owned.source, owned.target, flow.add, flow.target
+        filters = tuple((entry.pattern, entry.denied) for entry in flow.route.filters)
+        if filters in versions[key] and flow.connector is not None:
+            owned.runs = False
+        versions[key].add(filters)
+    has_process = any(owned.flow.connector is None for owned in flows)
+    generations = {owned.flow.is_legacy for owned in flows}
+    return has_process or len(generations) > 1 or any(len(filters) > 1 for filters in versions.values())
 
 
-def _report_merged_connectors(files: Sequence[BrokerBuilder], names: dict[tuple[str, str], str]) -> None:
+def _report_merged_connectors(flows: Sequence[_Owned]) -> None:
     """Report independent parallel flows. Their duplicates are not found where parallel flows count as one."""
     first: dict[tuple[str, str, str], object] = {}
-    for native in files:
-        for flow in native.server if isinstance(native.server, list) else ():
-            key = names[native.id, flow.link.broker], names[flow.link.other], flow.add
-            sender = id(flow) if flow.is_legacy and flow.connector is None else flow.connector
-            if first.setdefault(key, sender) != sender:
-                message = "another connector or process joins the same clusters, and duplicates are not checked"
-                native.incomplete(flow.link.at, message, "exclude the files that are not deployed together")
+    for number, owned in enumerate(flows):
+        flow = owned.flow
+        sender = number if flow.is_legacy and flow.connector is None else flow.connector
+        if first.setdefault((owned.source, owned.target, flow.add), sender) != sender:
+            message = "another connector or process joins the same clusters, and duplicates are not checked"
+            owned.broker.incomplete(flow.route.at, message, "exclude the files that are not deployed together")
 
 
-def _skip_local_copies(files: Sequence[BrokerBuilder], names: dict[tuple[str, str], str]) -> None:
-    """Remove the flows that copy topics to new names within one cluster. They are valid, but a link needs two ends."""
-    for native in files:
-        for link in list(native.links):
-            is_local_copy = link.other is not None and names[link.other] == names[native.id, link.broker]
-            if is_local_copy and any(one.add for one in link.passes):
-                native.links.remove(link)
-                if _copies_its_output(link):
-                    message = "both aliases of this flow are one cluster, so it copies its own topics to longer names"
-                    help_ = "correct the bootstrap servers, or exclude the renamed topics"
-                    native.report("MOM807", link.at, message, help_, label="replicates its own output")
-                    continue
-                message = "momlint does not check a flow whose source and target are the same cluster"
-                native.incomplete(link.at, message, "make sure that `topics` does not match the renamed topics")
+def _skip_local_copies(flows: Sequence[_Owned]) -> None:
+    """Stop the flows that copy topics to new names within one cluster. They are valid, but a link needs two ends."""
+    for owned in flows:
+        broker, route = owned.broker, owned.route
+        if owned.runs and owned.source == owned.target and any(entry.add for entry in route.filters):
+            owned.runs = False
+            if _copies_its_output(route):
+                message = "both aliases of this flow are one cluster, so it copies its own topics to longer names"
+                help_ = "correct the bootstrap servers, or exclude the renamed topics"
+                broker.report("MOM807", route.at, message, help_, label="replicates its own output")
+                continue
+            message = "momlint does not check a flow whose source and target are the same cluster"
+            broker.incomplete(route.at, message, "make sure that `topics` does not match the renamed topics")
 
 
-def _copies_its_output(link: Route) -> bool:
+def _copies_its_output(route: Route) -> bool:
     """Return whether a flow within one cluster passes every topic, and has no exclusions besides the defaults."""
-    add = next((one.add for one in link.passes if one.filter == "*" and not one.denied), "")
-    if not add or link.other is None or link.other[1] == link.broker:
+    add = next((entry.add for entry in route.filters if entry.pattern == "*" and not entry.denied), "")
+    if not add or route.remote.key == route.local.key:
         return False
-    return all(one.at == link.at and not covers(one.filter, f"{add}{add}x") for one in link.passes if one.denied)
+    denied = (entry for entry in route.filters if entry.denied)
+    return all(entry.at == route.at and not covers(entry.pattern, f"{add}{add}x") for entry in denied)
 
 
-def _report_twin_sites(files: Sequence[BrokerBuilder]) -> None:
+def _report_twin_sites(brokers: Sequence[BrokerBuilder]) -> None:
     """Report flows with equal aliases whose sources are routes to different copies of their local Strimzi cluster."""
-    sites: dict[tuple[str, str, str], dict[str, tuple[BrokerBuilder, Route]]] = defaultdict(dict)
-    for native in files:
-        hosts = {one.key: sorted(one.hosts) for one in native.brokers}
-        for link in native.links:
-            target = link.other[1] if link.other else ""
-            for route, own in product(hosts.get(link.broker, ()), hosts.get(target, ())):
-                if is_route_to(route, own):
-                    sites[link.broker, target, own][route] = native, link
-    for native, link in (one for routes in sites.values() if len(routes) > 1 for one in routes.values()):
+    sites: dict[tuple[str, str, str], dict[str, tuple[BrokerBuilder, At]]] = defaultdict(dict)
+    for broker in brokers:
+        hosts = {node.key: sorted(node.hosts) for node in broker.nodes}
+        for route in broker.routes:
+            source, target = route.local.key, route.remote.key
+            for outer, own in product(hosts.get(source, ()), hosts.get(target, ())):
+                if is_route_to(outer, own):
+                    sites[source, target, own][outer] = broker, route.at
+    for broker, at in (flow for flows in sites.values() if len(flows) > 1 for flow in flows.values()):
         message = "another site uses the same aliases; if the sites mirror each other, their topics loop"
         help_ = "name each alias after its site; a new alias renames the replicated topics"
-        native.incomplete(link.at, message, help_)
+        broker.incomplete(at, message, help_)
 
 
-def connect(files: Sequence[BrokerBuilder], network: Linker) -> None:
+def link(brokers: Sequence[Broker], peers: Peers) -> Linked:
     """Merge the clusters that share a bootstrap server, and set the loop prevention."""
-    names = _cluster_names(files, {native.id: network.name_of(native) for native in files})
-    network.rename(names)
-    once = _merge_repeats(files, names)
+    linker = Linker(brokers, peers)
+    names = _cluster_names(brokers, peers.names)
+    linker.rename(names)
+    flows = [owned for broker in linker.brokers for owned in _owned_flows(broker, names)]
+    once = _merge_repeats(flows)
     if once:
-        _report_merged_connectors(files, names)
-    network.set_guard("kafka", {"once": once, **_guard(files, names)})
-    _skip_local_copies(files, names)
-    _report_twin_sites(files)
+        _report_merged_connectors(flows)
+    linker.guard = {"once": once, **_guard(flows, names)}
+    _skip_local_copies(flows)
+    for broker in linker.brokers:
+        broker.routes.clear()
+    for owned in flows:
+        if owned.runs:
+            owned.broker.routes.append(owned.route)
+    _report_twin_sites(linker.brokers)
+    return linker.build()
+
+
+def _owned_flows(broker: BrokerBuilder, names: Names) -> Iterator[_Owned]:
+    running = {route.id for route in broker.routes}
+    for flow in flows_of(broker):
+        source, target = (names[NodeId(broker.id, end.key)] for end in (flow.route.local, flow.route.remote))
+        yield _Owned(broker, flow, source, target, flow.route, flow.route.id in running)

@@ -26,8 +26,8 @@ class Connector(NamedTuple):
     running: bool = True
 
 
-def connectors_in(native: BrokerBuilder, file: str, text: Text) -> list[Connector]:
-    """Return the connectors in a JSON or properties file. Report a syntax error in `native`."""
+def connectors_in(broker: BrokerBuilder, file: str, text: Text) -> list[Connector]:
+    """Return the connectors in a JSON or properties file. Report a syntax error in `broker`."""
     source = Source(file, text, folder_of(file))
     if not text.text.lstrip().startswith(("{", "[")):
         return list(_search(properties_table(source)))
@@ -35,7 +35,7 @@ def connectors_in(native: BrokerBuilder, file: str, text: Text) -> list[Connecto
         return list(_search(parse_json(Scalar(text.text, source, 0, len(text.text), text.text))))
     except Invalid as error:
         is_template = unknown_names(text.text) or "{%" in text.text
-        native.problems.append(error.problem if is_template else replace(error.problem, code="MOM101"))
+        broker.problems.append(error.problem if is_template else replace(error.problem, code="MOM101"))
         return []
 
 
@@ -71,15 +71,15 @@ def _text(table: Table, key: str) -> str:
     return value.value if isinstance(value, Scalar) else ""
 
 
-def apply_requests(native: BrokerBuilder, requests: Sequence[Request]) -> list[Connector]:
-    """Return the connectors that exist after the calls. Report a body that is unknown in `native`."""
+def apply_requests(broker: BrokerBuilder, requests: Sequence[Request]) -> list[Connector]:
+    """Return the connectors that exist after the calls. Report a body that is unknown in `broker`."""
     connectors: dict[str, Connector] = {}
     for request in requests:
         body = request.body
         match request.method, [one.value for one in request.path if one.value]:
             case ("POST", ["connectors"]) | ("PUT" | "PATCH", ["connectors", _, "config"]) if _is_unknown(body):
                 message = "the configuration of this connector is unknown"
-                native.incomplete(native.at(request.at.sourced()), message, "keep it in a JSON file in the repository")
+                broker.incomplete(broker.at(request.at.sourced()), message, "keep it in a JSON file in the repository")
             case "POST", ["connectors"]:
                 for one in _search(body):
                     connectors.setdefault(one.name, one)  # Connect refuses a name that exists.

@@ -7,7 +7,6 @@ from collections.abc import Sequence
 from typing import Final
 
 from momlint.network.locations import At, Token
-from momlint.network.model import Node
 from momlint.products.builder import BrokerBuilder
 from momlint.products.context import Context
 from momlint.products.kafka.connect_api import Connector
@@ -29,23 +28,23 @@ _SERVERS: Final = {
 
 
 def add_connectors(
-    native: BrokerBuilder, connectors: Sequence[Connector], context: Context, worker: Sourced | None = None
+    broker: BrokerBuilder, connectors: Sequence[Connector], context: Context, worker: Sourced | None = None
 ) -> None:
     """Add the clusters and links of the replication connectors. `worker` holds the worker's bootstrap servers."""
-    reader = _Reader(native, context, worker)
+    reader = _Reader(broker, context, worker)
     for connector in connectors:
         try:
             reader.add(connector)
         except Invalid as error:
-            native.problems.append(error.problem)
+            broker.problems.append(error.problem)
     for flow in reader.flows:
         flow.emits = flow.emits or reader.emits
-    native.problems[:] = {(one.file, one.span, one.message): one for one in native.problems}.values()
+    broker.problems[:] = {(one.file, one.span, one.message): one for one in broker.problems}.values()
 
 
 class _Reader(FlowReader):
-    def __init__(self, native: BrokerBuilder, context: Context, worker: Sourced | None) -> None:
-        super().__init__(native, context)
+    def __init__(self, broker: BrokerBuilder, context: Context, worker: Sourced | None) -> None:
+        super().__init__(broker, context)
         self.worker = worker
         self.configs: dict[str, Table] = {}
         self.emits: bool | None = None
@@ -59,9 +58,9 @@ class _Reader(FlowReader):
     def located(self, scalar: Scalar) -> ListValue:
         """Fill the placeholders of a value and locate its items."""
         text = PLACEHOLDER.sub(lambda match: self.resolve(match[0]), scalar.value)
-        cut, at = Slicer(scalar).cut, self.native.at(scalar.sourced())
+        cut, at = Slicer(scalar).cut, self.broker.at(scalar.sourced())
         parts = [
-            Token(one[0], self.native.at(cut(*one.span()).sourced()) if text == scalar.value else at)
+            Token(one[0], self.broker.at(cut(*one.span()).sourced()) if text == scalar.value else at)
             for one in re.finditer(r"[^,\s](?:[^,]*[^,\s])?", text)
         ]
         return ListValue(text, at, parts)
@@ -84,7 +83,7 @@ class _Reader(FlowReader):
         has_source = "source.cluster.bootstrap.servers" in config or "src.kafka.bootstrap.servers" in config
         if has_source and name not in ("MirrorSource", "MirrorCheckpoint", "MirrorHeartbeat"):
             message = "momlint does not know how this connector class replicates topics"
-            self.native.incomplete(class_.at, message, "declare equivalent `links` in a manifest")
+            self.broker.incomplete(class_.at, message, "declare equivalent `links` in a manifest")
         return name == "MirrorSource"
 
     def add(self, connector: Connector) -> None:
@@ -97,7 +96,7 @@ class _Reader(FlowReader):
         name = connector.name or "connector"
         flow = name if name not in self.configs else f"{name} #{len(self.configs) + 1}"
         self.configs[flow] = connector.config
-        at = self.native.at(class_.sourced())
+        at = self.broker.at(class_.sourced())
         sources, targets = self.servers(flow, "source", at), self.servers(flow, "target", at)
         source = self.cluster(flow, "source", sources, targets)
         target = self.cluster(flow, "target", targets, sources)
@@ -109,11 +108,12 @@ class _Reader(FlowReader):
         self.check_worker(flow, sources, targets, at)
         protocols = (self.value(flow, f"{end}.cluster.security.protocol") for end in _SERVERS)
         is_tls = all(one is not None and "SSL" in one.text.upper() for one in protocols)
-        added = self.add_flow(flow, source, target, at, is_tls=is_tls)
-        if added is not None:
-            added.connector = connector.name
-            # A link and its filters must be in one file.
-            added.passes[:] = [one if one.at.text == at.text else one._replace(at=at) for one in added.passes]
+        if read := self.read_flow(flow, source, target, at, is_tls=is_tls):
+            # A route and its filters must be in one file.
+            filters = tuple(
+                entry if entry.at.text == at.text else entry._replace(at=at) for entry in read.route.filters
+            )
+            self.add_flow(read._replace(route=read.route._replace(filters=filters), connector=connector.name))
 
     def servers(self, flow: str, end: str, at: At) -> set[str]:
         """Return the bootstrap servers of the ``source`` or ``target`` cluster."""
@@ -122,7 +122,7 @@ class _Reader(FlowReader):
             given = self.located(Scalar.of(self.worker))
         if given is None:
             message = f"the {end} cluster of this connector is unknown"
-            self.native.incomplete(at, message, f"set `{end}.cluster.bootstrap.servers`")
+            self.broker.incomplete(at, message, f"set `{end}.cluster.bootstrap.servers`")
             return set()
         return self.hosts(given)
 
@@ -132,14 +132,11 @@ class _Reader(FlowReader):
         assert given is not None
         alias = "" if unknown_names(given.text) else given.text.strip()
         hosts = identifiers(alias, servers, other_end)
-        known = {one.key: one for one in self.native.brokers}
+        known = {node.key: node for node in self.broker.nodes}
         key = alias or end
         if key in known and known[key].hosts != hosts and known[key].hosts.isdisjoint(hosts):
             key = f"{key}-{len(known) + 1}"
-        if key in known:
-            known[key].hosts |= hosts
-        else:
-            self.native.brokers.append(Node(key, given.at, hosts))
+        self.add_cluster(key, given.at, hosts)
         return key
 
     def check_worker(self, flow: str, sources: set[str], targets: set[str], at: At) -> None:
@@ -149,11 +146,11 @@ class _Reader(FlowReader):
         own = self.hosts(self.located(Scalar.of(self.worker)))
         has_producer = "CONNECT_PRODUCER_BOOTSTRAP_SERVERS" in self.context.variables
         if own & sources and targets and own.isdisjoint(targets) and not has_producer:
-            self.native.report(
+            self.broker.report(
                 "MOM811",
                 at,
                 "this connector writes to its worker's cluster, which is its source; the target receives no records",
                 f"run it on a worker of the target cluster, or set `{_OVERRIDE}`",
                 label="writes to the source cluster",
-                related=(self.native.related(self.native.at(self.worker), "the worker's cluster"),),
+                related=(self.broker.related(self.broker.at(self.worker), "the worker's cluster"),),
             )

@@ -13,8 +13,10 @@ from dataclasses import dataclass
 from typing import Final, NamedTuple, Protocol
 
 from momlint.network.addresses import Address, read_address
+from momlint.network.broker import BrokerView, Settings
+from momlint.network.gaps import Effect
 from momlint.network.locations import At, Token
-from momlint.network.model import Filter, Route
+from momlint.network.model import End, Filter, Node, Route
 from momlint.products.builder import BrokerBuilder
 from momlint.products.context import Context
 from momlint.products.java_placeholders import fill
@@ -64,8 +66,7 @@ class ListValue(NamedTuple):
         return iter(self.parts)
 
 
-@dataclass(slots=True)
-class Flow:
+class Flow(NamedTuple):
     """An enabled flow, before loop prevention is added.
 
     `target` is the target's alias. `add` is the topic prefix. `separator` is None if the flow keeps topic names.
@@ -75,11 +76,10 @@ class Flow:
     flow (`is_legacy`), it identifies the consumer group, and is None if that is unknown.
     """
 
-    link: Route
+    route: Route
     target: str
     add: str
     separator: str | None
-    passes: list[Filter]
     overrides_alias: bool
     heartbeats: tuple[str, str] | None
     emits: bool | None = None
@@ -87,15 +87,27 @@ class Flow:
     is_legacy: bool = False
 
 
-class FlowReader(ABC):
-    """Adds flows to `native`. A subclass looks up their settings."""
+@dataclass(slots=True)
+class Flows(Settings):
+    """The enabled flows of a file. The process runs only those whose routes it also has."""
 
-    def __init__(self, native: BrokerBuilder, context: Context) -> None:
-        self.native = native
+    flows: list[Flow]
+
+
+def flows_of(broker: BrokerView) -> list[Flow]:
+    """Return the flows that were read so far."""
+    return broker.settings.flows if isinstance(broker.settings, Flows) else []
+
+
+class FlowReader(ABC):
+    """Adds flows to `broker`. A subclass looks up their settings."""
+
+    def __init__(self, broker: BrokerBuilder, context: Context) -> None:
+        self.broker = broker
         self.context = context
         self.providers = {"env", "file"}
-        self.flows: list[Flow] = native.server if isinstance(native.server, list) else []
-        native.server = self.flows
+        self.flows = flows_of(broker)
+        broker.settings = Flows(self.flows)
 
     @abstractmethod
     def value(self, flow: str, key: str) -> Value | None:
@@ -114,10 +126,10 @@ class FlowReader(ABC):
 
     def is_server(self, address: Address) -> bool:
         """Return whether a bootstrap server is known. Report one that a variable, build step or user must fill in."""
-        if self.native.is_unknown(address.text, address.at, "bootstrap server"):
+        if self.broker.is_unknown(address.text, address.at, "bootstrap server"):
             return False
         if is_placeholder := _SERVER_PLACEHOLDER.match(address.text) is not None:
-            self.native.incomplete(address.at, "this bootstrap server is a placeholder", "replace it with `host:port`")
+            self.broker.incomplete(address.at, "this bootstrap server is a placeholder", "replace it with `host:port`")
         return not is_placeholder
 
     def resolve(self, placeholder: str) -> str:
@@ -127,45 +139,63 @@ class FlowReader(ABC):
             return fill(placeholder, self.context.variables)
         _, path, key = reference.groups()
         try:
-            values = property_values(self.context.files.read(self.native.file, path)) if path else {}
+            values = property_values(self.context.files.read(self.broker.file, path)) if path else {}
         except (OSError, ValueError):
             values = {}  # The placeholder is reported where routing depends on it.
         return self.context.variables.get(key, values.get(key, "${" + key + "}"))
 
     def is_unknown(self, value: Value | Token | None, what: str) -> bool:
         """Report MOM816 and return True if a value contains a placeholder."""
-        return value is not None and self.native.is_unknown(value.text, value.at, what)
+        return value is not None and self.broker.is_unknown(value.text, value.at, what)
 
     def is_true(self, flow: str, key: str) -> bool:
         """Return the value of a boolean setting that defaults to true."""
         value = self.value(flow, key)
         return value is None or value.text.strip().lower() != "false"
 
-    def add_flow(self, flow: str, source: str, target: str, place: At, *, is_tls: bool) -> Flow | None:
-        """Add the link between two clusters, unless it carries nothing or its topic names are unknown."""
+    def read_flow(self, flow: str, source: str, target: str, place: At, *, is_tls: bool) -> Flow | None:
+        """Return the flow between two clusters, or None if it carries nothing or its topic names are unknown."""
         source_alias = self.text(flow, "source.cluster.alias", source)
         target_alias = self.text(flow, "target.cluster.alias", target)
         renaming = None if source_alias is None else self.renaming(flow, source_alias)
         if source_alias is None or renaming is None or target_alias is None:
             return None
         add, separator = renaming
-        passes = self.filters(flow, add, place)
-        if all(one.denied for one in passes):
+        filters = self.filters(flow, add, place)
+        if all(entry.denied for entry in filters):
             return None
-        link = Route(flow, source, True, place, passes, other=(self.native.id, target))
-        if is_tls:
-            link.guarantees = frozenset({TLS})
         offsets = self.value(flow, "sync.group.offsets.enabled")
-        if offsets is not None and offsets.text.strip().lower() != "false":
-            link.unmodelled = "also synchronises consumer group offsets"
-        self.native.links.append(link)
+        has_offsets = offsets is not None and offsets.text.strip().lower() != "false"
+        route = Route(
+            flow,
+            place,
+            True,
+            tuple(filters),
+            End(self.broker.id, target),
+            End(key=source),
+            guarantees=frozenset({TLS} if is_tls else ()),
+            unmodelled="also synchronises consumer group offsets" if has_offsets else "",
+        )
         # The identity policy also renames heartbeat topics.
         mark = self.separator(flow)
         has_heartbeats = source_alias and mark and self.is_true(flow, "heartbeats.replication.enabled")
         heartbeats = (source_alias + mark, mark) if has_heartbeats else None
         overrides_alias = (source_alias, target_alias) != (source, target)
-        self.flows.append(Flow(link, target_alias, add, separator, passes, overrides_alias, heartbeats))
-        return self.flows[-1]
+        return Flow(route, target_alias, add, separator, overrides_alias, heartbeats)
+
+    def add_flow(self, flow: Flow) -> None:
+        """Add a flow and its route."""
+        self.flows.append(flow)
+        self.broker.routes.append(flow.route)
+
+    def add_cluster(self, key: str, at: At, hosts: Iterable[str]) -> None:
+        """Add a cluster, or further hosts to a known one."""
+        nodes = self.broker.nodes
+        for number, node in enumerate(nodes):
+            if node.key == key:
+                nodes[number] = node._replace(hosts=node.hosts.union(hosts))
+                return
+        nodes.append(Node(key, at, frozenset(hosts)))
 
     def text(self, flow: str, key: str, default: str) -> str | None:
         """Return a flow's setting without surrounding spaces, or None if it is unknown."""
@@ -179,7 +209,7 @@ class FlowReader(ABC):
         transforms = self.value(flow, "transforms")
         if transforms is not None and transforms.text.strip():
             message = "transforms can rename or drop records, so flows that use them are not checked"
-            self.native.incomplete(transforms.at, message, DECLARE_LINKS)
+            self.broker.incomplete(transforms.at, message, DECLARE_LINKS)
             return None
         policy = self.value(flow, "replication.policy.class")
         if self.is_unknown(policy, "replication policy"):
@@ -189,14 +219,14 @@ class FlowReader(ABC):
             return "", None
         if policy is not None and name not in ("", _DEFAULT):
             message = f"momlint does not know how `{name[:80]}` names topics, so its flows are not checked"
-            self.native.incomplete(policy.at, message, DECLARE_LINKS)
+            self.broker.incomplete(policy.at, message, DECLARE_LINKS)
             return None
         given = self.value(flow, "replication.policy.separator")
         if self.is_unknown(given, "separator"):
             return None
         if given is not None and not given.text and alias:
             message = "momlint does not check flows that add an alias without a separator"
-            self.native.incomplete(given.at, message, DECLARE_LINKS)
+            self.broker.incomplete(given.at, message, DECLARE_LINKS)
             return None
         separator = "." if given is None else given.text
         return alias + separator, separator or None
@@ -210,7 +240,7 @@ class FlowReader(ABC):
         """Report client interceptors, except those that only monitor."""
         for key, value in settings:
             if key.endswith("interceptor.classes") and any("Monitoring" not in one.text for one in value.items()):
-                support_of("mm2").check(self.native, "flow", key[key.rindex("interceptor") :], value.at)
+                support_of("mm2").check(self.broker, "flow", key[key.rindex("interceptor") :], value.at)
 
     def internal_topics(self, flow: str) -> tuple[str, ...]:
         """Return the topics that a flow never replicates."""
@@ -232,24 +262,24 @@ class FlowReader(ABC):
     def report_unused(self, at: At, reason: str, help_: str) -> None:
         """Report a setting that has no effect in this Kafka version."""
         assumed = self.context.version.assumed("Kafka", support_of("mm2").current)
-        self.native.report("MOM805", at, f"{reason}; {assumed}", help_, label="never used")
+        self.broker.report("MOM805", at, f"{reason}; {assumed}", help_, label="never used")
 
     def filters(self, flow: str, add: str, place: At) -> list[Filter]:
         """Return a flow's filters, with the exclusions first."""
         internal = self.internal_topics(flow)
-        passes = [Filter(one, "", "", place, denied=True) for one in internal]
+        filters = [Filter(one, "", "", place, denied=True) for one in internal]
         custom = self.value(flow, "topic.filter.class")
         if custom is not None and not custom.text.strip().endswith(".DefaultTopicFilter"):
             message = "momlint does not know which topics this filter class replicates"
-            self.native.incomplete(custom.at, message, DECLARE_LINKS, is_filter=True)
-            return [*passes, Filter("*", "", add, place)] if self.context.widen else []
+            self.broker.incomplete(custom.at, message, DECLARE_LINKS, effect=Effect.FILTER)
+            return [*filters, Filter("*", "", add, place)] if self.context.widen else []
         denied, included = [Token(one, place) for one in _EXCLUDED if one not in internal], [Token("*", place)]
         guessed: list[Token] = []
         possible: list[Token] = []
         if (excluded := self.exclusions(flow)) is not None:
-            denied, guessed = read_topic_list(self.native, excluded.items(), "topics.exclude")
+            denied, guessed = read_topic_list(self.broker, excluded.items(), "topics.exclude")
         if (topics := self.value(flow, "topics")) is not None:
-            included, possible = read_topic_list(self.native, topics.items(), "topics")
+            included, possible = read_topic_list(self.broker, topics.items(), "topics")
         for one in [*included] if _FORMERLY_INTERNAL[0] in internal else ():
             if any(covers(glob, one.text) for glob in _FORMERLY_INTERNAL):
                 included.remove(one)
@@ -260,10 +290,10 @@ class FlowReader(ABC):
         else:
             denied += guessed
             included = [one for one in included if not any(covers(glob, one[0]) for glob, _ in guessed)]
-        passes += [Filter(one, "", "", at, denied=True) for one, at in _distinct(denied)]
+        filters += [Filter(one, "", "", at, denied=True) for one, at in _distinct(denied)]
         # `fix` must not edit a global list for one flow, so such filters are located at the flow.
         is_own = self.has_own_topics(flow)
-        return passes + [Filter(one, "", add, at if is_own else place) for one, at in _distinct(included)]
+        return filters + [Filter(one, "", add, at if is_own else place) for one, at in _distinct(included)]
 
 
 def _distinct(globs: Sequence[tuple[str, At]]) -> list[tuple[str, At]]:

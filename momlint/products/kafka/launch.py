@@ -50,23 +50,23 @@ def launch(container: Container, context: Context) -> BrokerBuilder | None:
         if named is None:
             startup.gap(container.service, "the properties file of this MirrorMaker is not in the repository")
         return startup.finish(startup.stock(), has_config=False)
-    native = read(file, startup.context)
+    broker = read(file, startup.context)
     targets = startup.search(r"--clusters[ =]([^\n;&|]+)")
-    if targets is not None and not native.is_unknown(targets.value, native.at(targets), "`--clusters` option"):
+    if targets is not None and not broker.is_unknown(targets.value, broker.at(targets), "`--clusters` option"):
         # The process runs only the flows into these clusters.
         aliases = [word.strip("\"'") for word in targets.value.split()]
-        native.links[:] = [link for link in native.links if link.other is not None and link.other[1] in aliases]
-    return startup.finish(native, has_config=True)
+        broker.routes[:] = [route for route in broker.routes if route.remote.key in aliases]
+    return startup.finish(broker, has_config=True)
 
 
 def _worker(startup: ScriptLaunch) -> BrokerBuilder | None:
     """Read the connectors that API calls create. Return None if the calls replicate nothing."""
-    native = startup.stock()
-    native.shares_brokers = True
-    stock = native.brokers.pop()
-    connectors = apply_requests(native, startup.container.requests)
-    add_connectors(native, connectors, startup.context, startup.variable(*_WORKER_SERVERS, "BOOTSTRAP_SERVERS"))
-    if startup.container.requests and not native.brokers and not native.problems:
+    broker = startup.stock()
+    broker.shares_nodes = True
+    stock = broker.nodes.pop()
+    connectors = apply_requests(broker, startup.container.requests)
+    add_connectors(broker, connectors, startup.context, startup.variable(*_WORKER_SERVERS, "BOOTSTRAP_SERVERS"))
+    if startup.container.requests and not broker.nodes and not broker.problems:
         return None
-    native.brokers = native.brokers or [stock]
-    return native
+    broker.nodes = broker.nodes or [stock]
+    return broker

@@ -8,7 +8,6 @@ from typing import Final
 
 from momlint.formats.commands import commands_of
 from momlint.network.locations import At, Token
-from momlint.network.model import Node
 from momlint.products.builder import BrokerBuilder
 from momlint.products.kafka.connect_api import properties_table
 from momlint.products.kafka.flows import DECLARE_LINKS, FlowReader, ListValue
@@ -41,18 +40,18 @@ def _commands(startup: ScriptLaunch) -> list[Sequence[Sourced]]:
 
 def read_legacy(startup: ScriptLaunch) -> BrokerBuilder:
     """Read the MirrorMaker 1 processes of a container or Strimzi resource."""
-    native = startup.stock()
-    native.shares_brokers = True
-    stock, reader = native.brokers.pop(), _Reader(native, startup)
+    broker = startup.stock()
+    broker.shares_nodes = True
+    stock, reader = broker.nodes.pop(), _Reader(broker, startup)
     if topics := startup.variable(f"{STRIMZI}include"):
         reader.add(_section(startup, "consumer"), _section(startup, "producer"), topics)
     elif commands := _commands(startup):
         for command in commands:
             reader.add_command(command)
     else:
-        native.incomplete(stock.at, "the options of this MirrorMaker 1 process are unknown", DECLARE_LINKS)
-    native.brokers = native.brokers or [stock]
-    return startup.finish(native, has_config=True)
+        broker.incomplete(stock.at, "the options of this MirrorMaker 1 process are unknown", DECLARE_LINKS)
+    broker.nodes = broker.nodes or [stock]
+    return startup.finish(broker, has_config=True)
 
 
 def _section(startup: ScriptLaunch, client: str) -> Settings:
@@ -76,8 +75,8 @@ def _options(words: Sequence[Sourced]) -> tuple[dict[str, list[Sourced]], list[S
 
 
 class _Reader(FlowReader):
-    def __init__(self, native: BrokerBuilder, startup: ScriptLaunch) -> None:
-        super().__init__(native, startup.context)
+    def __init__(self, broker: BrokerBuilder, startup: ScriptLaunch) -> None:
+        super().__init__(broker, startup.context)
         self.startup = startup
         self.topics: dict[str, ListValue] = {}
 
@@ -96,21 +95,21 @@ class _Reader(FlowReader):
 
     def add_command(self, command: Sequence[Sourced]) -> None:
         """Add the flow of one command line, or report why it is unknown."""
-        at, (options, others) = self.native.at(command[0]), _options(command[1:])
-        if any(self.native.is_unknown(one.value, self.native.at(one), "MirrorMaker option") for one in others):
+        at, (options, others) = self.broker.at(command[0]), _options(command[1:])
+        if any(self.broker.is_unknown(one.value, self.broker.at(one), "MirrorMaker option") for one in others):
             return
         topics = options.get("include") or options.get("whitelist", [])
         required = [options.get("consumer.config", []), options.get("producer.config", []), topics]
         if not options:
             message = "MirrorMaker 1 needs `--consumer.config` and `--producer.config`; it does not start"
             help_ = "add these options and `--include`; to run an `mm2.properties` file, use `connect-mirror-maker`"
-            self.native.report("MOM813", at, message, help_)
+            self.broker.report("MOM813", at, message, help_)
         elif "message.handler" in options:
             message = "a message handler can rename or drop records, so this flow is not checked"
-            self.native.incomplete(at, message, DECLARE_LINKS)
+            self.broker.incomplete(at, message, DECLARE_LINKS)
         elif any(len(values) != 1 for values in required):
             message = "momlint needs one `--consumer.config`, one `--producer.config` and `--include` or `--whitelist`"
-            self.native.incomplete(at, message, DECLARE_LINKS)
+            self.broker.incomplete(at, message, DECLARE_LINKS)
         else:
             consumer, producer = (self.settings(values[0]) for values in required[:2])
             if consumer is not None and producer is not None:
@@ -125,32 +124,29 @@ class _Reader(FlowReader):
         return {keys[0]: one.sourced() for keys, one in walk(properties_table(source))}
 
     def listed(self, setting: Sourced) -> ListValue:
-        text, at = PLACEHOLDER.sub(lambda match: self.resolve(match[0]), setting.value), self.native.at(setting)
+        text, at = PLACEHOLDER.sub(lambda match: self.resolve(match[0]), setting.value), self.broker.at(setting)
         return ListValue(text, at, [Token(one.strip(), at) for one in text.split(",") if one.strip()])
 
     def add(self, consumer: Settings, producer: Settings, topics: Sourced) -> None:
         """Add the flow from the consumer's cluster to the producer's."""
-        flow, at = f"mirror {len(self.topics) + 1}", self.native.at(topics)
+        flow, at = f"mirror {len(self.topics) + 1}", self.broker.at(topics)
         self.topics[flow] = self.listed(topics._replace(value=topics.value.replace(" ", "").strip().strip("\"'")))
         source, target = self.cluster(consumer, "source", at), self.cluster(producer, "target", at)
         clients = consumer, producer
         self.check_interceptors((key, self.listed(one)) for client in clients for key, one in client.items())
         is_tls = all("security.protocol" in one and "SSL" in one["security.protocol"].value.upper() for one in clients)
-        if added := self.add_flow(flow, source, target, at, is_tls=is_tls):
+        if read := self.read_flow(flow, source, target, at, is_tls=is_tls):
             # The members of a consumer group share the work, and each group sends its own copy.
             group = self.listed(consumer["group.id"]).text.strip() if "group.id" in consumer else ""
-            added.connector = f"group {group}" if group and not unknown_names(group) else None
-            added.heartbeats, added.is_legacy = None, True
+            connector = f"group {group}" if group and not unknown_names(group) else None
+            self.add_flow(read._replace(connector=connector, heartbeats=None, is_legacy=True))
 
     def cluster(self, client: Settings, end: str, at: At) -> str:
         """Return the key of a client's cluster, and add the cluster if it is new. A server gives it its name."""
         servers = self.listed(client[_SERVERS]) if _SERVERS in client else ListValue("", at)
         if not servers.parts:
-            self.native.incomplete(at, f"the {end} cluster of this MirrorMaker is unknown", f"set `{_SERVERS}`")
+            self.broker.incomplete(at, f"the {end} cluster of this MirrorMaker is unknown", f"set `{_SERVERS}`")
         hosts = self.hosts(servers)
         key = min(hosts, default="") or f"{end}-{len(self.topics)}"
-        if known := next((one for one in self.native.brokers if one.key == key), None):
-            known.hosts |= hosts
-        else:
-            self.native.brokers.append(Node(key, servers.at, hosts))
+        self.add_cluster(key, servers.at, hosts)
         return key

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import re
-from dataclasses import replace
 from itertools import permutations
 from typing import Final
 
@@ -46,21 +45,21 @@ _ROUTING_KEYS: Final = (
 def read(file: File, context: Context) -> BrokerBuilder:
     """Read an ``mm2.properties`` or a connector file. Bad content becomes a problem, never an exception."""
     text, problems, is_text = read_text(file.data, file.name, latin1=True)
-    native = BrokerBuilder("mm2", [(file.name, text)], problems=problems, id=context.id, shares_brokers=True)
+    broker = BrokerBuilder("mm2", [(file.name, text)], problems=problems, id=context.id, shares_nodes=True)
     if is_text and is_connector(text.text.encode("utf-8", "replace")):
-        add_connectors(native, connectors_in(native, file.name, text), context)
+        add_connectors(broker, connectors_in(broker, file.name, text), context)
     elif is_text:
-        _Reader(native, context).run()
-    if not native.brokers:
-        native.brokers.append(Node("", TOP))
-    return native
+        _Reader(broker, context).run()
+    if not broker.nodes:
+        broker.nodes.append(Node("", TOP))
+    return broker
 
 
 class _Reader(FlowReader):
-    def __init__(self, native: BrokerBuilder, context: Context) -> None:
-        super().__init__(native, context)
+    def __init__(self, broker: BrokerBuilder, context: Context) -> None:
+        super().__init__(broker, context)
         # If the file is partial, a template may add settings, so a missing one is not an error.
-        source, self.partial = mask_template(native, 0)
+        source, self.partial = mask_template(broker, 0)
         written = list(read_properties(Text(source)))
         self.providers.update(
             one.text for key, value in written if key.text == "config.providers" for one in value.items()
@@ -70,7 +69,7 @@ class _Reader(FlowReader):
             name = fill(key.text, context.variables)
             if PLACEHOLDER.fullmatch(key.text):
                 self.partial = True
-                native.incomplete(key.at, "a template generates the settings on this line", RENDER)
+                broker.incomplete(key.at, "a template generates the settings on this line", RENDER)
             # The last value of a key wins.
             self.settings[name] = Setting(Token(name, key.at), value.substitute(PLACEHOLDER, self.resolve))
 
@@ -88,10 +87,10 @@ class _Reader(FlowReader):
         is_client = "bootstrap.servers" in self.settings and not any("->" in key for key in self.settings)
         if declared is None and is_client:
             message = "this file configures a Kafka client or a Connect worker, so its flows are defined elsewhere"
-            self.native.incomplete(TOP, message, "check the connectors, then exclude this file")
+            self.broker.incomplete(TOP, message, "check the connectors, then exclude this file")
         elif not clusters and not self.partial:
             at = declared.key.at if declared is not None else TOP
-            self.native.report(
+            self.broker.report(
                 "MOM813",
                 at,
                 "this file names no clusters; MirrorMaker does not start",
@@ -109,7 +108,7 @@ class _Reader(FlowReader):
             at = self.settings["enabled"].key.at
             if len(clusters) > _MAX_CLUSTERS:
                 message = f"momlint applies a global `enabled` to only the first {_MAX_CLUSTERS} clusters"
-                self.native.incomplete(at, message, "enable each flow separately")
+                self.broker.incomplete(at, message, "enable each flow separately")
             for source, target in permutations(list(clusters)[:_MAX_CLUSTERS], 2):
                 flows.setdefault((source, target), at)
         for (source, target), at in flows.items():
@@ -117,8 +116,9 @@ class _Reader(FlowReader):
         self.report_misspellings(clusters)
         self.check_interceptors((key, one.value) for key, one in self.settings.items())
         # A global setting is read once for each flow.
-        for problems in (self.native.problems, self.native.unknown_filters):
-            problems[:] = {(one.span, one.message): one for one in problems}.values()
+        self.broker.problems[:] = {
+            (problem.span, problem.message): problem for problem in self.broker.problems
+        }.values()
 
     def flow_of(self, source: str, rest: str, clusters: dict[str, Token]) -> tuple[str, str]:
         """Return the source and target aliases of a flow setting. An alias may contain dots."""
@@ -126,19 +126,16 @@ class _Reader(FlowReader):
         return source, max(known, key=len) if known else rest.partition(".")[0]
 
     def cluster(self, name: str, token: Token) -> None:
-        broker = Node(name, token.at)
         servers = self.settings.get(f"{name}.bootstrap.servers") or self.settings.get("bootstrap.servers")
-        if servers is not None:
-            broker.hosts = self.hosts(servers.value)
-        elif not self.partial:
-            self.native.report(
+        if servers is None and not self.partial:
+            self.broker.report(
                 "MOM813",
                 token.at,
                 f"the cluster `{name}` has no `bootstrap.servers`; MirrorMaker does not start",
                 f"add `{name}.bootstrap.servers = host:9092`",
                 label="no bootstrap.servers",
             )
-        self.native.brokers.append(broker)
+        self.broker.nodes.append(Node(name, token.at, frozenset(() if servers is None else self.hosts(servers.value))))
 
     def value(self, flow: str, key: str) -> Value | None:
         """Return a flow's own value for a setting, else the global value."""
@@ -159,7 +156,7 @@ class _Reader(FlowReader):
         if self.partial:
             return False
         if missing is not None:
-            self.native.report(
+            self.broker.report(
                 "MOM808",
                 at,
                 f"`{missing}` is not listed in `clusters`; nothing is replicated from `{source}` to `{target}`",
@@ -170,7 +167,7 @@ class _Reader(FlowReader):
         else:
             message = f"`{flow}` is not enabled, so this setting has no effect"
             help_ = f"add `{flow}.enabled = true`, or remove the setting"
-            self.native.report("MOM805", at, message, help_, label="never used")
+            self.broker.report("MOM805", at, message, help_, label="never used")
         return False
 
     def flow(self, source: str, target: str, at: At, clusters: dict[str, Token]) -> None:
@@ -183,8 +180,9 @@ class _Reader(FlowReader):
         shared = self.settings.get("security.protocol")
         protocols = [self.settings.get(f"{alias}.security.protocol", shared) for alias in (source, target)]
         is_tls = all(one is not None and "SSL" in one.value.text.upper() for one in protocols)
-        if (added := self.add_flow(flow, source, target, place, is_tls=is_tls)) is not None:
-            added.emits = any(self.is_true(one, "emit.heartbeats.enabled") for one in (flow, f"{target}->{source}"))
+        if read := self.read_flow(flow, source, target, place, is_tls=is_tls):
+            emits = any(self.is_true(name, "emit.heartbeats.enabled") for name in (flow, f"{target}->{source}"))
+            self.add_flow(read._replace(emits=emits))
 
     def has_own_topics(self, flow: str) -> bool:
         return f"{flow}.topics" in self.settings
@@ -209,8 +207,7 @@ class _Reader(FlowReader):
         if key.text.strip("\"'") == meant:
             message = f"MirrorMaker ignores `{key.text}`, because quotes are part of a property's name"
             help_ = "remove the line, or remove its quotes and check the file again"
-            self.native.report("MOM805", key.at, message, help_, label="never used")
-            self.native.problems[-1] = replace(self.native.problems[-1], severity=Severity.NOTE)
+            self.broker.report("MOM805", key.at, message, help_, label="never used", severity=Severity.NOTE)
         else:
             message = f"unknown property `{key.text[:80]}`; did you mean `{meant}`?"
-            self.native.report("MOM814", key.at, message, "check the spelling; momlint ignores this setting")
+            self.broker.report("MOM814", key.at, message, "check the spelling; momlint ignores this setting")

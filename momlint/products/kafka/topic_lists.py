@@ -6,6 +6,7 @@ from collections.abc import Iterable, Sequence
 
 from momlint.base.regex.automata import automaton_of
 from momlint.base.regex.syntax import Malformed, Unsupported, parse
+from momlint.network.gaps import Effect
 from momlint.network.locations import Token
 from momlint.products.builder import BrokerBuilder
 from momlint.products.kafka.globs import enclosing_glob, globs_of
@@ -16,12 +17,12 @@ _HELP = {
 }
 
 
-def read_topic_list(native: BrokerBuilder, items: Iterable[Token], key: str) -> tuple[list[Token], list[Token]]:
+def read_topic_list(broker: BrokerBuilder, items: Iterable[Token], key: str) -> tuple[list[Token], list[Token]]:
     """Return the exact filters of a list, and filters that enclose its unknown expressions."""
     exact: list[Token] = []
     enclosing: list[Token] = []
     for text, at in _expressions([*items]):
-        if native.is_unknown(text.replace("(?<", ""), at, f"`{key}` setting", is_filter=True):
+        if broker.is_unknown(text.replace("(?<", ""), at, f"`{key}` setting", effect=Effect.FILTER):
             enclosing.append(Token("*", at))
             continue
         try:
@@ -31,11 +32,11 @@ def read_topic_list(native: BrokerBuilder, items: Iterable[Token], key: str) -> 
             exact += [Token(one, at) for one in filters or [f"/{text}/"]]
         except Malformed as error:
             message = f"`{text[:80]}` is not a valid Java regular expression; the flow does not start"
-            native.report("MOM813", at, message, _HELP.get(str(error), "correct the expression"), label=str(error))
+            broker.report("MOM813", at, message, _HELP.get(str(error), "correct the expression"), label=str(error))
         except Unsupported as error:
             message = f"momlint does not support the regular expression `{text[:80]}` in `{key}`"
             help_ = f"{error}; use character classes, repetition, alternatives, groups and lookahead"
-            native.incomplete(at, message, help_, is_filter=True)
+            broker.incomplete(at, message, help_, effect=Effect.FILTER)
             enclosing.append(Token(enclosing_glob(text), at))
     return exact, enclosing
 
