@@ -29,13 +29,21 @@ def adapt_bridges(peers: Peers) -> Peers:
 
 
 def with_bridges(peers: Peers, bridges: Sequence[MqttBridge]) -> Peers:
-    """Give the owners of `bridges` these routes and their gaps."""
+    """Give the owners of `bridges` these routes and their gaps, and update `Peers.mqtt_bridges` from its owners."""
     brokers = {**peers.brokers}
     for bridge in bridges:
         owner = brokers[bridge.owner.id]
         routes = tuple(bridge.route if route.id == bridge.route.id else route for route in owner.routes)
         brokers[owner.id] = replace(owner, routes=routes).with_problems(*bridge.gaps)
-    return replace(peers, brokers=brokers)
+    # The owner's family may have changed, split or removed a route.
+    ends = {(bridge.owner.id, bridge.route.remote.addresses): bridge for bridge in peers.mqtt_bridges}
+    current = tuple(
+        MqttBridge(brokers[id_], route, known.target, known.prefix)
+        for id_ in dict.fromkeys(id_ for id_, _ in ends)
+        for route in brokers[id_].routes
+        if (known := ends.get((id_, route.remote.addresses)))
+    )
+    return replace(peers, brokers=brokers, mqtt_bridges=current)
 
 
 def _adapted(owner: Broker, route: Route, target: Broker, peers: Peers) -> MqttBridge:

@@ -30,7 +30,7 @@ _IN_ADDRESS: Final = re.compile(
 
 
 def open_config(kind: str, file: File, context: Context) -> tuple[BrokerBuilder, bool]:
-    """Return an empty `NativeFile` for a main configuration file, and whether the file is text."""
+    """Return an empty broker for a main configuration file, and whether the file is text."""
     text, problems, is_text = read_text(file.data, file.name, latin1=kind in _ACCEPT_LATIN1)
     broker = BrokerBuilder(kind, [(file.name, text)], problems=problems, id=context.id)
     _check_byte_order_mark(broker, file)

@@ -52,7 +52,14 @@ def _is_emqx(data: bytes) -> bool:
     )
 
 
-_FAMILY = Family("mqtt", "mqtt", {"split_horizon": "connection"}, "mqtt", link=f"{__name__}.listeners:connect")
+_FAMILY = Family(
+    "mqtt",
+    "mqtt",
+    {"split_horizon": "connection"},
+    "mqtt",
+    link=f"{__name__}.listeners:link",
+    review=f"{__name__}.unknown_topics:review",
+)
 _SUFFIXES = (".conf", ".config")
 MOSQUITTO = Product(
     "mosquitto",

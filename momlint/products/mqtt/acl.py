@@ -62,44 +62,47 @@ def permissions(
     return found
 
 
-def restrict(link: Route, rules: list[tuple[str, bool]]) -> list[Filter] | None:
-    """Return the filters of a link under the remote broker's `permissions`, or None if they cannot be expressed."""
-    if link.outward and not all(is_filter(published(one)) for one in link.passes):
+def restrict(route: Route, rules: list[tuple[str, bool]]) -> tuple[Filter, ...] | None:
+    """Return the filters of a route under the remote broker's `permissions`, or None if they cannot be expressed."""
+    if route.outward and not all(is_filter(published(entry)) for entry in route.filters):
         return None
-    parts = [part for one in link.passes for part in _parts(one, rules, outward=link.outward)]
-    if parts == link.passes:
+    parts = tuple(part for entry in route.filters for part in _parts(entry, rules, outward=route.outward))
+    if parts == route.filters:
         return parts
     if len(parts) > MAX_FILTERS:
         return None
     reached: list[Filter] = []
     for part in parts:
-        if not any(covers(one.filter, part.filter) for one in reached):
+        if not any(covers(entry.pattern, part.pattern) for entry in reached):
             reached.append(part)
-    return [
+    return tuple(
         part
         for index, part in enumerate(reached)
-        if not part.denied or any(not one.denied and overlap(one.filter, part.filter) for one in reached[index + 1 :])
-    ]
+        if not part.denied
+        or any(not entry.denied and overlap(entry.pattern, part.pattern) for entry in reached[index + 1 :])
+    )
 
 
-def _parts(one: Filter, rules: list[tuple[str, bool]], *, outward: bool) -> list[Filter]:
+def _parts(entry: Filter, rules: list[tuple[str, bool]], *, outward: bool) -> list[Filter]:
     """Split a filter into allowed and denied parts."""
-    remote, prefix = (published(one), one.add) if outward else (one.filter, "")
+    remote, prefix = (published(entry), entry.add) if outward else (entry.pattern, "")
     parts: list[tuple[str, bool]] = []
     for filter_, allowed in [*rules, (remote, False)]:
         common = intersection(remote, filter_)
         if common is not None and common.startswith(prefix) and (common != prefix or common == remote):
-            parts.append(((one.strip if outward else "") + common.removeprefix(prefix), allowed))
+            parts.append(((entry.strip if outward else "") + common.removeprefix(prefix), allowed))
         if common == remote:
             break
-    if outward and one.strip[:-1] and one.filter == one.strip + "#":
+    if outward and entry.strip[:-1] and entry.pattern == entry.strip + "#":
         # `old/#` also matches `old`, which keeps its name behind the new prefix.
-        bare = one.strip[:-1]
-        if (allowed := _allows(rules, one.add + bare)) != _allows(parts, bare):
+        bare = entry.strip[:-1]
+        if (allowed := _allows(rules, entry.add + bare)) != _allows(parts, bare):
             parts.insert(0, (bare, allowed))
     if all(allowed for _, allowed in parts):
-        return [one]
-    return [narrowed(one, part) if allowed else Filter(part, "", "", one.at, denied=True) for part, allowed in parts]
+        return [entry]
+    return [
+        narrowed(entry, part) if allowed else Filter(part, "", "", entry.at, denied=True) for part, allowed in parts
+    ]
 
 
 def _allows(rules: list[tuple[str, bool]], topic: str) -> bool:

@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from momlint.base.versions import Version
-from momlint.network.model import Route
+from momlint.network.gaps import Effect
 from momlint.products.builder import BrokerBuilder
 from momlint.products.config_tree import Map
 from momlint.products.linker import Linker
@@ -20,42 +20,52 @@ from momlint.source.template_variables import unknown_names
 
 
 def record_flag(
-    native: BrokerBuilder, block: Map, links: Sequence[Route], version: Version, *, one_client: bool
+    broker: BrokerBuilder, block: Map, numbers: Sequence[int], version: Version, *, one_client: bool
 ) -> None:
-    """Record the flag if a bridge or connector sends it. `one_client` says that its `links` share an MQTT client."""
-    key = "no_local_v4" if native.kind == "nanomq" else "bridge_mode"
+    """Record the flag if a bridge or connector sends it.
+
+    `numbers` are the positions of its routes in the broker. `one_client` says that they share an MQTT client.
+    """
+    routes = [broker.routes[number] for number in numbers]
+    key = "no_local_v4" if broker.kind == "nanomq" else "bridge_mode"
     entry, protocol = block.get(key), value_of(block.get("proto_ver"))
-    if not links or is_off(entry) or protocol.lower() in ("5", "v5", "mqttv5"):
+    if not routes or is_off(entry) or protocol.lower() in ("5", "v5", "mqttv5"):
         return
-    if native.kind == "nanomq":
-        for link in links:
-            link.assumption = version.assumed("NanoMQ", support_of("nanomq").current)
+    if broker.kind == "nanomq":
+        assumption = version.assumed("NanoMQ", support_of("nanomq").current)
+        for number, route in zip(numbers, routes, strict=True):
+            broker.routes[number] = route._replace(assumption=assumption)
         if protocol == "3" or not version.at_least(0, 24, 13):
             return
     elif entry is None:
         return
     is_exact = one_client and not unknown_names(protocol + value_of(entry))
-    connections = frozenset(link.connection for link in links)
-    server_of(native).flags.append(BridgeFlag(key, entry.key_at if entry else links[0].at, connections, is_exact))
+    connections = frozenset(route.connection for route in routes)
+    server_of(broker).flags.append(BridgeFlag(key, entry.key_at if entry else routes[0].at, connections, is_exact))
 
 
-def apply_flags(native: BrokerBuilder, network: Linker) -> None:
+def apply_flags(broker: BrokerBuilder, linker: Linker) -> None:
     """Remove the echoes that the flag certainly prevents, and report those that it may prevent."""
-    for flag in server_of(native).flags:
-        links = [link for link in native.links if link.connection in flag.connections]
-        outward = [link for link in links if link.outward]
-        echoed = [link for link in links if not link.outward and any(feeds(one, link) for one in outward)]
+    for flag in server_of(broker).flags:
+        routes = {number: route for number, route in enumerate(broker.routes) if route.connection in flag.connections}
+        outward = [route for route in routes.values() if route.outward]
+        echoed = [
+            number
+            for number, route in routes.items()
+            if not route.outward and any(feeds(sending, route) for sending in outward)
+        ]
         if not echoed:
             continue
-        remote = network.file_at(native, links[0].addresses[0])
+        first = next(iter(routes.values()))
+        remote = linker.broker_at(broker, first.remote.addresses[0])
         echoes = server_of(remote).echoes if remote else None
         if echoes is False and flag.is_exact:
-            for link in links:
-                # Links that already share a connection keep the effect of `direct_dispatch`.
-                link.echoes = not link.outward and (link.echoes or len(flag.connections) > 1)
-                link.connection = links[0].connection
+            for number, route in routes.items():
+                # Routes that already share a connection keep the effect of `direct_dispatch`.
+                echoes_locally = not route.outward and (route.echoes or len(flag.connections) > 1)
+                broker.routes[number] = route._replace(echoes=echoes_locally, connection=first.connection)
         elif not echoes:
             message = f"momlint cannot determine whether `{flag.key}` stops the remote broker's echo"
-            native.incomplete(flag.at, message, "use different topics in each direction", is_filter=True)
-            for link in echoed:
-                network.may_block(link)
+            broker.incomplete(flag.at, message, "use different topics in each direction", effect=Effect.FILTER)
+            for number in echoed:
+                broker.routes[number] = routes[number].may_block()

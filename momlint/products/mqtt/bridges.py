@@ -1,4 +1,4 @@
-"""Converts Mosquitto and VerneMQ bridges, which have the same topic lines, to links."""
+"""Converts Mosquitto and VerneMQ bridges, which have the same topic lines, to routes."""
 
 from __future__ import annotations
 
@@ -8,8 +8,9 @@ from itertools import combinations, product
 from typing import Final
 
 from momlint.network.addresses import Address
+from momlint.network.gaps import Effect
 from momlint.network.locations import At, Token
-from momlint.network.model import ClientId, Filter, Route
+from momlint.network.model import ClientId, End, Filter, Route
 from momlint.products.builder import BrokerBuilder
 from momlint.products.mqtt.filters import is_filter, overlap
 from momlint.products.mqtt.guarantees import SWITCHES, bridge_guarantees, settings_digest
@@ -65,15 +66,15 @@ class Connection:
     tls: bool = False
 
 
-def add_connection(native: BrokerBuilder, one: Connection, *, widen: bool) -> None:
-    """Add the links of a bridge, at most one in each direction. See `Context.widen`.
+def add_connection(broker: BrokerBuilder, bridge: Connection, *, widen: bool) -> None:
+    """Add the routes of a bridge, at most one in each direction. See `Context.widen`.
 
     A message that matches several topic lines crosses once, and the first line with a prefix renames it. The lines with
     prefixes therefore come first.
     """
-    known = [found for topic in one.topics if (found := _evaluated(native, one, topic, widen=widen))]
-    usable = [_unshared(native, topic) for topic in known if not _is_wrong(native, topic)]
-    if not one.addresses:
+    known = [found for topic in bridge.topics if (found := _evaluated(broker, bridge, topic, widen=widen))]
+    usable = [_unshared(broker, topic) for topic in known if not _is_wrong(broker, topic)]
+    if not bridge.addresses:
         return
     for outward in (True, False):
         lines = [topic for topic in usable if (topic.outward if outward else topic.inward)]
@@ -81,95 +82,100 @@ def add_connection(native: BrokerBuilder, one: Connection, *, widen: bool) -> No
         if not lines:
             continue
         first = min(lines, key=lambda topic: (topic.at.text, topic.at.line))
-        native.links.append(
+        broker.routes.append(
             Route(
-                f"{one.name}.{'out' if outward else 'in'}",
-                "",
-                outward,
+                f"{bridge.name}.{'out' if outward else 'in'}",
                 first.at,
-                [_pass(topic, outward=outward) for topic in lines],
-                list(one.addresses),
-                connection=one.name if one.guarded else f"{one.name} {'out' if outward else 'in'}",
-                echoes=one.remote_echoes if outward else one.local_echoes,
-                guarantees=bridge_guarantees(dict(one.settings), tls=one.tls),
+                outward,
+                tuple(_filter(topic, outward=outward) for topic in lines),
+                End(addresses=tuple(bridge.addresses)),
+                bridge=bridge.name,
+                is_self_contained=broker.kind == "mosquitto",
+                connection=bridge.name if bridge.guarded else f"{bridge.name} {'out' if outward else 'in'}",
+                echoes=bridge.remote_echoes if outward else bridge.local_echoes,
+                guarantees=bridge_guarantees(dict(bridge.settings), tls=bridge.tls),
                 qos={topic.at: int(topic.qos) for topic in lines if topic.qos in ("1", "2")},
-                extent=one.at.to(one.end or one.at),
-                unmodelled=_unmodelled(one, lines, outward=outward),
-                settings=settings_digest(one.settings) if native.kind == "mosquitto" else "",
+                extent=bridge.at.to(bridge.end or bridge.at),
+                unmodelled=_unmodelled(bridge, lines, outward=outward),
+                settings=settings_digest(bridge.settings) if broker.kind == "mosquitto" else "",
             )
         )
-    if one.faulty or one.addresses[0].unknown or unknown_names(one.client_id.text if one.client_id else one.name):
+    if (
+        bridge.faulty
+        or bridge.addresses[0].unknown
+        or unknown_names(bridge.client_id.text if bridge.client_id else bridge.name)
+    ):
         return  # A client id clash would not be certain.
-    if one.client_id is not None:
-        native.clients.append(ClientId(one.client_id.text, True, one.addresses[0], one.client_id.at))
+    if bridge.client_id is not None:
+        broker.client_ids.append(ClientId(bridge.client_id.text, True, bridge.addresses[0], bridge.client_id.at))
     else:
-        native.clients.append(ClientId(one.name, False, one.addresses[0], one.at))
+        broker.client_ids.append(ClientId(bridge.name, False, bridge.addresses[0], bridge.at))
 
 
-def _unmodelled(one: Connection, lines: list[Topic], *, outward: bool) -> str:
+def _unmodelled(bridge: Connection, lines: list[Topic], *, outward: bool) -> str:
     """Return why the traffic or the guarantees of a bridge are uncertain, or an empty string."""
-    if one.faulty:
+    if bridge.faulty:
         return "has settings that momlint could not evaluate"
-    if names := [name for key, value in one.settings if key in SWITCHES for name in unknown_names(value)]:
+    if names := [name for key, value in bridge.settings if key in SWITCHES for name in unknown_names(value)]:
         return f"depends on the placeholder `{names[0]}`"
     levels: dict[str, list[str]] = {}
     for topic in lines:
-        levels.setdefault(topic.qos or "0", []).append(_pass(topic, outward=outward).filter)
+        levels.setdefault(topic.qos or "0", []).append(_filter(topic, outward=outward).pattern)
     pairs = (pair for first, second in combinations(levels.values(), 2) for pair in product(first, second))
     if any(number >= _MAX_PAIRS or overlap(*pair) for number, pair in enumerate(pairs)):
         return "has filters with different QoS levels that may overlap"
     return ""
 
 
-def has_unknown_options(native: BrokerBuilder, words: list[str], at: At) -> bool:
+def has_unknown_options(broker: BrokerBuilder, words: list[str], at: At) -> bool:
     """Report a topic line whose direction or number of words is unknown. A lone placeholder may hold the whole line."""
     options = words if len(words) == 1 and not words[0].endswith(("#", "+")) else words[1:2]
-    return native.is_unknown(" ".join([*options, *filter(has_block, words[3:5])]), at, "topic line")
+    return broker.is_unknown(" ".join([*options, *filter(has_block, words[3:5])]), at, "topic line")
 
 
-def _evaluated(native: BrokerBuilder, one: Connection, topic: Topic, *, widen: bool) -> Topic | None:
+def _evaluated(broker: BrokerBuilder, bridge: Connection, topic: Topic, *, widen: bool) -> Topic | None:
     """Return a topic line without placeholders, or None if the line passes nothing."""
     prefixes = topic.local_prefix, topic.remote_prefix
-    if native.is_unknown(" ".join(prefixes), topic.at, "topic line"):
-        return _sampled(native, topic)
+    if broker.is_unknown(" ".join(prefixes), topic.at, "topic line"):
+        return _sampled(broker, topic)
     if not unknown_names(topic.pattern):
         return topic
     # A widened line with a prefix would take messages from the other lines, and could hide their loops.
-    rivals = (other for other in one.topics if (other.outward and topic.outward) or (other.inward and topic.inward))
+    rivals = (other for other in bridge.topics if (other.outward and topic.outward) or (other.inward and topic.inward))
     shadows = _renames(topic) and any((other.local_prefix, other.remote_prefix) != prefixes for other in rivals)
     pattern = widest_filter(topic.pattern, "/", "#")
     covered = not shadows and all(is_filter(prefix + pattern) for prefix in prefixes)
-    native.is_unknown(topic.pattern, topic.at, "topic filter", is_filter=covered)
-    return replace(topic, pattern=pattern) if widen and covered else _sampled(native, topic)
+    broker.is_unknown(topic.pattern, topic.at, "topic filter", effect=Effect.FILTER if covered else Effect.ROUTE)
+    return replace(topic, pattern=pattern) if widen and covered else _sampled(broker, topic)
 
 
-def _sampled(native: BrokerBuilder, topic: Topic) -> Topic | None:
+def _sampled(broker: BrokerBuilder, topic: Topic) -> Topic | None:
     """Return a topic line with samples for its placeholders, or None if that line is invalid."""
     prefixes, before_level = (topic.local_prefix, topic.remote_prefix), topic.pattern[:1] not in ("", "/")
-    pattern = with_samples(native, topic.pattern, topic.at)
-    local, remote = (with_samples(native, one, topic.at, before_level=before_level) for one in prefixes)
-    if has_block(topic.pattern) or any("+" in one or not is_filter(one + pattern) for one in (local, remote)):
+    pattern = with_samples(broker, topic.pattern, topic.at)
+    local, remote = (with_samples(broker, prefix, topic.at, before_level=before_level) for prefix in prefixes)
+    if has_block(topic.pattern) or any("+" in prefix or not is_filter(prefix + pattern) for prefix in (local, remote)):
         return None
-    record_topic(native, topic.at, topic.pattern, prefixes)
+    record_topic(broker, topic.at, topic.pattern, prefixes)
     return replace(topic, pattern=pattern, local_prefix=local, remote_prefix=remote)
 
 
-def _unshared(native: BrokerBuilder, topic: Topic) -> Topic:
+def _unshared(broker: BrokerBuilder, topic: Topic) -> Topic:
     """Remove the ``$share/group/`` prefix from a topic line, as Mosquitto 2.0.11 does."""
     found = _SHARED.match(topic.pattern)
     if found is None or _renames(topic):
         return topic
-    report_shared(native, topic.at, found[1])
+    report_shared(broker, topic.at, found[1])
     return replace(topic, pattern=topic.pattern[found.end() :])
 
 
-def report_shared(native: BrokerBuilder, at: At, group: str) -> None:
+def report_shared(broker: BrokerBuilder, at: At, group: str) -> None:
     """Report a shared subscription, whose other members are known only at run time."""
-    native.incomplete(
+    broker.incomplete(
         at,
         f"one member of the shared subscription `{group}` gets each message; momlint assumes that it is this bridge",
         "use an ordinary subscription if the group has no other member",
-        is_filter=True,
+        effect=Effect.FILTER,
     )
 
 
@@ -177,18 +183,18 @@ def _renames(topic: Topic) -> bool:
     return bool(topic.local_prefix or topic.remote_prefix)
 
 
-def _pass(topic: Topic, *, outward: bool) -> Filter:
+def _filter(topic: Topic, *, outward: bool) -> Filter:
     near, far = topic.local_prefix, topic.remote_prefix
     if not outward:
         near, far = far, near
     return Filter(near + topic.pattern, near, far, topic.at)
 
 
-def _is_wrong(native: BrokerBuilder, topic: Topic) -> bool:
+def _is_wrong(broker: BrokerBuilder, topic: Topic) -> bool:
     """Report an invalid pattern or prefix, and return whether there is one."""
     for prefix, words in ((topic.local_prefix, "local"), (topic.remote_prefix, "remote")):
         if "+" in prefix or "#" in prefix:
-            native.report(
+            broker.report(
                 "MOM813",
                 topic.at,
                 f"the {words} prefix `{prefix}` has a wildcard; the broker refuses this file",
@@ -201,7 +207,7 @@ def _is_wrong(native: BrokerBuilder, topic: Topic) -> bool:
         if is_filter(joined):
             continue
         if is_filter(topic.pattern) or not topic.pattern:
-            native.report(
+            broker.report(
                 "MOM813",
                 topic.at,
                 f"the {words} prefix and the pattern form the invalid filter `{joined}`; the broker refuses this file",
@@ -209,7 +215,7 @@ def _is_wrong(native: BrokerBuilder, topic: Topic) -> bool:
                 label=f"`{joined}`",
             )
         else:
-            native.report(
+            broker.report(
                 "MOM813",
                 topic.at,
                 f"`{topic.pattern}` is not a valid topic filter",

@@ -1,71 +1,75 @@
-"""Splits a bridge into parallel links if it sends a copy for each matching filter."""
+"""Splits a bridge into parallel routes if it sends a copy for each matching filter."""
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from dataclasses import replace
 from itertools import combinations
 from typing import Final
 
+from momlint.network.gaps import Effect
 from momlint.network.model import Filter, Route
 from momlint.products.builder import BrokerBuilder
 from momlint.products.mqtt.filters import covers, intersection, narrowed, overlap
 from momlint.products.mqtt.samples import has_sample
 from momlint.products.mqtt.server import server_of
 
-#: The largest number of filters of one link that are tested for overlap.
+#: The largest number of filters of one route that are tested for overlap.
 MAX_FILTERS: Final = 1_000
 
 
-def split_copies(native: BrokerBuilder, link: Route, remote: BrokerBuilder | None) -> list[Route]:
-    """Return one link for each copy that a message can have on `link`."""
-    duplicates = len(link.passes) > 1 and _duplicates(native, link, remote)
+def split_copies(broker: BrokerBuilder, route: Route, remote: BrokerBuilder | None) -> list[Route]:
+    """Return one route for each copy that a message can have on `route`."""
+    duplicates = len(route.filters) > 1 and _duplicates(broker, route, remote)
     if duplicates is False:
-        return [link]
-    if len(link.passes) > MAX_FILTERS:
+        return [route]
+    if len(route.filters) > MAX_FILTERS:
         if duplicates:
             message = f"this bridge has more than {MAX_FILTERS} filters, so they are not tested for overlap"
-            native.incomplete(link.at, message, "replace some filters with wildcards")
-        return [link]
-    is_mosquitto = native.kind == "mosquitto"
+            broker.incomplete(route.at, message, "replace some filters with wildcards")
+        return [route]
+    is_mosquitto = broker.kind == "mosquitto"
     # Mosquitto subscribes once to equal filters.
-    first = {one.filter: one for one in reversed(link.passes)}
-    layers = _layers([one for one in link.passes if not is_mosquitto or first[one.filter] is one])
+    first = {entry.pattern: entry for entry in reversed(route.filters)}
+    layers = _layers([entry for entry in route.filters if not is_mosquitto or first[entry.pattern] is entry])
     if len(layers) == 1:
-        return [link]
+        return [route]
     if duplicates is None:
         if remote is not None:  # Duplicates at an external broker are not reported in any version.
-            _report_version(native, link.passes)
-        return [link]
+            _report_version(broker, route.filters)
+        return [route]
     if is_mosquitto:
-        server_of(native).has_split_samples |= any(map(has_sample, link.passes))
-        layers = [[part for one in layer for part in _remapped(one, link.passes)] for layer in layers]
-    link = replace(link, unmodelled="sends a copy for each of its overlapping filters")
-    name, _, direction = link.id.rpartition(".")
+        if any(map(has_sample, route.filters)):
+            broker.settings = replace(server_of(broker), has_split_samples=True)
+        layers = [[part for entry in layer for part in _remapped(entry, route.filters)] for layer in layers]
+    route = route._replace(unmodelled="sends a copy for each of its overlapping filters")
+    names = (f"{route.bridge} #{number + 1}" if number else route.bridge for number in range(len(layers)))
+    direction = "out" if route.outward else "in"
     return [
-        replace(link, id=f"{name} #{number + 1}.{direction}" if number else link.id, at=layer[0].at, passes=layer)
-        for number, layer in enumerate(layers)
+        route._replace(id=f"{name}.{direction}", bridge=name, at=layer[0].at, filters=tuple(layer))
+        for name, layer in zip(names, layers, strict=True)
     ]
 
 
-def _duplicates(native: BrokerBuilder, link: Route, remote: BrokerBuilder | None) -> bool | None:
-    if native.kind not in ("mosquitto", "rsmb"):
-        is_one_source = native.kind == "emqx" and len({one.filter for one in link.passes}) == 1
-        return link.outward or is_one_source or native.kind == "vernemq"
-    sender = native if link.outward else remote
+def _duplicates(broker: BrokerBuilder, route: Route, remote: BrokerBuilder | None) -> bool | None:
+    if broker.kind not in ("mosquitto", "rsmb"):
+        is_one_source = broker.kind == "emqx" and len({entry.pattern for entry in route.filters}) == 1
+        return route.outward or is_one_source or broker.kind == "vernemq"
+    sender = broker if route.outward else remote
     if sender is None:
         return False  # The MQTT specification allows one copy or several.
-    return (sender.kind == "mosquitto" and link.connection in server_of(native).mqtt5) or server_of(sender).duplicates
+    return (sender.kind == "mosquitto" and route.connection in server_of(broker).mqtt5) or server_of(sender).duplicates
 
 
-def _layers(passes: list[Filter]) -> list[list[Filter]]:
+def _layers(filters: Sequence[Filter]) -> list[list[Filter]]:
     """Group the filters so that those in a group do not overlap. The filters of one EMQX rule count as one."""
     rules: dict[object, list[Filter]] = {}
-    for one in passes:
-        rules.setdefault(one.at, []).append(one)
+    for entry in filters:
+        rules.setdefault(entry.at, []).append(entry)
     layers: list[list[Filter]] = []
     for rule in rules.values():
         for layer in layers:
-            if not any(overlap(one.filter, other.filter) for one in rule for other in layer):
+            if not any(overlap(entry.pattern, other.pattern) for entry in rule for other in layer):
                 layer.extend(rule)
                 break
         else:
@@ -73,31 +77,30 @@ def _layers(passes: list[Filter]) -> list[list[Filter]]:
     return layers
 
 
-def _remapped(subscription: Filter, passes: list[Filter]) -> list[Filter]:
+def _remapped(subscription: Filter, filters: Sequence[Filter]) -> list[Filter]:
     """Return the parts of a subscription. Mosquitto renames every copy by the first matching line with a prefix."""
     parts = []
-    for one in passes:
-        common = intersection(subscription.filter, one.filter)
-        if common is not None and (one.strip or one.add or one is subscription):
-            parts.append(narrowed(one, common)._replace(at=subscription.at))
-            if common == subscription.filter:
+    for entry in filters:
+        common = intersection(subscription.pattern, entry.pattern)
+        if common is not None and (entry.strip or entry.add or entry is subscription):
+            parts.append(narrowed(entry, common)._replace(at=subscription.at))
+            if common == subscription.pattern:
                 break
     return parts
 
 
-def _report_version(native: BrokerBuilder, passes: list[Filter]) -> None:
-    second = next((later for one, later in combinations(passes, 2) if _needs_note(one, later)), None)
+def _report_version(broker: BrokerBuilder, filters: Sequence[Filter]) -> None:
+    second = next((later for earlier, later in combinations(filters, 2) if _needs_note(earlier, later)), None)
     if second is None:
         return
     message = "Mosquitto 2.1 sends a copy for each overlapping topic line; this check assumes 2.0, which sends one"
-    file = native.texts[second.at.text][0]
-    if not any((one.file, one.span, one.message) == (file, second.at.span, message) for one in native.problems):
+    file = broker.file_of(second.at)
+    if not any((old.file, old.span, old.message) == (file, second.at.span, message) for old in broker.problems):
         help_ = "use patterns that do not overlap, set `allow_duplicate_messages false`, or set `version` in a manifest"
-        native.incomplete(second.at, message, help_, is_filter=True)
-        native.unknown_counts.append(native.problems[-1])
+        broker.incomplete(second.at, message, help_, effect=Effect.FILTER | Effect.COUNT)
 
 
-def _needs_note(one: Filter, later: Filter) -> bool:
+def _needs_note(earlier: Filter, later: Filter) -> bool:
     """Return whether two lines overlap, other than as a redundant line (MOM805) or as the fix for one."""
-    is_exception = covers(later.filter, one.filter) and (one.strip, one.add) != (later.strip, later.add)
-    return overlap(one.filter, later.filter) and not covers(one.filter, later.filter) and not is_exception
+    is_exception = covers(later.pattern, earlier.pattern) and (earlier.strip, earlier.add) != (later.strip, later.add)
+    return overlap(earlier.pattern, later.pattern) and not covers(earlier.pattern, later.pattern) and not is_exception

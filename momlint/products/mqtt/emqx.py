@@ -9,7 +9,6 @@ from typing import Final
 from momlint.base.hosts import ANY_HOST
 from momlint.formats.containers import Container
 from momlint.network.addresses import read_address, read_port
-from momlint.network.model import Node
 from momlint.products.builder import BrokerBuilder
 from momlint.products.config_tree import Map, Scalar
 from momlint.products.context import Context
@@ -20,7 +19,7 @@ from momlint.products.mqtt.emqx_environment import SUPPORTED, add_environment
 from momlint.products.mqtt.emqx_settings import read_settings
 from momlint.products.mqtt.hocon_syntax import is_flat, read_hocon
 from momlint.products.mqtt.hocon_values import entry_at, is_set, last_entries, text_of
-from momlint.products.mqtt.server import Access, server_of
+from momlint.products.mqtt.server import Access, add_hosts, add_ports, add_server, server_of
 from momlint.products.settings import NOT_MODELLED, add_text, open_config, report_unread
 from momlint.products.support import support_of
 from momlint.source.files import File
@@ -67,25 +66,27 @@ def launch(container: Container, context: Context) -> BrokerBuilder | None:
     if startup is None:
         return None
     layers = [path for layer in _LAYERS for path in container.paths if path.endswith("/" + layer.removeprefix("../"))]
-    native = _read(startup, context, "", layers, add_environment(startup.native, container.environment))
-    report_environment(native, container, f"(?!{SUPPORTED}){_EMQX_ROUTING}")
+    broker = _read(startup, context, "", layers, add_environment(startup.broker, container.environment))
+    report_environment(broker, container, f"(?!{SUPPORTED}){_EMQX_ROUTING}")
     if container.is_replicated:
         # Every node runs each bridge. An id with a zero may come from the name of the first pod.
-        shared = [one for one in native.clients if "0" not in one.name]
-        native.clients += [one._replace(advice="add `${node}` to the `clientid` of the replicas") for one in shared]
+        shared = [client for client in broker.client_ids if "0" not in client.name]
+        broker.client_ids += [
+            client._replace(advice="add `${node}` to the `clientid` of the replicas") for client in shared
+        ]
     for name, value in container.environment.items():
         if name.startswith("EMQX_LISTENER"):
-            native.ports_known = False
+            broker.ports_known = False
         elif name == "EMQX_CLUSTER__DNS__NAME" and ".svc" not in value.value:
             # The replicas behind a Kubernetes Service count as one broker. Other names may join different brokers.
-            report_environment(native, container, name)
+            report_environment(broker, container, name)
         elif name.endswith("__IGNORE_LOOP_DELIVER"):
-            server_of(native).echoes = {"true": False, "false": True}.get(value.value)
+            server_of(broker).echoes = {"true": False, "false": True}.get(value.value)
         elif re.match("EMQX_(?:AUTHORIZATION__(?:SOURCES|NO_MATCH)|ACL_(?:FILE|NOMATCH))", name):
             if value.value not in ("allow", "[]"):
-                server_of(native).access[None] = Access(native.at(value))
-            server_of(native).stock_acl &= "MATCH" in name
-    return native
+                server_of(broker).access[None] = Access(broker.at(value))
+            server_of(broker).stock_acl &= "MATCH" in name
+    return broker
 
 
 def launch_nanomq(container: Container, context: Context) -> BrokerBuilder | None:
@@ -97,48 +98,51 @@ def launch_nanomq(container: Container, context: Context) -> BrokerBuilder | Non
         return None
     flags = dict(options(startup.arguments))
     if "bridge" in flags:
-        at = startup.native.at(flags["bridge"])
-        startup.native.incomplete(at, "the file of `--bridge` is not read", "move the bridges to `nanomq.conf`")
-    native = _read(startup, context)
-    report_environment(native, container, "NANOMQ_BRIDGE" if provided else "NANOMQ_(?:BRIDGE|CONF_PATH)")
-    if not startup.has_config or "url" in flags or any(re.match("NANOMQ_.*URL", one) for one in container.environment):
-        native.ports_known = False
-    return native
+        at = startup.broker.at(flags["bridge"])
+        startup.broker.incomplete(at, "the file of `--bridge` is not read", "move the bridges to `nanomq.conf`")
+    broker = _read(startup, context)
+    report_environment(broker, container, "NANOMQ_BRIDGE" if provided else "NANOMQ_(?:BRIDGE|CONF_PATH)")
+    if (
+        not startup.has_config
+        or "url" in flags
+        or any(re.match("NANOMQ_.*URL", name) for name in container.environment)
+    ):
+        broker.ports_known = False
+    return broker
 
 
 def _read(
     startup: Startup, context: Context, parent: str = "", layers: Sequence[str] = (), environment: int | None = None
 ) -> BrokerBuilder:
-    native = startup.native
-    native.brokers.append(Node("", startup.at))
+    broker = startup.broker
+    add_server(broker, startup.at)
     numbers = []
     for path in layers:
         try:
-            number = add_text(native, context.files.read(parent, path))
+            number = add_text(broker, context.files.read(parent, path))
         except FileNotFoundError:
             continue  # Every layer is optional.
         except (OSError, ValueError) as error:
             if not path.startswith(".."):  # The data folder may be outside the checked folder.
-                report_unread(native, startup.at, path, error)
+                report_unread(broker, startup.at, path, error)
             continue
         numbers += [] if number is None else [number]
     if startup.has_config:
-        numbers.insert(0 if native.file.endswith(_LAYERS[0]) else len(numbers), 0)
+        numbers.insert(0 if broker.file.endswith(_LAYERS[0]) else len(numbers), 0)
     numbers += [] if environment is None else [environment]
-    flat = any(is_flat(native.texts[number][1].text) for number in numbers)
-    root = read_hocon(native, context, numbers)
+    flat = any(is_flat(broker.texts[number][1].text) for number in numbers)
+    root = read_hocon(broker, context, numbers)
     root.partial |= startup.uncertain
-    _read_listeners(native, root, flat=flat)
-    read_settings(native, root, context, flat=flat)
-    read_bridges(native, root, context, flat=flat)
-    return native
+    _read_listeners(broker, root, flat=flat)
+    read_settings(broker, root, context, flat=flat)
+    read_bridges(broker, root, context, flat=flat)
+    return broker
 
 
-def _read_listeners(native: BrokerBuilder, root: Map, *, flat: bool) -> None:
-    broker = native.brokers[0]
+def _read_listeners(broker: BrokerBuilder, root: Map, *, flat: bool) -> None:
     node = text_of(entry_at(root, "node", "name"))
     if node is not None and "@" in node.text and not unknown_names(node.text):
-        broker.hosts.add(node.text.rpartition("@")[2].lower())
+        add_hosts(broker, node.text.rpartition("@")[2].lower())
     waiting = [entry for entry in root.entries if entry.key.lower() in ("listeners", "listener", "zone", "url")]
     while waiting:
         entry = waiting.pop()
@@ -146,20 +150,20 @@ def _read_listeners(native: BrokerBuilder, root: Map, *, flat: bool) -> None:
         if isinstance(value, Map):
             waiting += value.entries if flat else last_entries(value)
         elif (setting := support_of("emqx").find("listener", key)) and setting.effect and is_set(entry):
-            native.incomplete(entry.at, f"a listener's `{key}` is not modelled", NOT_MODELLED)
+            broker.incomplete(entry.at, f"a listener's `{key}` is not modelled", NOT_MODELLED)
         elif isinstance(value, Scalar) and key in ("bind", "url", "external", "internal", "default"):
             address = read_address(f":{value.text}" if read_port(value.text) else value.text, value.at)
             if address.port is None:
-                native.ports_known = False
+                broker.ports_known = False
             else:
-                broker.ports.add(address.port)
+                add_ports(broker, address.port, at=value.at)
             if address.host not in ANY_HOST and not address.unknown:
-                broker.hosts.add(address.host)
+                add_hosts(broker, address.host)
     if flat:
-        native.ports_known = False  # Listeners have arbitrary names and may be in other files.
-    elif native.kind == "emqx":
+        broker.ports_known = False  # Listeners have arbitrary names and may be in other files.
+    elif broker.kind == "emqx":
         for protocol, port in _DEFAULT_PORTS.items():
             if entry_at(root, "listeners", protocol, "default", "bind") is None:
-                broker.ports.add(port)
+                add_ports(broker, port)
     if not broker.ports:
-        broker.ports.add(1883)
+        add_ports(broker, 1883)

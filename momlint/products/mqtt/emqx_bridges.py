@@ -1,20 +1,21 @@
-"""Converts the MQTT bridges, connectors and rules of EMQX and NanoMQ to links.
+"""Converts the MQTT bridges, connectors and rules of EMQX and NanoMQ to routes.
 
-Bridges to other systems, such as databases, are not links.
+Bridges to other systems, such as databases, are not routes.
 """
 
 from __future__ import annotations
 
 from momlint.base.hosts import is_loopback
 from momlint.network.addresses import Address
+from momlint.network.gaps import Effect
 from momlint.network.locations import At
-from momlint.network.model import ClientId, Filter, Route
+from momlint.network.model import ClientId, End, Filter, Route
 from momlint.products.builder import BrokerBuilder
 from momlint.products.config_tree import Entry, Map, Value
 from momlint.products.context import Context
 from momlint.products.mqtt.bridge_flag import record_flag
 from momlint.products.mqtt.emqx_echoes import Session, prevent_echoes
-from momlint.products.mqtt.emqx_guarantees import set_guarantees
+from momlint.products.mqtt.emqx_guarantees import with_guarantees
 from momlint.products.mqtt.emqx_rules import RuleReader, selected_topics
 from momlint.products.mqtt.hocon_values import entry_at, is_off, is_set, last_entries, map_of, text_of, value_of
 from momlint.products.mqtt.server import server_of
@@ -28,14 +29,14 @@ from momlint.products.support import support_of
 from momlint.source.template_variables import unknown_names
 
 
-def read_bridges(native: BrokerBuilder, root: Map, context: Context, *, flat: bool) -> None:
-    """Add the links that a parsed configuration declares. `flat` says that it has the older format."""
-    _Reader(native, root, context, flat=flat).run()
+def read_bridges(broker: BrokerBuilder, root: Map, context: Context, *, flat: bool) -> None:
+    """Add the routes that a parsed configuration declares. `flat` says that it has the older format."""
+    _Reader(broker, root, context, flat=flat).run()
 
 
 class _Reader(RuleReader):
-    def __init__(self, native: BrokerBuilder, root: Map, context: Context, *, flat: bool) -> None:
-        super().__init__(native, root, context)
+    def __init__(self, broker: BrokerBuilder, root: Map, context: Context, *, flat: bool) -> None:
+        super().__init__(broker, root, context)
         self.flat = flat
         self.unknown: set[str] = set()
         self.sessions: dict[str, Session] = {}
@@ -43,11 +44,11 @@ class _Reader(RuleReader):
     def run(self) -> None:
         for section in ("bridges", "bridge"):
             bridges = self.block(self.root, section, "mqtt")
-            if bridges and self.native.kind == "nanomq" and text_of(bridges.get("address")):
+            if bridges and self.broker.kind == "nanomq" and text_of(bridges.get("address")):
                 self.bridge("mqtt", bridges.entries[0], bridges)  # Early releases have one bridge without a name.
                 continue
             for entry in last_entries(bridges):
-                is_cache = self.native.kind == "nanomq" and entry.key == "cache"
+                is_cache = self.broker.kind == "nanomq" and entry.key == "cache"
                 if not is_cache and (block := self.as_map(entry)) is not None:
                     self.bridge(entry.key, entry, block)
         for section in ("actions", "sources"):
@@ -58,35 +59,36 @@ class _Reader(RuleReader):
         for number, rule in enumerate(self.entries_of(entry_at(repub, "rules")), 1):
             self.repub(f"repub.{number}", rule)
         self.check_rules()
-        prevent_echoes(self.native, self.sessions, self.direct, widen=self.context.widen)
+        prevent_echoes(self.broker, self.sessions, self.direct, widen=self.context.widen)
         for connector, channels in self.sessions.values():
-            links, one_client = [link for link, _ in channels], value_of(connector.get("pool_size")) == "1"
-            record_flag(self.native, connector, links, self.context.version, one_client=one_client)
+            one_client = value_of(connector.get("pool_size")) == "1"
+            record_flag(self.broker, connector, [*channels], self.context.version, one_client=one_client)
+        self.broker.routes[:] = [route for route in self.broker.routes if route.filters]
 
     def check_options(self, block: Map) -> bool:
         """Report a bridge's unknown and unmodelled options. Return whether it starts with the broker."""
-        support = support_of(self.native.kind)
-        for one in block.entries:
+        support = support_of(self.broker.kind)
+        for option in block.entries:
             if (
-                not support.find("bridge", one.key.lower())
-                and one.key not in self.unknown
+                not support.find("bridge", option.key.lower())
+                and option.key not in self.unknown
                 and len(self.unknown) < MAX_UNKNOWN
             ):
-                self.unknown.add(one.key)
-                report_unknown_setting(self.native, one.key_at, one.key, " of a bridge")
+                self.unknown.add(option.key)
+                report_unknown_setting(self.broker, option.key_at, option.key, " of a bridge")
         # In EMQX, `bridge_mode` is only a protocol flag.
-        if not self.is_enabled(block, "bridge_mode" if self.flat and self.native.kind == "nanomq" else "enable"):
+        if not self.is_enabled(block, "bridge_mode" if self.flat and self.broker.kind == "nanomq" else "enable"):
             return False
         start = text_of(block.get("start_type"))
         if start is not None and start.text == "manual":
             self.skip(start.at, "this bridge is started at run time and is not checked", "set `start_type = auto`")
             return False
-        for one in last_entries(block):
-            if one.key == "hybrid_servers" and is_off(block.get("hybrid_bridging")):
+        for option in last_entries(block):
+            if option.key == "hybrid_servers" and is_off(block.get("hybrid_bridging")):
                 continue
-            setting = support.find("bridge", one.key.lower())
-            if setting and setting.status == "not_modelled" and is_set(one):
-                self.skip(one.key_at, f"`{one.key}` can affect routing and is not modelled")
+            setting = support.find("bridge", option.key.lower())
+            if setting and setting.status == "not_modelled" and is_set(option):
+                self.skip(option.key_at, f"`{option.key}` can affect routing and is not modelled")
         return True
 
     def bridge(self, name: str, entry: Entry, block: Map) -> None:
@@ -101,8 +103,8 @@ class _Reader(RuleReader):
             return
         version = text_of(inner.get("proto_ver", "mqtt_version", "proto_version") or block.get("proto_ver"))
         guarded = False
-        if self.native.kind == "nanomq" and version is not None:
-            unknown = self.native.is_unknown(version.text, version.at, "protocol version", is_filter=True)
+        if self.broker.kind == "nanomq" and version is not None:
+            unknown = self.broker.is_unknown(version.text, version.at, "protocol version", effect=Effect.FILTER)
             guarded = not self.context.widen if unknown else version.text.lower() in ("5", "mqttv5", "v5")
         outward: list[Filter] = []
         inward: list[Filter] = []
@@ -112,7 +114,7 @@ class _Reader(RuleReader):
         for value in self.entries_of(block.get("subscription")):
             guarded &= not (isinstance(value, Map) and is_off(value.get("nolocal")))
             inward += self.topic_entry(value, "remote_topic", "local_topic", text_of(block.get("receive_mountpoint")))
-        for side, passes, source, target in (
+        for side, filters, source, target in (
             ("egress", outward, "local", "remote"),
             ("ingress", inward, "remote", "local"),
         ):
@@ -120,34 +122,35 @@ class _Reader(RuleReader):
             if part is not None and not part.partial:
                 near, far = self.block(part, source), self.block(part, target)
                 if side == "egress" or entry_at(far, "topic"):  # Otherwise only rules receive the messages.
-                    passes.extend(self.mapped(entry_at(near, "topic"), entry_at(far, "topic")))
+                    filters.extend(self.mapped(entry_at(near, "topic"), entry_at(far, "topic")))
             direction = text_of(block.get("direction"))
             if direction is not None and side == "egress":
-                self.native.is_unknown(direction.text, direction.at, "bridge direction")
+                self.broker.is_unknown(direction.text, direction.at, "bridge direction")
             if direction is not None and direction.text.lower() == side:
-                passes.extend(self.mapped(block.get(f"{source}_topic"), block.get(f"{target}_topic")))
+                filters.extend(self.mapped(block.get(f"{source}_topic"), block.get(f"{target}_topic")))
         # EMQX rules can also send messages to a bridge, and republish the messages that it receives.
         egress, ingress = map_of(block.get("egress")), map_of(block.get("ingress"))
-        if self.native.kind == "emqx" and not self.flat:
+        if self.broker.kind == "emqx" and not self.flat:
             outward += self.from_rules(name, entry_at(egress, "remote", "topic") if egress is not None else None)
             if ingress is not None:
                 inward += self.republished(name, entry_at(ingress, "remote", "topic"))
-        first = len(self.native.links)
-        self.link(name, address, outward, inward, entry.key_at, guarded=guarded, blocks=(block, inner))
+        first = len(self.broker.routes)
+        self.add_routes(name, address, outward, inward, entry.key_at, guarded=guarded, blocks=(block, inner))
         if not guarded:
-            one_client = self.flat or self.native.kind == "nanomq"
-            record_flag(self.native, inner, self.native.links[first:], self.context.version, one_client=one_client)
+            one_client = self.flat or self.broker.kind == "nanomq"
+            numbers = range(first, len(self.broker.routes))
+            record_flag(self.broker, inner, numbers, self.context.version, one_client=one_client)
         user = text_of(inner.get("username"))
         if user is not None and not unknown_names(user.text):
-            server_of(self.native).users.update(dict.fromkeys((name, f"{name} out", f"{name} in"), user.text))
+            server_of(self.broker).users.update(dict.fromkeys((name, f"{name} out", f"{name} in"), user.text))
         client = text_of(block.get("clientid"))
         # EMQX 5 adds a suffix to the id. An EMQX 4 bridge connects only if it starts automatically.
-        uses_id = self.native.kind == "nanomq" or (self.flat and value_of(block.get("start_type")) == "auto")
+        uses_id = self.broker.kind == "nanomq" or (self.flat and value_of(block.get("start_type")) == "auto")
         if client and uses_id and not address.unknown and not unknown_names(client.text):
             help_ = "give each bridge a unique `clientid`"
-            self.native.clients.append(ClientId(client.text, True, address, client.at, advice=help_))
+            self.broker.client_ids.append(ClientId(client.text, True, address, client.at, advice=help_))
 
-    def link(
+    def add_routes(
         self,
         name: str,
         address: Address,
@@ -158,53 +161,51 @@ class _Reader(RuleReader):
         guarded: bool,
         blocks: tuple[Map, Map],
     ) -> None:
-        for way, passes in (("out", outward), ("in", inward)):
-            if not passes:
+        for way, filters in (("out", outward), ("in", inward)):
+            if not filters:
                 continue
-            first = min((one.at for one in passes), key=lambda place: (place.text, place.line), default=at)
-            self.native.links.append(
-                Route(
-                    f"{name}.{way}",
-                    "",
-                    way == "out",
-                    first,
-                    passes,
-                    [address],
-                    connection=name if guarded else f"{name} {way}",
-                    # No Local binds only the remote broker. NanoMQ matches `forwards` against received messages too.
-                    echoes=guarded and way == "in",
-                    extent=at,
-                )
+            first = min((entry.at for entry in filters), key=lambda place: (place.text, place.line), default=at)
+            route = Route(
+                f"{name}.{way}",
+                first,
+                way == "out",
+                tuple(filters),
+                End(addresses=(address,)),
+                connection=name if guarded else f"{name} {way}",
+                # No Local binds only the remote broker. NanoMQ matches `forwards` against received messages too.
+                echoes=guarded and way == "in",
+                bridge=name,
+                extent=at,
             )
-            set_guarantees(self.native.links[-1], self.native.kind, blocks)
+            self.broker.routes.append(with_guarantees(route, self.broker.kind, blocks))
 
     def address(self, name: str, block: Map, at: At) -> Address | None:
         server = text_of(block.get("server", "address"))
         if server is None or not server.text:
             if not self.root.partial and not block.partial:
-                refuse(self.native, at, f"the bridge `{name[:80]}` has no server", 'add `server = "host:1883"`')
+                refuse(self.broker, at, f"the bridge `{name[:80]}` has no server", 'add `server = "host:1883"`')
             return None
-        address = peer_address(self.native, server.text, server.at, "bridge address", self.context.variables)
+        address = peer_address(self.broker, server.text, server.at, "bridge address", self.context.variables)
         if "," in address.text and not address.unknown:
             self.skip(server.at, "only the first server of this bridge is checked")
-            address = peer_address(self.native, address.text.partition(",")[0], server.at, "bridge address", {})
+            address = peer_address(self.broker, address.text.partition(",")[0], server.at, "bridge address", {})
         if not address.host:
-            refuse(self.native, server.at, f"`{address.text[:80]}` names no host", 'write `server = "host:1883"`')
+            refuse(self.broker, server.at, f"`{address.text[:80]}` names no host", 'write `server = "host:1883"`')
             return None
         return address if address.port is not None else address._replace(port=1883)
 
     def connector(self, entry: Entry, block: Map) -> Entry | None:
         """Return the connector of an action or source, and report it if it is missing."""
         connectors, called = self.block(self.root, "connectors", "mqtt"), text_of(block.get("connector"))
-        if called is not None and self.native.is_unknown(called.text, called.at, "connector name"):
+        if called is not None and self.broker.is_unknown(called.text, called.at, "connector name"):
             return None
         found = connectors.get(called.text.lower()) if connectors and called else None
         parents = self.root, map_of(self.root.get("connectors")), connectors
-        if found is None and not any(one.partial for one in parents if one):
+        if found is None and not any(parent.partial for parent in parents if parent):
             missing, at = called or (entry.key, entry.key_at)
             message = f"there is no connector `{missing[:80]}` under `connectors.mqtt`; nothing passes here"
             help_ = "correct the name, or declare the connector"
-            self.native.report("MOM808", at, message, help_, label="unknown connector", about={"broker": missing})
+            self.broker.report("MOM808", at, message, help_, label="unknown connector", about={"broker": missing})
         return found
 
     def channel(self, section: str, entry: Entry, block: Map) -> None:
@@ -222,11 +223,11 @@ class _Reader(RuleReader):
         if section == "actions":
             outward += self.mapped(block.get("local_topic"), topic)
         elif (local := entry_at(block, "parameters", "local", "topic")) is not None:
-            inward += (one._replace(at=local.at) for one in self.mapped(topic, local))
+            inward += (mapped._replace(at=local.at) for mapped in self.mapped(topic, local))
         if outward or inward:
             name = f"{section}.{entry.key}"
-            self.link(name, address, outward, inward, entry.key_at, guarded=False, blocks=(block, connector))
-            self.sessions.setdefault(found.key, Session(connector, [])).channels.append((self.native.links[-1], block))
+            self.add_routes(name, address, outward, inward, entry.key_at, guarded=False, blocks=(block, connector))
+            self.sessions.setdefault(found.key, Session(connector, {})).channels[len(self.broker.routes) - 1] = block
 
     def repub(self, name: str, rule: Value) -> None:
         """Read a NanoMQ rule that publishes to a broker."""
@@ -235,9 +236,11 @@ class _Reader(RuleReader):
         if sql is None or target is None or not selected_topics(sql):
             self.skip(rule.at, "the topics of this rule cannot be derived from its SQL")
         elif self.is_enabled(block) and (address := self.address(name, block, rule.at)):
-            if is_loopback(address.host) and address.port in self.native.brokers[0].ports:
+            if is_loopback(address.host) and address.port in self.broker.ports:
                 self.skip(sql.at, "a rule that republishes local messages is not modelled")
                 return
             self.check_condition(sql)
-            passes = [one for topic in selected_topics(sql) for one in self.renamed(topic, target.text, sql.at, "")]
-            self.link(name, address, passes, [], rule.at, guarded=False, blocks=(block, block))
+            filters = [
+                entry for topic in selected_topics(sql) for entry in self.renamed(topic, target.text, sql.at, "")
+            ]
+            self.add_routes(name, address, filters, [], rule.at, guarded=False, blocks=(block, block))

@@ -8,6 +8,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import NamedTuple
 
+from momlint.network.gaps import Effect
 from momlint.network.locations import At
 from momlint.network.model import Route
 from momlint.products.builder import BrokerBuilder
@@ -21,64 +22,66 @@ from momlint.source.template_variables import unknown_names
 
 
 class Session(NamedTuple):
-    """A connector, and the link and settings of each of its actions and sources."""
+    """A connector, and the settings of its actions and sources, by the position of their route in the broker."""
 
     connector: Map
-    channels: list[tuple[Route, Map]]
+    channels: dict[int, Map]
 
 
 def prevent_echoes(
-    native: BrokerBuilder, sessions: Mapping[str, Session], direct: Mapping[At, Entry], *, widen: bool
+    broker: BrokerBuilder, sessions: Mapping[str, Session], direct: Mapping[At, Entry], *, widen: bool
 ) -> None:
     """Model both settings where the result is exact, and report them elsewhere. See `Context.widen`."""
+    routes = broker.routes
     for name, session in sessions.items():
-        no_local = _no_local(native, session, widen=widen)
-        links = [link for link, _ in session.channels]
-        if no_local or any(one.at in direct for link in links for one in link.passes):
-            for link in links:
-                link.connection, link.echoes = f"connectors.{name}", not (link.outward and no_local)
+        no_local = _no_local(broker, session, widen=widen)
+        if no_local or any(entry.at in direct for number in session.channels for entry in routes[number].filters):
+            for number in session.channels:
+                echoes = not (routes[number].outward and no_local)
+                routes[number] = routes[number]._replace(connection=f"connectors.{name}", echoes=echoes)
         user = text_of(session.connector.get("username"))
         if user is not None and not unknown_names(user.text):
-            server_of(native).users.update((link.connection, user.text) for link in links)
-    for link in native.links:
-        entries = [direct[one.at] for one in link.passes if one.at in direct]
-        if not entries:
+            server_of(broker).users.update((routes[number].connection, user.text) for number in session.channels)
+    for number, route in enumerate(routes):
+        settings = [direct[entry.at] for entry in route.filters if entry.at in direct]
+        if not settings:
             continue
-        others = [one for one in native.links if one.outward and one.connection != link.connection]
-        if [*map(value_of, entries)] == ["true"] * len(link.passes) and not any(feeds(link, one) for one in others):
-            link.echoes = False
+        others = (other for other in routes if other.outward and other.connection != route.connection)
+        is_direct = [*map(value_of, settings)] == ["true"] * len(route.filters)
+        if is_direct and not any(feeds(route, other) for other in others):
+            routes[number] = route._replace(echoes=False)
         else:
-            _report(native, link, entries[0], widen=widen)
-    native.links[:] = [link for link in native.links if link.passes]
+            _report(broker, number, settings[0], widen=widen)
 
 
-def _no_local(native: BrokerBuilder, session: Session, *, widen: bool) -> bool:
+def _no_local(broker: BrokerBuilder, session: Session, *, widen: bool) -> bool:
     """Return whether No Local stops every echo. Only the first client of a pool subscribes, but all of them publish."""
-    actions = [link for link, _ in session.channels if link.outward]
+    routes = broker.routes
+    actions = [routes[number] for number in session.channels if routes[number].outward]
     echoed = [
-        (link, entry_at(block, "parameters", "no_local"))
-        for link, block in session.channels
-        if not link.outward and any(feeds(action, link) for action in actions)
+        (number, entry_at(block, "parameters", "no_local"))
+        for number, block in session.channels.items()
+        if not routes[number].outward and any(feeds(action, routes[number]) for action in actions)
     ]
     is_one_client = [value_of(session.connector.get(key)) for key in ("pool_size", "proto_ver")] == ["1", "v5"]
     if is_one_client and {value_of(entry) for _, entry in echoed} == {"true"}:
         return True
-    for link, entry in echoed:
+    for number, entry in echoed:
         if entry is not None and is_set(entry):
             help_ = "set `proto_ver = v5` and `pool_size = 1` on the connector, and `no_local` on all its sources"
-            _report(native, link, entry, help_, widen=widen)
+            _report(broker, number, entry, help_, widen=widen)
     return False
 
 
 def feeds(first: Route, second: Route) -> bool:
     """Return whether `second` may match a topic that `first` publishes."""
     # A prefix that ends inside a level cannot be joined to a wildcard.
-    sent = ("#" if one.add[-1:] not in ("", "/") and not one.strip else published(one) for one in first.passes)
-    meet = may_overlap if any(map(has_sample, first.passes + second.passes)) else overlap
-    return any(meet(filter_, one.filter) for filter_ in sent for one in second.passes)
+    sent = ("#" if entry.add[-1:] not in ("", "/") and not entry.strip else published(entry) for entry in first.filters)
+    meet = may_overlap if any(map(has_sample, first.filters + second.filters)) else overlap
+    return any(meet(filter_, entry.pattern) for filter_ in sent for entry in second.filters)
 
 
-def _report(native: BrokerBuilder, link: Route, entry: Entry, help_: str = NOT_MODELLED, *, widen: bool) -> None:
-    native.incomplete(entry.at, f"`{entry.key}` is not modelled", help_, is_filter=True)
+def _report(broker: BrokerBuilder, number: int, entry: Entry, help_: str = NOT_MODELLED, *, widen: bool) -> None:
+    broker.incomplete(entry.at, f"`{entry.key}` is not modelled", help_, effect=Effect.FILTER)
     if not widen:
-        link.passes = []
+        broker.routes[number] = broker.routes[number]._replace(filters=())

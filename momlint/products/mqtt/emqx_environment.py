@@ -15,8 +15,8 @@ from momlint.source.values import Scalar
 SUPPORTED = r"EMQX_(?!.*__[0-9]+(?:__|$))(?:BRIDGES|CONNECTORS|ACTIONS|SOURCES|RULE_ENGINE)(?:__[\w-]+)?$"
 
 
-def add_environment(native: BrokerBuilder, environment: Mapping[str, Sourced]) -> int | None:
-    """Add the supported variables to `native` as HOCON. Return the text's number, or None if there are none."""
+def add_environment(broker: BrokerBuilder, environment: Mapping[str, Sourced]) -> int | None:
+    """Add the supported variables to `broker` as HOCON. Return the text's number, or None if there are none."""
     names = (name for name in sorted(environment) if re.match(SUPPORTED, name) and not name.endswith("PASSWORD"))
     values = {name: Scalar.of(environment[name]) for name in names if environment[name].value}
     if not values:
@@ -29,6 +29,6 @@ def add_environment(native: BrokerBuilder, environment: Mapping[str, Sourced]) -
         else:
             builder.add_json(value._replace(plain=True))
         builder.add("\n")
-    name = f"{native.id}/environment.hocon"
-    file, native.origins[name] = builder.build(name)
-    return add_text(native, file)
+    name = f"{broker.id}/environment.hocon"
+    file, broker.origins[name] = builder.build(name)
+    return add_text(broker, file)

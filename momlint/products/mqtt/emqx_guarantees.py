@@ -10,8 +10,8 @@ from momlint.products.mqtt.hocon_values import entry_at, is_off, map_of
 from momlint.source.link_traits import ALWAYS_ON, PERSISTENCE, TLS
 
 
-def set_guarantees(link: Route, product: str, blocks: Sequence[Map]) -> None:
-    """Record the guarantees of a link, given the settings of its bridge and connector.
+def with_guarantees(route: Route, product: str, blocks: Sequence[Map]) -> Route:
+    """Return a route with its guarantees, given the settings of its bridge and connector.
 
     Defaults vary between versions, so an unset QoS level is equal only to an unset level of the same product.
     """
@@ -23,15 +23,15 @@ def set_guarantees(link: Route, product: str, blocks: Sequence[Map]) -> None:
             found.add(TLS)
         if is_off(block.get("clean_start", "cleansession")):
             found.add(PERSISTENCE)
-    opposite = ("ingress", "subscription") if link.outward else ("egress", "forwards")
+    opposite = ("ingress", "subscription") if route.outward else ("egress", "forwards")
     levels = {level for block in blocks for level in _qos_levels(block, (*opposite, "will"))}
     if len(levels) > 1:
-        link.unmodelled = "has several QoS levels, which momlint does not compare"
+        route = route._replace(unmodelled="has several QoS levels, which momlint does not compare")
     elif levels & {"0", "1", "2"}:
-        link.qos = {one.at: int(min(levels)) for one in link.passes}
+        route = route._replace(qos={entry.at: int(min(levels)) for entry in route.filters})
     else:
         found.add(f"QoS `{min(levels)}`" if levels else f"the default QoS of {product}")
-    link.guarantees = frozenset(found)
+    return route._replace(guarantees=frozenset(found))
 
 
 def _qos_levels(value: Value, skipped: Sequence[str]) -> Iterator[str]:

@@ -6,6 +6,7 @@ import re
 from collections.abc import Iterator
 from typing import Final
 
+from momlint.network.gaps import Effect
 from momlint.network.locations import At, Token
 from momlint.network.model import Filter
 from momlint.products.builder import BrokerBuilder
@@ -33,8 +34,8 @@ def selected_topics(sql: Token) -> list[Token]:
 class RuleReader(TopicReader):
     """Finds the topics that rules send to a bridge and receive from it."""
 
-    def __init__(self, native: BrokerBuilder, root: Map, context: Context) -> None:
-        super().__init__(native, root, context)
+    def __init__(self, broker: BrokerBuilder, root: Map, context: Context) -> None:
+        super().__init__(broker, root, context)
         #: The ``direct_dispatch`` settings, by the location of the filter that they apply to.
         self.direct: dict[At, Entry] = {}
         self.rules = list(self.read_rules())
@@ -51,7 +52,7 @@ class RuleReader(TopicReader):
             names = selected_topics(sql)
             values: list[Value] = list(actions.value.values) if isinstance(actions.value, Items) else [actions.value]
             texts = [one.text for one in values if isinstance(one, Scalar)]
-            self.native.is_unknown(" ".join(texts), actions.at, "rule action")
+            self.broker.is_unknown(" ".join(texts), actions.at, "rule action")
             if not any(map(_republishes, values)) and not any(one.lower().startswith("mqtt:") for one in texts):
                 continue
             if names and all(_CLIENT_EVENT.match(one.text) for one in names):
@@ -66,8 +67,8 @@ class RuleReader(TopicReader):
         """Report a ``WHERE`` clause."""
         if re.search(r"\bWHERE\b", sql.text, re.IGNORECASE):
             message = "the rule's `WHERE` clause is not evaluated; momlint assumes that every message matches"
-            self.native.incomplete(sql.at, message, NOT_MODELLED, is_filter=True)
-            server_of(self.native).conditional.add(sql.at)
+            self.broker.incomplete(sql.at, message, NOT_MODELLED, effect=Effect.FILTER)
+            server_of(self.broker).conditional.add(sql.at)
 
     def check_rules(self) -> None:
         """Report rules that republish local messages, or that use a bridge from outside the configuration."""
@@ -113,8 +114,8 @@ class RuleReader(TopicReader):
                 at, is_first = given.at if is_first else action.at, False
                 if (direct := entry_at(action, "args", "direct_dispatch")) and is_set(direct):
                     self.direct[at] = direct
-                if names[0].at in server_of(self.native).conditional:
-                    server_of(self.native).conditional.add(at)
+                if names[0].at in server_of(self.broker).conditional:
+                    server_of(self.broker).conditional.add(at)
                 template = text_of(entry_at(action, "args", "topic"))
                 yield from self.renamed(given, "" if template is None else template.text, at, "")
 

@@ -29,18 +29,18 @@ _STOCK_PATH: Final = re.compile(r"(?:.*(?:etc|etc/emqx|(?i:etc_dir) ?\}+)/acl\.c
 _STOCK_DENIAL: Final = re.compile(r'\{deny,all,subscribe,\["\$SYS/#",\{eq,"#"\}(?:,\{eq,"\+/#"\})?\]\}')
 
 
-def read_settings(native: BrokerBuilder, root: Map, context: Context, *, flat: bool) -> None:
+def read_settings(broker: BrokerBuilder, root: Map, context: Context, *, flat: bool) -> None:
     """Record how the broker treats incoming bridges. `flat` says that the file has the older format."""
-    _report_unmodelled(native, root)
-    _report_unknown(native, root)
-    server = server_of(native)
-    if native.kind == "nanomq":
+    _report_unmodelled(broker, root)
+    _report_unknown(broker, root)
+    server = server_of(broker)
+    if broker.kind == "nanomq":
         server.echoes = True
         return
-    server.echoes, server.duplicates = _echoes(native, root, flat=flat), True
-    if (at := _read_authorisation(native, root, context)) is not None:
+    server.echoes, server.duplicates = _echoes(broker, root, flat=flat), True
+    if (at := _read_authorisation(broker, root, context)) is not None:
         server.access[None] = Access(at)
-    _check_version(native, root, context)
+    _check_version(broker, root, context)
 
 
 def _in_effect(root: Map, path: str) -> Entry | None:
@@ -54,36 +54,36 @@ def _in_effect(root: Map, path: str) -> Entry | None:
     return entry if entry and (value_of(entry) not in _DEFAULTS[path] if path in _DEFAULTS else is_set(entry)) else None
 
 
-def _report_unmodelled(native: BrokerBuilder, root: Map) -> None:
-    sections = support_of(native.kind).sections
+def _report_unmodelled(broker: BrokerBuilder, root: Map) -> None:
+    sections = support_of(broker.kind).sections
     for path, setting in sections["root"].items():
         if setting.status == "not_modelled" and (entry := _in_effect(root, path)):
             if path.startswith("cluster.discovery"):
-                native.incomplete(entry.value.at, "routing between EMQX cluster nodes is not modelled", NOT_MODELLED)
+                broker.incomplete(entry.value.at, "routing between EMQX cluster nodes is not modelled", NOT_MODELLED)
             else:
-                native.incomplete(entry.key_at, f"`{path}` can affect routing and is not modelled", NOT_MODELLED)
+                broker.incomplete(entry.key_at, f"`{path}` can affect routing and is not modelled", NOT_MODELLED)
     for path in sections["incoming"]:
         if path not in _EMQX_ACL and (entry := _in_effect(root, path)):
             if path in _NANOMQ_ACL:
-                server_of(native).access[None] = Access(entry.key_at)
+                server_of(broker).access[None] = Access(entry.key_at)
             else:
-                server_of(native).incoming.append(("incoming", path, entry.key_at))
+                server_of(broker).incoming.append(("incoming", path, entry.key_at))
 
 
-def _report_unknown(native: BrokerBuilder, root: Map) -> None:
+def _report_unknown(broker: BrokerBuilder, root: Map) -> None:
     """Report unknown blocks, except those that substitutions refer to."""
-    support = support_of(native.kind)
+    support = support_of(broker.kind)
     known = {path.partition(".")[0] for section in ("root", "incoming") for path in support.sections[section]}
-    known.update(name.lower() for _, text in native.texts for name in re.findall(r"\$\{\??([\w-]+)", text.text))
+    known.update(name.lower() for _, text in broker.texts for name in re.findall(r"\$\{\??([\w-]+)", text.text))
     blocks = (one for one in last_entries(root) if map_of(one) and one.key.lower() not in known)
     for entry in [one for one in blocks if not support.find("root", one.key.lower())][:MAX_UNKNOWN]:
-        report_unknown_setting(native, entry.key_at, entry.key)
+        report_unknown_setting(broker, entry.key_at, entry.key)
 
 
-def _echoes(native: BrokerBuilder, root: Map, *, flat: bool) -> bool | None:
+def _echoes(broker: BrokerBuilder, root: Map, *, flat: bool) -> bool | None:
     """Return whether MQTT 3 clients get their own messages, or None if that is unknown or depends on the zone."""
     # EMQX 4 defaults to true, but the `emqx.conf` that comes with it says false.
-    default = "true" if flat and native.file.endswith("emqx.conf") else "false"
+    default = "true" if flat and broker.file.endswith("emqx.conf") else "false"
     general = value_of(entry_at(root, "mqtt", "ignore_loop_deliver")) or ("" if root.partial else default)
     values = {general}
     for zone in map(map_of, last_entries(map_of(root.get("zones", "zone")))):
@@ -92,7 +92,7 @@ def _echoes(native: BrokerBuilder, root: Map, *, flat: bool) -> bool | None:
     return {"true": False, "false": True}.get(general) if len(values) == 1 else None
 
 
-def _read_authorisation(native: BrokerBuilder, root: Map, context: Context) -> At | None:
+def _read_authorisation(broker: BrokerBuilder, root: Map, context: Context) -> At | None:
     """Return the location of an authorisation setting that may block more than the stock ACL file does."""
     sources = entry_at(root, "authorization", "sources")
     no_match = entry_at(root, "authorization", "no_match") or root.get("acl_nomatch")
@@ -105,32 +105,32 @@ def _read_authorisation(native: BrokerBuilder, root: Map, context: Context) -> A
             return sources.key_at
         paths = [entry_at(one, "path") for one in enabled]
     for path in paths:
-        rules = _acl_text(native, value_of(path), context)
+        rules = _acl_text(broker, value_of(path), context)
         if rules is None and _STOCK_PATH.fullmatch(value_of(path)):
-            server_of(native).stock_acl = True
+            server_of(broker).stock_acl = True
             return None
         rules, allow_all, _ = ("{deny" if rules is None else rules).partition("{allow,all}")
         rules, denials = _STOCK_DENIAL.subn("", rules)
-        server_of(native).stock_acl |= denials > 0
+        server_of(broker).stock_acl |= denials > 0
         if "{deny" in rules:
-            return path.at if path else native.brokers[0].at
+            return path.at if path else broker.nodes[0].at
         if allow_all:
             return None
     return no_match.at if no_match and value_of(no_match) != "allow" else None
 
 
-def _acl_text(native: BrokerBuilder, path: str, context: Context) -> str | None:
+def _acl_text(broker: BrokerBuilder, path: str, context: Context) -> str | None:
     """Return an ACL file without comments and white space, or None if it is not available."""
     for name in ("acl.conf", "/opt/emqx/etc/acl.conf") if _STOCK_PATH.fullmatch(path) else (path,):
         try:
-            data = context.files.read(native.file, name).data
+            data = context.files.read(broker.file, name).data
         except (OSError, ValueError):
             continue  # The caller reports a missing file, unless the image provides it.
         return re.sub(r"%.*|\s+", "", data.decode("utf-8", "replace"))
     return None
 
 
-def _check_version(native: BrokerBuilder, root: Map, context: Context) -> None:
+def _check_version(broker: BrokerBuilder, root: Map, context: Context) -> None:
     """Report bridges in the format of another release. Without a version, the format identifies the release."""
     version = context.version
     if not version.numbers:
@@ -145,4 +145,4 @@ def _check_version(native: BrokerBuilder, root: Map, context: Context) -> None:
         if not is_loaded and (entry := _in_effect(root, f"{key}.mqtt")):
             message = f"the broker does not support `{key}.mqtt`; {version.assumed('EMQX', support_of('emqx').current)}"
             help_ = "use connectors, actions and sources" if version.at_least(5) else "use `bridge.mqtt` settings"
-            native.report("MOM813", entry.key_at, message, help_)
+            broker.report("MOM813", entry.key_at, message, help_)

@@ -6,6 +6,7 @@ import re
 from collections.abc import Iterator
 from typing import Final
 
+from momlint.network.gaps import Effect
 from momlint.network.locations import At, Token
 from momlint.network.model import Filter
 from momlint.products.builder import BrokerBuilder
@@ -32,8 +33,8 @@ _TOPIC: Final = "${topic}"
 class TopicReader:
     """Reads topic settings, and reports each one that it cannot evaluate once."""
 
-    def __init__(self, native: BrokerBuilder, root: Map, context: Context) -> None:
-        self.native = native
+    def __init__(self, broker: BrokerBuilder, root: Map, context: Context) -> None:
+        self.broker = broker
         self.root = root
         self.context = context
         self.reported: set[tuple[At, str]] = set()
@@ -55,7 +56,7 @@ class TopicReader:
     def is_enabled(self, block: Map, key: str = "enable") -> bool:
         """Return whether a block is certainly enabled. An unread part of it could disable it."""
         value = text_of(block.get(key))
-        if value is not None and self.native.is_unknown(value.text, value.at, f"`{key}` setting", is_filter=True):
+        if value is not None and self.broker.is_unknown(value.text, value.at, f"`{key}` setting", effect=Effect.FILTER):
             return self.context.widen and not block.partial
         return not block.partial and not is_off(block.get(key))
 
@@ -63,7 +64,7 @@ class TopicReader:
         """Report an unchecked setting once."""
         if (at, message) not in self.reported:
             self.reported.add((at, message))
-            self.native.incomplete(at, message, help_)
+            self.broker.incomplete(at, message, help_)
 
     def entries_of(self, entry: Entry | None) -> Iterator[Value]:
         """Yield the items of a list, of a map with numbered keys, or of a comma-separated string."""
@@ -81,7 +82,7 @@ class TopicReader:
                 else:
                     self.skip(one.key_at, f"the entry `{one.key[:80]}` is not read", "write the topics as a list")
         elif unknown_names(entry.value.text):
-            self.native.is_unknown(entry.value.text, entry.value.at, "topic list")
+            self.broker.is_unknown(entry.value.text, entry.value.at, "topic list")
         else:
             value = entry.value
             column = value.at.column
@@ -101,7 +102,7 @@ class TopicReader:
         if (
             isinstance(value, Scalar)
             and not value.quoted
-            and self.native.is_unknown(value.text, value.at, "topic list")
+            and self.broker.is_unknown(value.text, value.at, "topic list")
         ):
             return
         if isinstance(value, Scalar):
@@ -112,7 +113,7 @@ class TopicReader:
             return
         given = text_of(value.get(source)) or text_of(value.get("topic")) or text_of(value.get(target))
         if given is None:
-            refuse(self.native, value.at, "this entry names no topic", 'write `topic = "a/#"`')
+            refuse(self.broker, value.at, "this entry names no topic", 'write `topic = "a/#"`')
             return
         other = text_of(value.get(target))
         before, suffix = text_of(value.get("prefix")), text_of(value.get("suffix"))
@@ -121,7 +122,7 @@ class TopicReader:
             return
         prefix += "" if before is None else before.text
         renamed = "" if other is None or other.text == given.text else other.text
-        if self.native.kind == "nanomq" and (strip := _dropped_levels(given.text, renamed)):
+        if self.broker.kind == "nanomq" and (strip := _dropped_levels(given.text, renamed)):
             yield from self.passing(f"{strip}+/#" if renamed == "#" else given.text, value.at, strip, prefix)
             if renamed == "#" and prefix and (parent := strip[:-1]):  # Only the prefix remains of the parent topic.
                 yield from self.passing(parent, value.at, parent, prefix)
@@ -141,7 +142,7 @@ class TopicReader:
         if not template or (found and not tail and not _MESSAGE_FIELD.search(head)):
             yield from self.passing(given.text, at, "", prefix + head)
         elif unknown_names(given.text):
-            self.native.is_unknown(given.text, at, "topic filter")
+            self.broker.is_unknown(given.text, at, "topic filter")
         elif not _MESSAGE_FIELD.search(template) and "+" not in given.text and "#" not in given.text:
             yield from self.passing(given.text, at, given.text, prefix + template)
         else:
@@ -152,15 +153,16 @@ class TopicReader:
         topic = written
         if shared := _SHARED.match(written):
             topic = written[shared.end() :]
-            report_shared(self.native, at, shared[1] or "$queue")
-        is_unknown = self.native.is_unknown
-        if is_unknown(add, at, "topic prefix") or is_unknown(topic, at, "topic filter", is_filter=not add):
+            report_shared(self.broker, at, shared[1] or "$queue")
+        is_unknown = self.broker.is_unknown
+        effect = Effect.ROUTE if add else Effect.FILTER
+        if is_unknown(add, at, "topic prefix") or is_unknown(topic, at, "topic filter", effect=effect):
             if add or not self.context.widen:
                 yield from self.sampled(topic, at, strip, add)
                 return
             topic = widest_filter(topic, "/", "#")
         if not is_filter(topic):
-            refuse(self.native, at, f"`{written[:80]}` is not a valid topic filter", FILTER_HELP)
+            refuse(self.broker, at, f"`{written[:80]}` is not a valid topic filter", FILTER_HELP)
             return
         if topic == add and strip == topic:
             strip = add = ""
@@ -168,11 +170,11 @@ class TopicReader:
 
     def sampled(self, topic: str, at: At, strip: str, add: str) -> Iterator[Filter]:
         """Yield a filter with samples for its placeholders, if that filter is valid."""
-        filter_ = with_samples(self.native, topic, at)
+        filter_ = with_samples(self.broker, topic, at)
         if is_filter(filter_) and not has_block(topic + add):
-            record_topic(self.native, at, topic, [""])
+            record_topic(self.broker, at, topic, [""])
             before_level = not strip and not topic.startswith("/")
-            yield Filter(filter_, strip, with_samples(self.native, add, at, before_level=before_level), at)
+            yield Filter(filter_, strip, with_samples(self.broker, add, at, before_level=before_level), at)
 
 
 def _dropped_levels(source: str, target: str) -> str:

@@ -56,11 +56,11 @@ def intersection(one: str, other: str) -> str | None:
     return "/".join(levels) or None
 
 
-def published(one: Filter) -> str:
+def published(entry: Filter) -> str:
     """Return the filter for the topics that arrive at the other end."""
-    return one.add + one.filter.removeprefix(one.strip)
+    return entry.add + entry.pattern.removeprefix(entry.strip)
 
 
-def narrowed(one: Filter, filter_: str) -> Filter:
-    """Return an entry that renames like `one`, for a part of its topics."""
-    return one._replace(filter=filter_, strip=one.strip if filter_.startswith(one.strip) else "")
+def narrowed(entry: Filter, filter_: str) -> Filter:
+    """Return an entry that renames like `entry`, for a part of its topics."""
+    return entry._replace(pattern=filter_, strip=entry.strip if filter_.startswith(entry.strip) else "")

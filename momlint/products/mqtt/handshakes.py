@@ -11,7 +11,7 @@ from momlint.network.model import ClientId
 from momlint.products.builder import BrokerBuilder
 from momlint.products.linker import Linker
 from momlint.products.mqtt.server import Admission, server_of
-from momlint.products.refused_links import is_fully_read, report_refused
+from momlint.products.refused_links import report_refused
 from momlint.source.template_variables import unknown_names
 
 _TRUE: Final = ("true", "1")
@@ -27,23 +27,23 @@ _OTHER_LOGINS: Final = (
 )
 
 
-def check_handshakes(native: BrokerBuilder, network: Linker) -> None:
+def check_handshakes(broker: BrokerBuilder, linker: Linker) -> None:
     """Report the first reason for which each address of each bridge fails, and record replaced client ids."""
-    for addresses, bridge in server_of(native).handshakes:
+    for addresses, bridge in server_of(broker).handshakes:
         for address in addresses:
-            remote = network.file_at(native, address)
-            listeners = server_of(remote).admissions.get(network.port_at(native, address), []) if remote else []
+            remote = linker.broker_at(broker, address)
+            listeners = server_of(remote).admissions.get(linker.peers.port_at(broker, address), []) if remote else []
             if remote is None or len(listeners) != 1 or not remote.ports_known:
                 continue
-            if fault := next(_faults(native, bridge, address, remote, listeners[0]), None):
-                if is_fully_read(native) and is_fully_read(remote):
-                    report_refused(native, address.at, f"`{network.name_of(remote)}` {fault[0]}", fault[1])
+            if fault := next(_faults(broker, bridge, address, remote, listeners[0]), None):
+                if broker.is_fully_read and remote.is_fully_read:
+                    report_refused(broker, address.at, f"`{linker.peers.name_of(remote)}` {fault[0]}", fault[1])
             elif address is addresses[0]:
-                _replace_client_id(native, bridge, address, listeners[0].settings)
+                _replace_client_id(broker, bridge, address, listeners[0].settings)
 
 
 def _faults(
-    native: BrokerBuilder, bridge: Mapping[str, str], address: Address, remote: BrokerBuilder, listener: Admission
+    broker: BrokerBuilder, bridge: Mapping[str, str], address: Address, remote: BrokerBuilder, listener: Admission
 ) -> Iterator[tuple[str, str]]:
     """Yield what the listener does to refuse a bridge, and the advice."""
     settings = listener.settings
@@ -51,7 +51,7 @@ def _faults(
         yield "listens only on its loopback interface", "give that broker a `listener` on a reachable interface"
     yield from _tls_faults(bridge, settings)
     # A standalone file may get its credentials when it is deployed.
-    is_anonymous = native.has_own_network and "username" not in bridge
+    is_anonymous = broker.has_own_network and "username" not in bridge
     if is_anonymous and settings.get("allow_anonymous") in _FALSE and not _has_any(settings, _OTHER_LOGINS):
         yield "refuses a bridge without a user name", _LOG_IN
     if settings.get("retain_available") in _FALSE and _has_retained_will(bridge):
@@ -76,17 +76,17 @@ def _tls_faults(bridge: Mapping[str, str], settings: Mapping[str, str]) -> Itera
 
 
 def _replace_client_id(
-    native: BrokerBuilder, bridge: Mapping[str, str], to: Address, settings: Mapping[str, str]
+    broker: BrokerBuilder, bridge: Mapping[str, str], to: Address, settings: Mapping[str, str]
 ) -> None:
     """Apply ``use_username_as_clientid``."""
     if settings.get("use_username_as_clientid") not in _TRUE:
         return
-    native.clients[:] = [one for one in native.clients if one.address != to]
+    broker.client_ids[:] = [client for client in broker.client_ids if client.address != to]
     user = bridge.get("username")
     if user and not unknown_names(user) and not _has_any(settings, _CERTIFICATE_LOGINS):
         effect = "which uses it as their client id, so they disconnect each other"
         advice = "give each bridge its own `remote_username`"
-        native.clients.append(ClientId(user, True, to, to.at, effect, advice, is_user_name=True))
+        broker.client_ids.append(ClientId(user, True, to, to.at, effect, advice, is_user_name=True))
 
 
 def _has_any(settings: Mapping[str, str], keys: tuple[str, ...]) -> bool:

@@ -45,37 +45,37 @@ def is_flat(text: str) -> bool:
     return _FLAT.search(text) is not None
 
 
-def read_hocon(native: BrokerBuilder, context: Context | None, layers: Sequence[int] = (0,)) -> Map:
+def read_hocon(broker: BrokerBuilder, context: Context | None, layers: Sequence[int] = (0,)) -> Map:
     """Parse and merge a broker's HOCON files. Later files override earlier ones."""
     root = Map(TOP)
     # ``${topic}`` is filled by the broker for each message.
     variables = {name: value for name, value in context.variables.items() if name != "topic"} if context else {}
     for number in layers:
-        if is_flat(native.texts[number][1].text):
-            _read_flat(native, number, variables, root)
+        if is_flat(broker.texts[number][1].text):
+            _read_flat(broker, number, variables, root)
         else:
-            _Parser(native, number, context).parse(root)
+            _Parser(broker, number, context).parse(root)
     try:
         _Substitutions(root, variables).resolve(root, 0)
     except BadSyntax as error:
-        native.report("MOM101", error.at, error.why, "use fewer nested substitutions")
+        broker.report("MOM101", error.at, error.why, "use fewer nested substitutions")
     return root
 
 
-def _read_flat(native: BrokerBuilder, number: int, variables: Mapping[str, str], root: Map) -> None:
-    rendered = Rendered(native, number, variables, HARMLESS.match)
+def _read_flat(broker: BrokerBuilder, number: int, variables: Mapping[str, str], root: Map) -> None:
+    rendered = Rendered(broker, number, variables, HARMLESS.match)
     for found in _SETTING.finditer(rendered.source):
         written = re.sub(r"(?<=[^\s,])[ \t]+#.*", "", found[3]).rstrip()
         key_at = rendered.place(*found.span(1))
         if has_hidden(found[1]):
-            root.partial, native.ports_known = True, False
-            report_gap(native, reveal(found[1]), key_at)
+            root.partial, broker.ports_known = True, False
+            report_gap(broker, reveal(found[1]), key_at)
         elif found[2]:
             value = Scalar(reveal(written), False, rendered.place(found.start(3), found.start(3) + len(written)))
             _insert(root, found[1].split(".")[:_LONGEST_PATH], key_at, value, extend=False)
         elif found[1] == "include":
-            native.ports_known = False
-            native.incomplete(key_at, "includes in the flat format are not read", "move the settings to this file")
+            broker.ports_known = False
+            broker.incomplete(key_at, "includes in the flat format are not read", "move the settings to this file")
 
 
 def _insert(into: Map, path: list[str], at: At, value: Value, *, extend: bool) -> None:
@@ -290,13 +290,13 @@ class _Parser(Parser):
     def include_statement(self, into: Map, found: re.Match[str]) -> None:
         at = self.place(*found.span(2))
         if found[1] in ("url", "classpath"):
-            into.partial, self.native.ports_known = True, False
-            self.native.incomplete(at, f"`{reveal(found[2])[:80]}` is not read", "include a file from the repository")
+            into.partial, self.broker.ports_known = True, False
+            self.broker.incomplete(at, f"`{reveal(found[2])[:80]}` is not read", "include a file from the repository")
         else:
             self.include(into, found[2], at)
 
     def report_cycle(self, path: str, at: At) -> None:
-        self.native.report("MOM813", at, f"`{path[:80]}` includes itself", "remove this include")
+        self.broker.report("MOM813", at, f"`{path[:80]}` includes itself", "remove this include")
 
 
 def _unescaped(text: str) -> str:

@@ -8,8 +8,8 @@ from typing import Final
 from momlint.base.versions import parse_version
 from momlint.formats.containers import Container
 from momlint.network.addresses import Address
+from momlint.network.gaps import Effect
 from momlint.network.locations import At, Token
-from momlint.network.model import Node
 from momlint.products.builder import BrokerBuilder
 from momlint.products.context import Context
 from momlint.products.executable_launch import Program, Startup, options, start
@@ -21,7 +21,7 @@ from momlint.products.mqtt.mosquitto_refusals import Refusals
 from momlint.products.mqtt.mosquitto_syntax import Line, is_bridge_setting, is_known, lines_of, section_of
 from momlint.products.mqtt.mosquitto_topics import read_topic
 from momlint.products.mqtt.mosquitto_values import CHOICES, SINCE_2_1, Refusal
-from momlint.products.mqtt.server import server_of
+from momlint.products.mqtt.server import add_server, server_of
 from momlint.products.settings import (
     add_text,
     open_config,
@@ -48,10 +48,10 @@ _LATEST: Final = re.compile(r"mosquitto(?::(?:latest|alpine))?$")
 def read(file: File, context: Context) -> BrokerBuilder:
     """Read a ``mosquitto.conf`` and the files in its ``include_dir`` folders."""
     reader = _Reader(Startup(*open_config("mosquitto", file, context)), context)
-    native = reader.run()
+    broker = reader.run()
     if context.siblings or (not reader.listeners.declared and not file.name.endswith("mosquitto.conf")):
-        native.ports_known = False  # A main file that is not in the repository may include this one.
-    return native
+        broker.ports_known = False  # A main file that is not in the repository may include this one.
+    return broker
 
 
 def launch(container: Container, context: Context) -> BrokerBuilder | None:
@@ -61,52 +61,50 @@ def launch(container: Container, context: Context) -> BrokerBuilder | None:
         return None
     if not context.version.numbers and container.image_name == _PROGRAM.stock and _LATEST.search(container.image):
         context = context._replace(version=parse_version(support_of("mosquitto").current, "the image tag"))
-    native = _Reader(startup, context).run()
+    broker = _Reader(startup, context).run()
     if container.is_scripted:
-        server_of(native).admissions.clear()
-        server_of(native).handshakes.clear()
-    return native
+        server_of(broker).admissions.clear()
+        server_of(broker).handshakes.clear()
+    return broker
 
 
 class _Reader:
     def __init__(self, startup: Startup, context: Context) -> None:
         self.startup = startup
         self.context = context
-        self.native = startup.native
-        self.server = server_of(self.native)
-        self.broker = Node("", startup.at)
+        self.broker = startup.broker
+        self.server = add_server(self.broker, startup.at)
         self.connections: list[Connection] = []
         #: The bridge settings by connection name and key.
         self.options: dict[tuple[str, str], Token] = {}
         self.by_name: dict[str, Connection] = {}
         self.current: Connection | None = None
-        self.listeners = Listeners(self.native, context)
+        self.listeners = Listeners(self.broker, context)
         self.refusals = Refusals(startup, context)
         #: Whether the next lines may belong to a connection that a template starts.
         self.after_gap = False
 
     def run(self) -> BrokerBuilder:
-        self.native.brokers.append(self.broker)
         if self.startup.has_config:
             self.read(0)
-        self.read_fragments([self.context.files.read(self.native.file, name) for name in self.context.siblings])
+        self.read_fragments([self.context.files.read(self.broker.file, name) for name in self.context.siblings])
         for flag, value in options(self.startup.arguments):
             if flag in ("p", "port"):
                 self.listeners.listen(value.value)
         self.check_local_ids()
-        for one in self.connections:
-            self.current = one
-            self.finish(one)
+        for bridge in self.connections:
+            self.current = bridge
+            self.finish(bridge)
         self.listeners.finish()
         if self.startup.has_config and not self.refusals.templates:
             self.listeners.record_admissions()
         self.refusals.finish()
-        return self.native
+        return self.broker
 
     def read(self, number: int) -> None:
-        if re.search(r"\{%|\{\{|<%|%\{", self.native.texts[number][1].text):
+        if re.search(r"\{%|\{\{|<%|%\{", self.broker.texts[number][1].text):
             self.refusals.templates.add(number)
-        for line in lines_of(self.native, number, self.context.variables):
+        for line in lines_of(self.broker, number, self.context.variables):
             refusals = self.refusals.check(line)
             if not line.key:
                 continue
@@ -122,8 +120,8 @@ class _Reader:
 
     def gap(self, line: Line) -> None:
         """Handle template text that may expand to any number of settings."""
-        report_gap(self.native, line.key, line.at)
-        self.native.ports_known = False
+        report_gap(self.broker, line.key, line.at)
+        self.broker.ports_known = False
         self.after_gap = True
         if self.current is not None:
             self.current.faulty = True
@@ -156,13 +154,13 @@ class _Reader:
         if not name:
             self.refuse(line.at, "this connection has no name", "write `connection <name>`")
         elif first := self.by_name.get(_first_word(name)):
-            self.native.report(
+            self.broker.report(
                 "MOM813",
                 line.at,
                 f"there are two connections called `{_first_word(name)}`; the broker refuses this file",
                 "give each connection a unique name",
                 label="the same name",
-                related=(self.native.related(first.at, "the first connection"),),
+                related=(self.broker.related(first.at, "the first connection"),),
             )
             number = 2
             while f"{name} #{number}" in self.by_name:
@@ -197,10 +195,10 @@ class _Reader:
             if word.text.startswith("#") and not word.text.startswith("#{"):
                 break
             text = re.sub(r"(:[0-9]+)[\"',;/]+$", r"\1", word.text)  # Mosquitto ignores what follows the port.
-            found = peer_address(self.native, text, word.at, "bridge address", self.context.variables)
+            found = peer_address(self.broker, text, word.at, "bridge address", self.context.variables)
             if number and word.text.isascii() and word.text.isdigit():
                 before = bridge.addresses[-1].text if bridge.addresses else "host"
-                self.native.report(
+                self.broker.report(
                     "MOM808",
                     word.at,
                     f"`{word.text}` is read as a second host, not as a port",
@@ -218,7 +216,7 @@ class _Reader:
         bridge = self.in_bridge(line)
         if bridge is None:
             return
-        topic = read_topic(self.native, line, self.report)
+        topic = read_topic(self.broker, line, self.report)
         if topic is None:
             bridge.faulty = True
         else:
@@ -239,61 +237,61 @@ class _Reader:
                 word if choices else Token(line.value, word.at)
             )
 
-    def finish(self, one: Connection) -> None:
+    def finish(self, bridge: Connection) -> None:
         # An invalid or unread line may be the missing one.
-        if not one.addresses and not one.faulty:
-            self.refuse(one.at, f"the connection `{one.name}` has no address", "add `address <host>:1883`")
-        if not one.topics and not one.faulty:
-            self.refuse(one.at, f"the connection `{one.name}` has no topic line", "add `topic <pattern> out`")
-        self.decide_echo(one)
-        user = self.options.get((one.name, "username"))
+        if not bridge.addresses and not bridge.faulty:
+            self.refuse(bridge.at, f"the connection `{bridge.name}` has no address", "add `address <host>:1883`")
+        if not bridge.topics and not bridge.faulty:
+            self.refuse(bridge.at, f"the connection `{bridge.name}` has no topic line", "add `topic <pattern> out`")
+        self.decide_echo(bridge)
+        user = self.options.get((bridge.name, "username"))
         # A template block that holds only credentials is removed, so its user name is unknown.
-        if not one.faulty and not (unknown_names(user.text) if user else one.at.text in self.refusals.templates):
-            self.server.users[one.name] = user.text if user else ""
-        if one.client_id is not None and not unknown_names(one.client_id.text):
-            self.server.client_ids[one.name] = one.client_id.text
-        if not one.faulty and one.at.text not in self.refusals.templates:
-            settings = {key.removeprefix("remote_"): value.partition(" #")[0] for key, value in one.settings}
-            self.server.handshakes.append((one.addresses, settings))
-        add_connection(self.native, one, widen=self.context.widen)
+        if not bridge.faulty and not (unknown_names(user.text) if user else bridge.at.text in self.refusals.templates):
+            self.server.users[bridge.name] = user.text if user else ""
+        if bridge.client_id is not None and not unknown_names(bridge.client_id.text):
+            self.server.client_ids[bridge.name] = bridge.client_id.text
+        if not bridge.faulty and bridge.at.text not in self.refusals.templates:
+            settings = {key.removeprefix("remote_"): value.partition(" #")[0] for key, value in bridge.settings}
+            self.server.handshakes.append((bridge.addresses, settings))
+        add_connection(self.broker, bridge, widen=self.context.widen)
 
-    def decide_echo(self, one: Connection) -> None:
+    def decide_echo(self, bridge: Connection) -> None:
         """Decide whether the remote broker echoes. MQTT 5 bridges use No Local, whatever ``try_private`` says."""
-        private = self.options.get((one.name, "try_private"), Token("true", one.at))
-        version = self.options.get((one.name, "bridge_protocol_version"), Token("", one.at))
+        private = self.options.get((bridge.name, "try_private"), Token("true", bridge.at))
+        version = self.options.get((bridge.name, "bridge_protocol_version"), Token("", bridge.at))
         if version.text == "mqttv50":
-            if not one.faulty:
-                self.server.mqtt5.add(one.name)
+            if not bridge.faulty:
+                self.server.mqtt5.add(bridge.name)
             return
         if private.text in ("true", "1"):
-            self.server.private.add(one.name)
+            self.server.private.add(bridge.name)
             return
         unknown = next((word for word in (private, version) if unknown_names(word.text)), None)
         if unknown is not None:
-            self.native.is_unknown(unknown.text, unknown.at, "bridge's loop prevention", is_filter=True)
-        one.remote_echoes = unknown is None or self.context.widen
+            self.broker.is_unknown(unknown.text, unknown.at, "bridge's loop prevention", effect=Effect.FILTER)
+        bridge.remote_echoes = unknown is None or self.context.widen
 
     def check_local_ids(self) -> None:
         seen: dict[str, Connection] = {}
-        for one in self.connections:
-            given = self.options.get((one.name, "local_clientid"))
+        for bridge in self.connections:
+            given = self.options.get((bridge.name, "local_clientid"))
             if given is not None:
                 key, at = given.text, given.at
-            elif one.client_id is not None:
-                key, at = f"local.{one.client_id.text}", one.client_id.at
+            elif bridge.client_id is not None:
+                key, at = f"local.{bridge.client_id.text}", bridge.client_id.at
             else:
                 continue  # The default id contains the connection's name, which is unique.
-            first = seen.setdefault(key, one)
-            if first is not one and not one.faulty and not unknown_names(key):
-                one.faulty = True
-                self.native.report(
+            first = seen.setdefault(key, bridge)
+            if first is not bridge and not bridge.faulty and not unknown_names(key):
+                bridge.faulty = True
+                self.broker.report(
                     "MOM813",
                     at,
                     f"two connections have the local client id `{key}`; the broker refuses this file",
                     "give each connection a unique `remote_clientid` or `local_clientid`",
                     label="the same client id",
                     related=(
-                        self.native.related(
+                        self.broker.related(
                             first.client_id.at if first.client_id else first.at, "the first connection"
                         ),
                     ),
@@ -309,18 +307,18 @@ class _Reader:
             self.refusals.report(Refusal(line.at, what, "move the line to the main file", SINCE_2_1))
             return
         try:
-            files = self.context.files.folder(self.native.file, line.value, ".conf")
+            files = self.context.files.folder(self.broker.file, line.value, ".conf")
             if not files:
-                report_examples(self.native, line, self.context.files)
+                report_examples(self.broker, line, self.context.files)
         except (OSError, ValueError) as error:
-            report_unread(self.native, line.at, line.value, error)
+            report_unread(self.broker, line.at, line.value, error)
             return
         self.read_fragments(files)
 
     def read_fragments(self, files: list[File]) -> None:
         outer = self.current, self.after_gap, self.listeners.current
         for file in files:
-            number = add_text(self.native, file)
+            number = add_text(self.broker, file)
             if number is not None:
                 self.current, self.after_gap = None, False  # A connection ends with its file.
                 self.listeners.current = self.listeners.default

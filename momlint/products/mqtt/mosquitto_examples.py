@@ -8,13 +8,13 @@ from momlint.products.product import has_line
 from momlint.source.files import Files
 
 
-def report_examples(native: BrokerBuilder, line: Line, files: Files) -> None:
+def report_examples(broker: BrokerBuilder, line: Line, files: Files) -> None:
     """Report the example bridges in the folder that `line` includes. Raise `OSError` if one cannot be read."""
     for suffix in (".example", ".sample", ".dist"):
-        for file in files.folder(native.file, line.value, f".conf{suffix}"):
+        for file in files.folder(broker.file, line.value, f".conf{suffix}"):
             if has_line(file.data, rb"connection[ \t]"):
                 name = file.name.rpartition("/")[2]
                 message = f"this folder has only the example bridge `{name}`, which Mosquitto does not load"
-                native.incomplete(
+                broker.incomplete(
                     line.at, message, f"if you use the bridge, create `{name.removesuffix(suffix)}` first"
                 )

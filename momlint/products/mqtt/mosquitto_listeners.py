@@ -8,12 +8,12 @@ from typing import Final
 
 from momlint.base.hosts import ANY_HOST, is_loopback
 from momlint.network.addresses import read_port
-from momlint.network.locations import Token
+from momlint.network.locations import At, Token
 from momlint.products.builder import BrokerBuilder
 from momlint.products.context import Context
 from momlint.products.mqtt.acl import Rule, read_acl
 from momlint.products.mqtt.mosquitto_syntax import Line, section_of
-from momlint.products.mqtt.server import Access, Admission, server_of
+from momlint.products.mqtt.server import Access, Admission, add_hosts, add_ports, server_of
 from momlint.products.support import support_of
 from momlint.source.template_variables import unknown_names
 
@@ -28,15 +28,16 @@ class _Listener:
     port: int | None
     settings: dict[str, Line] = field(default_factory=dict)
     host: str = ""
+    at: At | None = None
 
 
 class Listeners:
     """Collects the settings that do not belong to a bridge."""
 
-    def __init__(self, native: BrokerBuilder, context: Context) -> None:
-        self.native = native
+    def __init__(self, broker: BrokerBuilder, context: Context) -> None:
+        self.broker = broker
         self.context = context
-        self.server = server_of(native)
+        self.server = server_of(broker)
         self.general: dict[str, Line] = {}
         self.plugins: list[Line] = []
         self.declared: list[_Listener] = []
@@ -62,10 +63,11 @@ class Listeners:
             return
         if key == "listener":
             self.listen(line.words[0].text)
+            self.current.at = line.at
             self.current.host = line.words[1].text if line.words[1:] else ""
             self._add_hosts(line.words[1:2])
         elif key == "port":
-            self.default.port = read_port(line.words[0].text)
+            self.default.port, self.default.at = read_port(line.words[0].text), line.at
             self.declared.append(self.default)
         elif key == "bind_address":
             self.default.host = line.words[0].text
@@ -81,23 +83,23 @@ class Listeners:
         hosts = (
             word.text.lower() for word in words if not re.search("[/#]", word.text) and not unknown_names(word.text)
         )
-        self.native.brokers[0].hosts.update(host for host in hosts if host not in ANY_HOST)
+        add_hosts(self.broker, *(host for host in hosts if host not in ANY_HOST))
 
     def finish(self) -> None:
         """Record the listeners, after the bridges have been added."""
         for listener in self._active():
             self._add(listener)
         first, *others = every = [*self.server.access.values()]
-        unknown = Access(next((one.at for one in every if one.at), None))
-        self.server.access[None] = first if all(one == first for one in others) else unknown
+        unknown = Access(next((access.at for access in every if access.at), None))
+        self.server.access[None] = first if all(access == first for access in others) else unknown
         version = self.context.version
         self.server.duplicates = _flag(self.general, "allow_duplicate_messages")
         if self.server.duplicates is None and version.numbers:
             self.server.duplicates = version.at_least(2, 1)
-        for line in self.plugins if self.native.links else ():
+        for line in self.plugins if self.broker.routes else ():
             # Access control does not apply to the broker's own bridges.
             if not _ACCESS_PLUGIN.search(line.raw):
-                support_of("mosquitto").check(self.native, "general", line.key, line.at)
+                support_of("mosquitto").check(self.broker, "general", line.key, line.at)
 
     def record_admissions(self) -> None:
         """Record who may connect. Mosquitto 2 is local only without a listener, and needs a login with one."""
@@ -117,9 +119,9 @@ class Listeners:
     def _add(self, listener: _Listener) -> None:
         port, settings = listener.port, self.general | listener.settings
         if port is None:
-            self.native.ports_known = False
+            self.broker.ports_known = False
         else:
-            self.native.brokers[0].ports.add(port)
+            add_ports(self.broker, port, at=listener.at)
             if "protocol" in settings and settings["protocol"].words[0].text == "websockets":
                 self.server.websockets.add(port)
         if mount := settings.get("mount_point"):
@@ -141,9 +143,9 @@ class Listeners:
 
     def _rules(self, path: str) -> list[Rule] | None:
         try:
-            return read_acl(self.context.files.read(self.native.file, path).data)
+            return read_acl(self.context.files.read(self.broker.file, path).data)
         except (OSError, ValueError):
-            return None  # `listeners.connect` reports the unknown rules if a bridge connects.
+            return None  # `listeners.link` reports the unknown rules if a bridge connects.
 
 
 def _flag(settings: dict[str, Line], key: str) -> bool | None:

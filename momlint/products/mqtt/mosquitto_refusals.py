@@ -40,7 +40,7 @@ class Refusals:
     """Checks the lines of a broker's files, in the order in which the broker reads them."""
 
     def __init__(self, startup: Startup, context: Context) -> None:
-        self.native = startup.native
+        self.broker = startup.broker
         self.uncertain = startup.uncertain
         self.version = context.version
         #: Whether the files are fragments without a main file, which may not be used together.
@@ -88,15 +88,15 @@ class Refusals:
         if accepting:
             assumed = self.version.assumed("Mosquitto", min(accepting))
             message = f"{what}, and Mosquitto {min(possible - accepting)} refuses this file; {assumed}"
-            self.native.report("MOM813", at, message, help_)
-            self.native.problems[-1] = replace(self.native.problems[-1], severity=Severity.NOTE)
+            self.broker.report("MOM813", at, message, help_)
+            self.broker.problems[-1] = replace(self.broker.problems[-1], severity=Severity.NOTE)
         elif self.uncertain:
-            self.native.incomplete(at, f"{what}, unless the start command changes it", help_)
+            self.broker.incomplete(at, f"{what}, unless the start command changes it", help_)
         elif releases == RELEASES:
-            refuse(self.native, at, what, help_)
+            refuse(self.broker, at, what, help_)
         else:
             assumed = self.version.assumed("Mosquitto", support_of("mosquitto").current)
-            self.native.report("MOM813", at, f"{what}, and the broker refuses this file; {assumed}", help_)
+            self.broker.report("MOM813", at, f"{what}, and the broker refuses this file; {assumed}", help_)
         return not accepting
 
     def finish(self) -> None:
@@ -112,10 +112,10 @@ class Refusals:
                 not self.version.numbers and re.fullmatch(r"[a-z]+(?:_[a-z0-9]+)+", key) and not _suggestion(key)
             )
             if is_foreign or may_be_new or at.text in self.templates or self.uncertain:
-                report_unknown_setting(self.native, at, key, help_=_suggestion(key))
+                report_unknown_setting(self.broker, at, key, help_=_suggestion(key))
             elif is_newer or (key.isupper() and not _suggestion(key)):
                 message = f"`{key[:80]}` may be a placeholder or a setting of a newer release"
-                self.native.incomplete(at, message, "check the spelling, or check the rendered file")
+                self.broker.incomplete(at, message, "check the spelling, or check the rendered file")
             else:
                 help_ = _suggestion(key) or "correct the name, or remove the line"
                 self.report(Refusal(at, f"Mosquitto has no setting `{key[:80]}`", help_))

@@ -55,10 +55,10 @@ def is_known(key: str) -> bool:
     return section_of(key) is not None
 
 
-def lines_of(native: BrokerBuilder, number: int, variables: Mapping[str, str]) -> Iterator[Line]:
+def lines_of(broker: BrokerBuilder, number: int, variables: Mapping[str, str]) -> Iterator[Line]:
     """Yield the settings of one text in order. Tabs also separate words, although Mosquitto refuses them."""
-    rendered = Rendered(native, number, variables, _is_harmless)
-    text = native.texts[number][1]
+    rendered = Rendered(broker, number, variables, _is_harmless)
+    text = broker.texts[number][1]
     if rendered.source == text.text and "momlint" not in text.text:
         return _plain_lines(text.lines, number)
     return _rendered_lines(rendered)

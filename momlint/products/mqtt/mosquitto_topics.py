@@ -12,7 +12,7 @@ from momlint.products.mqtt.mosquitto_values import BEFORE_2_1, SINCE_2_1, Refusa
 from momlint.source.template_variables import unknown_names
 
 
-def read_topic(native: BrokerBuilder, line: Line, refuse: Callable[[Refusal], None]) -> Topic | None:
+def read_topic(broker: BrokerBuilder, line: Line, refuse: Callable[[Refusal], None]) -> Topic | None:
     """Return the topic line, or report why it cannot be used and return None."""
     if not line.words:
         refuse(Refusal(line.at, "this topic line has no pattern", "write `topic <pattern> out`"))
@@ -21,7 +21,7 @@ def read_topic(native: BrokerBuilder, line: Line, refuse: Callable[[Refusal], No
     # After the direction, `#` starts a comment.
     words = words[: next((n for n, word in enumerate(words) if n > 1 and word.text.startswith("#")), None)]
     at = line.at.to(words[-1].at)
-    if has_unknown_options(native, [word.text for word in words], at):
+    if has_unknown_options(broker, [word.text for word in words], at):
         return None
     pattern, direction, qos, local, remote = ([word.text for word in words] + [""] * 5)[:5]
     if (direction or "out").lower() not in DIRECTIONS:
@@ -33,7 +33,7 @@ def read_topic(native: BrokerBuilder, line: Line, refuse: Callable[[Refusal], No
             return None
         if not qos.isdigit() and (qos != '""' or local.strip('"')):
             message = f"Mosquitto reads `{qos}` as the QoS level, not as a prefix"
-            native.report("MOM812", words[2].at, message, "write 0, 1 or 2 after the direction")
+            broker.report("MOM812", words[2].at, message, "write 0, 1 or 2 after the direction")
         qos = str(leading_number(qos))
     pattern, local, remote = ("" if word == '""' else word for word in (pattern, local, remote))
     if not pattern and not (local and remote):

@@ -7,14 +7,13 @@ from itertools import combinations
 from momlint.base.hosts import ANY_HOST
 from momlint.network.addresses import read_port
 from momlint.network.locations import TOP
-from momlint.network.model import Node
 from momlint.products.builder import BrokerBuilder
 from momlint.products.context import Context
 from momlint.products.mqtt.bridges import DIRECTIONS, Connection, Topic, add_connection
 from momlint.products.mqtt.copies import MAX_FILTERS
 from momlint.products.mqtt.filters import is_filter, overlap
 from momlint.products.mqtt.mosquitto_syntax import Line, lines_of
-from momlint.products.mqtt.server import Access, server_of
+from momlint.products.mqtt.server import Access, add_hosts, add_ports, add_server, server_of
 from momlint.products.settings import NOT_MODELLED, open_config, peer_address
 from momlint.products.support import support_of
 from momlint.products.template_filling import report_gap
@@ -24,50 +23,48 @@ from momlint.source.template_variables import unknown_names
 
 def read(file: File, context: Context) -> BrokerBuilder:
     """Read an RSMB configuration. Like the broker, skip unknown and misplaced settings."""
-    native, is_text = open_config("rsmb", file, context)
-    native.brokers.append(Node("", TOP))
-    server_of(native).echoes = None  # RSMB accepts the bridge flag only with MQTT 3.1.
+    broker, is_text = open_config("rsmb", file, context)
+    add_server(broker, TOP).echoes = None  # RSMB accepts the bridge flag only with MQTT 3.1.
     bridges: dict[str, Connection] = {}
     current = None
-    for line in lines_of(native, 0, context.variables) if is_text else ():
+    for line in lines_of(broker, 0, context.variables) if is_text else ():
         if line.gap:
-            report_gap(native, line.key, line.at)
-            current, native.ports_known = None, False
+            report_gap(broker, line.key, line.at)
+            current, broker.ports_known = None, False
         elif not line.words:
             continue
         elif line.key == "connection":
             name = line.words[0].text
             if name in bridges:
-                native.incomplete(line.at, "RSMB stops reading at this repeated connection name", "use a unique name")
+                broker.incomplete(line.at, "RSMB stops reading at this repeated connection name", "use a unique name")
                 break
             current = bridges[name] = Connection(name, line.at)
         elif current is None or line.key == "listener":
             current = None
-            _broker_setting(native, line)
+            _broker_setting(broker, line)
         else:
-            _bridge_setting(native, current, line, context)
+            _bridge_setting(broker, current, line, context)
     for bridge in bridges.values():
-        _add_bridge(native, bridge)
-    return native
+        _add_bridge(broker, bridge)
+    return broker
 
 
-def _broker_setting(native: BrokerBuilder, line: Line) -> None:
-    broker = native.brokers[0]
+def _broker_setting(broker: BrokerBuilder, line: Line) -> None:
     if line.key in ("listener", "port"):
         if port := read_port(line.words[0].text):
-            broker.ports.add(port)
+            add_ports(broker, port, at=line.at)
         else:
-            native.ports_known = False
+            broker.ports_known = False
         for host in (word.text.lower() for word in line.words[1:2] if not unknown_names(word.text)):
             if host not in (*ANY_HOST, "inaddr_any") and not host.startswith("#"):
-                broker.hosts.add(host)
+                add_hosts(broker, host)
     elif line.key in ("acl_file", "clientid_prefixes"):
-        server_of(native).access[None] = Access(line.at)
+        server_of(broker).access[None] = Access(line.at)
     elif support_of("rsmb").find("incoming", line.key):
-        server_of(native).incoming.append(("incoming", line.key, line.at))
+        server_of(broker).incoming.append(("incoming", line.key, line.at))
 
 
-def _bridge_setting(native: BrokerBuilder, bridge: Connection, line: Line, context: Context) -> None:
+def _bridge_setting(broker: BrokerBuilder, bridge: Connection, line: Line, context: Context) -> None:
     first = line.words[0]
     bridge.settings.append((line.key, first.text))
     bridge.end = line.at
@@ -75,52 +72,52 @@ def _bridge_setting(native: BrokerBuilder, bridge: Connection, line: Line, conte
         for word in line.words:
             if word.text.startswith("#"):
                 break
-            address = peer_address(native, word.text, word.at, "bridge address", context.variables)
+            address = peer_address(broker, word.text, word.at, "bridge address", context.variables)
             bridge.addresses.append(address._replace(port=address.port or 1883))
     elif line.key == "topic":
-        if topic := _topic(native, line):
+        if topic := _topic(broker, line):
             bridge.topics.append(topic)
     elif line.key == "clientid":
         bridge.client_id = first
     elif line.key == "try_private":
-        native.is_unknown(first.text, first.at, "bridge's loop prevention")
+        broker.is_unknown(first.text, first.at, "bridge's loop prevention")
     elif (line.key == "protocol" and first.text != "mqtt") or (line.key, first.text) == ("start_type", "manual"):
-        native.incomplete(line.at, f"a bridge with this `{line.key}` is not checked", NOT_MODELLED)
+        broker.incomplete(line.at, f"a bridge with this `{line.key}` is not checked", NOT_MODELLED)
         bridge.faulty = True
 
 
-def _topic(native: BrokerBuilder, line: Line) -> Topic | None:
+def _topic(broker: BrokerBuilder, line: Line) -> Topic | None:
     """Read ``topic pattern [direction [local-prefix [remote-prefix]]]``, which has no QoS level."""
-    if native.is_unknown(line.value, line.at, "topic line"):
+    if broker.is_unknown(line.value, line.at, "topic line"):
         return None
     words = [word.text for word in line.words]
     pattern, direction, local, remote = (word.strip('"') for word in [*words, "", "", ""][:4])
     if local in ("0", "1", "2"):
         message = f"RSMB reads `{local}` as the local prefix, not as a QoS level"
-        native.report("MOM812", line.words[2].at, message, "remove the QoS level")
+        broker.report("MOM812", line.words[2].at, message, "remove the QoS level")
         return None
     is_valid = all("+" not in one and "#" not in one and is_filter(one + pattern) for one in (local, remote))
     if not is_valid or any(word.count('"') % 2 for word in words):
         help_ = "write a valid filter without spaces, and put comments on their own line"
-        native.incomplete(line.at, "this topic line is not checked", help_)
+        broker.incomplete(line.at, "this topic line is not checked", help_)
         return None
     return Topic(pattern, *DIRECTIONS.get(direction, DIRECTIONS["out"]), local, remote, line.at, "2")
 
 
-def _add_bridge(native: BrokerBuilder, bridge: Connection) -> None:
+def _add_bridge(broker: BrokerBuilder, bridge: Connection) -> None:
     if not bridge.addresses or not bridge.topics:
-        native.incomplete(bridge.at, "this connection has no usable address or topic line", "add the missing line")
+        broker.incomplete(bridge.at, "this connection has no usable address or topic line", "add the missing line")
     elif len(bridge.topics) > MAX_FILTERS or any(_compete(*pair) for pair in combinations(bridge.topics, 2)):
         message = "topic lines with different prefixes may overlap, so this bridge is not checked"
-        native.incomplete(bridge.at, message, f"use at most {MAX_FILTERS} patterns that do not overlap")
+        broker.incomplete(bridge.at, message, f"use at most {MAX_FILTERS} patterns that do not overlap")
     elif not bridge.faulty:
-        settings, server = dict(bridge.settings), server_of(native)
+        settings, server = dict(bridge.settings), server_of(broker)
         bridge.remote_echoes = settings.get("try_private") == "false"
         if not bridge.remote_echoes:
             server.private.add(bridge.name)
         if not unknown_names(user := settings.get("username", "")):
             server.users[bridge.name] = user.strip('"')
-        add_connection(native, bridge, widen=False)
+        add_connection(broker, bridge, widen=False)
 
 
 def _compete(one: Topic, other: Topic) -> bool:

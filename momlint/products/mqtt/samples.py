@@ -9,9 +9,11 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterator, Sequence
+from dataclasses import replace
 from itertools import count
 from typing import Final
 
+from momlint.network.gaps import Effect, Gap
 from momlint.network.locations import At
 from momlint.network.model import Filter, Route
 from momlint.products.builder import BrokerBuilder
@@ -22,14 +24,14 @@ from momlint.source.template_variables import PLACEHOLDER, unknown_names
 SAMPLE: Final = re.compile(r"<[\w-]+>")
 
 
-def with_samples(native: BrokerBuilder, text: str, at: At, *, before_level: bool = False) -> str:
+def with_samples(broker: BrokerBuilder, text: str, at: At, *, before_level: bool = False) -> str:
     """Replace the placeholders in `text`. A sample gets a slash before a wildcard, and at the end if `before_level`."""
-    samples = server_of(native).samples
+    samples = server_of(broker).samples
 
     def sample(match: re.Match[str]) -> str:
         rest, name = text[match.end() :], unknown_names(match[0])[0]
         slash = "/" if rest.startswith(("+", "#")) or (before_level and not rest) else ""
-        key = match[0] + slash if _is_variable(native, match, at) else len(samples)
+        key = match[0] + slash if _is_variable(broker, match, at) else len(samples)
         if key not in samples:
             stem = name.replace(".", "_") if re.fullmatch(r"[\w.-]+", name) else "value"
             samples[key] = f"<{stem}>" if f"<{stem}>" not in samples.values() else f"<{stem}-{len(samples) + 1}>"
@@ -38,16 +40,16 @@ def with_samples(native: BrokerBuilder, text: str, at: At, *, before_level: bool
     return PLACEHOLDER.sub(sample, text)
 
 
-def _is_variable(native: BrokerBuilder, match: re.Match[str], at: At) -> bool:
+def _is_variable(broker: BrokerBuilder, match: re.Match[str], at: At) -> bool:
     """Return whether a placeholder has one value. Interpreters also write ``${x}`` for anything computed from ``x``."""
-    file, text = native.texts[at.text]
+    file, text = broker.texts[at.text]
     is_generated = "#" in file and match["braced"]
     return not is_generated and not match["command"] and match[0] in text.line(at.line)
 
 
-def has_sample(one: Filter) -> bool:
+def has_sample(entry: Filter) -> bool:
     """Return whether a filter or its new prefix has an unknown value."""
-    return SAMPLE.search(one.filter + one.add) is not None
+    return SAMPLE.search(entry.pattern + entry.add) is not None
 
 
 def may_overlap(one: str, other: str) -> bool:
@@ -67,62 +69,69 @@ def may_overlap(one: str, other: str) -> bool:
     return len(short) == len(long) or rest == "#" or SAMPLE.fullmatch(rest) is not None
 
 
-def separate_samples(files: Sequence[BrokerBuilder]) -> None:
+def separate_samples(brokers: Sequence[BrokerBuilder]) -> None:
     """Give each broker its own samples, because a variable may have a different value on each."""
     taken: set[str] = set()
     numbers = count(2)
-    for native in (one for one in files if one.unknown_topics):
+    for broker in (broker for broker in brokers if server_of(broker).has_unknown_topics):
         names = {}
-        for old in server_of(native).samples.values():
+        for old in server_of(broker).samples.values():
             names[old] = old
             while names[old] in taken:
                 names[old] = f"{old[:-1]}-{next(numbers)}>"
             taken.add(names[old])
-        for link in native.links:
-            link.passes = [_renamed(one, names) for one in link.passes]
+        broker.routes[:] = [
+            route._replace(filters=tuple(_renamed(entry, names) for entry in route.filters)) for route in broker.routes
+        ]
 
 
-def _renamed(one: Filter, names: dict[str, str]) -> Filter:
-    filter_, strip, add = (SAMPLE.sub(lambda match: names.get(match[0], match[0]), text) for text in one[:3])
-    return one._replace(filter=filter_, strip=strip, add=add)
+def _renamed(entry: Filter, names: dict[str, str]) -> Filter:
+    filter_, strip, add = (SAMPLE.sub(lambda match: names.get(match[0], match[0]), text) for text in entry[:3])
+    return entry._replace(pattern=filter_, strip=strip, add=add)
 
 
-def mark_uncertain(files: Sequence[BrokerBuilder], network: Linker) -> None:
+def mark_uncertain(brokers: Sequence[BrokerBuilder], linker: Linker) -> None:
     """Record the filters that may carry a message for the samples, but not for other values.
 
     A value with a slash does not match ``+``. A value may also match an earlier filter that denies or renames it.
     """
-    if not any(native.unknown_topics for native in files):
+    if not any(server_of(broker).has_unknown_topics for broker in brokers):
         return
-    links = [(native, link) for native in files for link in native.links]
-    is_sensitive = bool(network.mqtt_bridges) or any(
-        any(_shadowed(link)) or any("+" in one.filter for one in link.passes) for _, link in links
+    is_sensitive = bool(linker.peers.mqtt_bridges) or any(
+        any(_shadowed(route)) or any("+" in entry.pattern for entry in route.filters)
+        for broker in brokers
+        for route in broker.routes
     )
-    for native, link in links:
-        if sampled := [one for one in link.passes if has_sample(one)]:
-            uncertain = {one for one in sampled if is_sensitive or one.at in server_of(native).open_patterns}
-            if uncertain := uncertain.union(_shadowed(link)):
-                network.may_block(link, [one for one in link.passes if one not in uncertain])
+    for broker in brokers:
+        for number, route in enumerate(broker.routes):
+            if sampled := [entry for entry in route.filters if has_sample(entry)]:
+                uncertain = {entry for entry in sampled if is_sensitive or entry.at in server_of(broker).open_patterns}
+                if uncertain := uncertain.union(_shadowed(route)):
+                    certain = tuple(entry for entry in route.filters if entry not in uncertain)
+                    broker.routes[number] = route.may_block(certain)
 
 
-def _shadowed(link: Route) -> Iterator[Filter]:
+def _shadowed(route: Route) -> Iterator[Filter]:
     """Yield the filters that may lose messages to an earlier filter with a different effect."""
     earlier: dict[tuple[str, str, bool], list[str]] = {}
-    for one in link.passes:
-        effect = one.strip, one.add, one.denied
-        if any(may_overlap(one.filter, other) for key, group in earlier.items() if key != effect for other in group):
-            yield one
-        earlier.setdefault(effect, []).append(one.filter)
+    for entry in route.filters:
+        effect = entry.strip, entry.add, entry.denied
+        if any(may_overlap(entry.pattern, other) for key, group in earlier.items() if key != effect for other in group):
+            yield entry
+        earlier.setdefault(effect, []).append(entry.pattern)
 
 
-def record_topic(native: BrokerBuilder, at: At, pattern: str, prefixes: Sequence[str]) -> None:
+def record_topic(broker: BrokerBuilder, at: At, pattern: str, prefixes: Sequence[str]) -> None:
     """Record that the last problem is about a topic that is checked with samples. The texts have placeholders."""
-    server = server_of(native)
-    native.unknown_topics.append(native.problems[-1])
+    server = server_of(broker)
+    problem = broker.problems.pop()
+    assert isinstance(problem, Gap)
+    broker.problems.append(replace(problem, effect=problem.effect | Effect.TOPIC))
+    server.has_unknown_topics = True
     if unknown_names(pattern):
         server.unknown_patterns.add(at)
     if PLACEHOLDER.match(pattern):
         server.open_patterns.add(at)
     # A prefix that ends with a value is valid only if the value ends with a slash.
     ends = (PLACEHOLDER.sub("\0", prefix + pattern) for prefix in prefixes)
-    server.may_be_refused |= any(re.search("\0[+#]", one) for one in ends)
+    server.may_be_refused |= any(re.search("\0[+#]", end) for end in ends)

@@ -5,7 +5,9 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 
 from momlint.network.addresses import Address
+from momlint.network.broker import BrokerView, Settings
 from momlint.network.locations import At, Token
+from momlint.network.model import Listener, Node
 from momlint.products.builder import BrokerBuilder
 from momlint.products.mqtt.acl import Rule
 
@@ -38,7 +40,7 @@ class BridgeFlag:
 
 
 @dataclass(slots=True)
-class Server:
+class Server(Settings):
     """How a broker treats the bridges that connect to it, and how its own bridges identify themselves."""
 
     #: Mosquitto's mount points by listener port. The port is None if it is unknown.
@@ -73,14 +75,32 @@ class Server:
     #: The locations of the patterns that have an unknown value, and of those that start with one.
     unknown_patterns: set[At] = field(default_factory=set)
     open_patterns: set[At] = field(default_factory=set)
+    #: Whether a topic is checked with samples.
+    has_unknown_topics: bool = False
     #: Whether an ordinary value would make a filter invalid.
     may_be_refused: bool = False
     #: Whether a bridge was split into copies in a way that holds only for the samples.
     has_split_samples: bool = False
 
 
-def server_of(native: BrokerBuilder) -> Server:
-    """Return the `Server` of an MQTT broker, and create it on first use."""
-    if not isinstance(native.server, Server):
-        native.server = Server()
-    return native.server
+def server_of(broker: BrokerView) -> Server:
+    """Return the settings of an MQTT broker."""
+    return broker.settings_as(Server)
+
+
+def add_server(broker: BrokerBuilder, at: At) -> Server:
+    """Give a new broker its only node and empty settings."""
+    broker.nodes.append(Node("", at))
+    broker.settings = server = Server()
+    return server
+
+
+def add_hosts(broker: BrokerBuilder, *hosts: str) -> None:
+    """Record host names that a broker states for itself."""
+    node = broker.nodes[0]
+    broker.nodes[0] = node._replace(hosts=node.hosts.union(hosts))
+
+
+def add_ports(broker: BrokerBuilder, *ports: int, at: At | None = None) -> None:
+    """Record listeners. Without `at`, they are the broker's defaults."""
+    broker.listeners += (Listener(port, at or broker.nodes[0].at) for port in ports)

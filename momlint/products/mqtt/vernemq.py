@@ -13,13 +13,12 @@ from momlint.base.hosts import ANY_HOST
 from momlint.formats.containers import Container
 from momlint.network.addresses import read_address
 from momlint.network.locations import At, Token
-from momlint.network.model import Node
 from momlint.products.builder import BrokerBuilder
 from momlint.products.context import Context
 from momlint.products.executable_launch import Program, Startup, report_opaque, start
 from momlint.products.mqtt import VERNEMQ
 from momlint.products.mqtt.bridges import DIRECTIONS, Connection, Topic, add_connection, has_unknown_options
-from momlint.products.mqtt.server import Access, server_of
+from momlint.products.mqtt.server import Access, add_hosts, add_ports, add_server, server_of
 from momlint.products.settings import (
     NOT_MODELLED,
     add_text,
@@ -66,30 +65,30 @@ def launch(container: Container, context: Context) -> BrokerBuilder | None:
     startup = start(_PROGRAM, container, context)
     if startup is None:
         return None
-    reader, native = _Reader(startup, context), startup.native
+    reader, broker = _Reader(startup, context), startup.broker
     uses_environment = not any(path.endswith("/vernemq.conf.local") for path in container.paths)
     for name, value in container.environment.items():
         key = name.removeprefix("DOCKER_VERNEMQ_").lower().replace("__", ".")
         if name.startswith("DOCKER_VERNEMQ_DISCOVERY_") and "KUBERNETES" not in name:
-            native.incomplete(native.at(value), "routing between VerneMQ cluster nodes is not modelled", NOT_MODELLED)
+            broker.incomplete(broker.at(value), "routing between VerneMQ cluster nodes is not modelled", NOT_MODELLED)
         elif name.startswith("DOCKER_VERNEMQ_") and uses_environment:
-            reader.settings[key] = native.at(value), Token(value.value, native.at(value))
+            reader.settings[key] = broker.at(value), Token(value.value, broker.at(value))
     if uses_environment:
-        reader.broker.ports.update((1883, 8080))
+        add_ports(broker, 1883, 8080)
     for folder in _FOLDERS:
         if any(path.startswith(folder + "/") for path in container.paths):
             reader.folder("", folder)
         elif not startup.uncertain:
-            report_opaque(native, container, [folder])
+            report_opaque(broker, container, [folder])
     return reader.finish()
 
 
 class _Reader:
     def __init__(self, startup: Startup, context: Context) -> None:
-        self.native = startup.native
+        self.broker = startup.broker
         self.context = context
-        self.broker = Node("", startup.at)
-        self.native.brokers.append(self.broker)
+        self.at = startup.at
+        add_server(self.broker, startup.at)
         self.connections: dict[str, Connection] = {}
         #: The location and value of each setting. The last one with a key wins.
         self.settings: dict[str, tuple[At, Token]] = {}
@@ -97,18 +96,18 @@ class _Reader:
             self.read(0)
 
     def read(self, number: int) -> None:
-        rendered = Rendered(self.native, number, self.context.variables, _HARMLESS.match)
+        rendered = Rendered(self.broker, number, self.context.variables, _HARMLESS.match)
         for found in _SETTING.finditer(rendered.source):
             written = _COMMENT.sub("", found[3]).rstrip()
             end = found.start(3) + len(written)
             at = rendered.place(found.start(1), end)
             if has_hidden(found[1]):
-                self.native.ports_known = False
-                report_gap(self.native, reveal(found[1]), at)
+                self.broker.ports_known = False
+                report_gap(self.broker, reveal(found[1]), at)
             elif found[2]:
                 self.settings[found[1]] = at, Token(reveal(written), rendered.place(found.start(3), end))
             elif found[1].startswith("vmq_bridge") or (found[1] == "include" and written != "conf.d/*.conf"):
-                self.native.incomplete(at, "this line is not read", "write the settings as `key = value` in this file")
+                self.broker.incomplete(at, "this line is not read", "write the settings as `key = value` in this file")
 
     def folder(self, parent: str, path: str) -> None:
         try:
@@ -116,117 +115,117 @@ class _Reader:
         except FileNotFoundError:
             return  # The folder is optional.
         except (OSError, ValueError) as error:
-            report_unread(self.native, self.broker.at, path, error)
+            report_unread(self.broker, self.at, path, error)
             return
         for file in files:
-            if (number := add_text(self.native, file)) is not None:
+            if (number := add_text(self.broker, file)) is not None:
                 self.read(number)
 
     def finish(self) -> BrokerBuilder:
         for key, (at, value) in self.settings.items():
             if key.endswith(".mountpoint") and value.text not in ("", "off"):
-                self.native.incomplete(at, "VerneMQ mountpoints are not modelled", NOT_MODELLED)
+                self.broker.incomplete(at, "VerneMQ mountpoints are not modelled", NOT_MODELLED)
             elif bridge := _BRIDGE.fullmatch(key):
                 self.bridge(bridge[1], bridge[2], at, value)
                 self.connections[bridge[1]].tls |= key.startswith("vmq_bridge.ssl.")
             elif _LISTENER.fullmatch(key):
                 self.listener(value)
             elif key == "nodename" and value.text and not unknown_names(value.text):
-                self.broker.hosts.add(value.text.rpartition("@")[2].lower())
+                add_hosts(self.broker, value.text.rpartition("@")[2].lower())
             elif value.text not in ("", "off", _DEFAULTS.get(key)):
                 self.other(key, at)
         self.check_acl()
         if "listener.tcp.default" not in self.settings and not self.broker.ports:
-            self.broker.ports.add(1883)
-        at, plugin = self.settings.get("plugins.vmq_bridge", (self.broker.at, Token("on", self.broker.at)))
-        if self.connections and self.native.is_unknown(plugin.text, at, "bridge plugin's state"):
-            return self.native
-        for one in self.connections.values():
-            if not one.addresses:
-                message = f"the address of the bridge `{one.name}` is not in this configuration"
-                self.native.incomplete(one.at, message, f"add `vmq_bridge.tcp.{one.name} = host:1883`")
-            self.identify(one)
-            add_connection(self.native, one, widen=self.context.widen)
-        return self.native
+            add_ports(self.broker, 1883)
+        at, plugin = self.settings.get("plugins.vmq_bridge", (self.at, Token("on", self.at)))
+        if self.connections and self.broker.is_unknown(plugin.text, at, "bridge plugin's state"):
+            return self.broker
+        for connection in self.connections.values():
+            if not connection.addresses:
+                message = f"the address of the bridge `{connection.name}` is not in this configuration"
+                self.broker.incomplete(connection.at, message, f"add `vmq_bridge.tcp.{connection.name} = host:1883`")
+            self.identify(connection)
+            add_connection(self.broker, connection, widen=self.context.widen)
+        return self.broker
 
-    def identify(self, one: Connection) -> None:
+    def identify(self, connection: Connection) -> None:
         """Record a bridge's user name, and whether it sets the bridge flag, which only MQTT 3 has."""
-        settings, server = dict(one.settings), server_of(self.native)
+        settings, server = dict(connection.settings), server_of(self.broker)
         if settings.get("try_private") != "off" and settings.get("mqtt_version") != "5":
-            one.guarded = one.local_echoes = True
-            server.private.add(one.name)
+            connection.guarded = connection.local_echoes = True
+            server.private.add(connection.name)
         if (user := settings.get("username")) and not unknown_names(user):
-            server.users.update(dict.fromkeys((one.name, f"{one.name} out", f"{one.name} in"), user))
+            server.users.update(
+                dict.fromkeys((connection.name, f"{connection.name} out", f"{connection.name} in"), user)
+            )
 
     def other(self, key: str, at: At) -> None:
         """Report a setting that is not modelled, or that looks like a misspelt bridge."""
         support = support_of("vernemq")
         if support.find("incoming", key) is None:
-            if support.check(self.native, "general", key, at) is None and "bridge" in key:
-                report_unknown_setting(self.native, at, key)
+            if support.check(self.broker, "general", key, at) is None and "bridge" in key:
+                report_unknown_setting(self.broker, at, key)
         elif key.startswith("plugins."):
-            server_of(self.native).access[None] = Access(at)
+            server_of(self.broker).access[None] = Access(at)
         elif key != "vmq_acl.acl_file":
-            server_of(self.native).incoming.append(("incoming", key, at))
+            server_of(self.broker).incoming.append(("incoming", key, at))
 
     def check_acl(self) -> None:
         """Record an ACL file, unless it allows everything like the one that comes with VerneMQ."""
         if "plugins.vmq_acl" in self.settings and self.settings["plugins.vmq_acl"][1].text == "off":
             return
-        at, path = self.settings.get(
-            "vmq_acl.acl_file", (self.broker.at, Token("/etc/vernemq/vmq.acl", self.broker.at))
-        )
+        at, path = self.settings.get("vmq_acl.acl_file", (self.at, Token("/etc/vernemq/vmq.acl", self.at)))
         try:
-            data = self.context.files.read(self.native.file, path.text).data
+            data = self.context.files.read(self.broker.file, path.text).data
             is_open = re.sub(rb"(?m)^#.*", b"", data).split() == [b"topic", b"#"]
         except (OSError, ValueError):
             is_open = path.text.endswith("/vmq.acl")
         if not is_open:
-            server_of(self.native).access[None] = Access(at)
+            server_of(self.broker).access[None] = Access(at)
 
     def listener(self, value: Token) -> None:
         address = read_address(value.text, value.at)
         if address.port is not None:
-            self.broker.ports.add(address.port)
+            add_ports(self.broker, address.port, at=value.at)
             if address.host not in ANY_HOST and not address.unknown:
-                self.broker.hosts.add(address.host)
+                add_hosts(self.broker, address.host)
         elif address.unknown:
-            self.native.ports_known = False
+            self.broker.ports_known = False
 
     def bridge(self, name: str, key: str | None, at: At, value: Token) -> None:
-        one = self.connections.setdefault(name, Connection(name, at, guarded=False))
-        one.settings.append((key or "address", value.text))
+        connection = self.connections.setdefault(name, Connection(name, at, guarded=False))
+        connection.settings.append((key or "address", value.text))
         if key is None:
-            address = peer_address(self.native, value.text, value.at, "bridge address", self.context.variables)
-            one.at = at
-            one.addresses = [address if address.port is not None else address._replace(port=1883)]
+            address = peer_address(self.broker, value.text, value.at, "bridge address", self.context.variables)
+            connection.at = at
+            connection.addresses = [address if address.port is not None else address._replace(port=1883)]
         elif key == "client_id":
-            one.client_id = None if value.text == "auto" else value
+            connection.client_id = None if value.text == "auto" else value
         elif re.fullmatch(r"topic\.[0-9]+", key):
-            self.topic(one, at, value)
+            self.topic(connection, at, value)
         elif support_of("vernemq").find("bridge", key) is None:
-            report_unknown_setting(self.native, at, key, " of a bridge")
+            report_unknown_setting(self.broker, at, key, " of a bridge")
 
-    def topic(self, one: Connection, at: At, value: Token) -> None:
+    def topic(self, connection: Connection, at: At, value: Token) -> None:
         words = [reveal(word) for word in hide(value.text).split()]
         if not words:
-            self.refuse(one, at, "this topic line has no pattern", "write `<pattern> out`")
+            self.refuse(connection, at, "this topic line has no pattern", "write `<pattern> out`")
             return
-        if has_unknown_options(self.native, words, at):
+        if has_unknown_options(self.broker, words, at):
             return
         pattern, direction, qos, local, remote = ([*words, "", "", "", "", ""])[:5]
         if (direction or "out").lower() not in DIRECTIONS:
-            self.refuse(one, at, f"`{direction}` is not a valid direction", "write out, in or both")
+            self.refuse(connection, at, f"`{direction}` is not a valid direction", "write out, in or both")
             return
         if qos not in ("", "0", "1", "2") and not unknown_names(qos):
-            self.refuse(one, at, f"`{qos}` is not a valid QoS level", "write 0, 1 or 2")
+            self.refuse(connection, at, f"`{qos}` is not a valid QoS level", "write 0, 1 or 2")
             return
         pattern, local, remote = ("" if word == '""' else word for word in (pattern, local, remote))
         local, remote = (word.removesuffix("/") + "/" if word and pattern else word for word in (local, remote))
         levels = ["#" if level == "*" else level for level in pattern.split("/")]
         outward, inward = DIRECTIONS[(direction or "out").lower()]
-        one.topics.append(Topic("/".join(levels), outward, inward, local, remote, at, qos))
+        connection.topics.append(Topic("/".join(levels), outward, inward, local, remote, at, qos))
 
-    def refuse(self, one: Connection, at: At, what: str, help_: str) -> None:
-        one.faulty = True
-        refuse(self.native, at, what, help_)
+    def refuse(self, connection: Connection, at: At, what: str, help_: str) -> None:
+        connection.faulty = True
+        refuse(self.broker, at, what, help_)
