@@ -119,7 +119,7 @@ def test_a_flow_that_is_enabled_renames() -> None:
     native = read(clusters("A", "B", "C") + flow("A", "B", "A->B.topics = x, y.*\n") + "B->C.enabled = false\n")
     assert accepted(native) == [("A->B", [("x", "A."), ("y*", "A.")])]
     assert [broker.key for broker in native.nodes] == ["A", "B", "C"]
-    assert native.problems == []
+    assert native.problems == ()
 
 
 def test_a_flow_inherits_global_settings() -> None:
