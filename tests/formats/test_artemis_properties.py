@@ -33,10 +33,11 @@ def write_ring(*more):
 
 
 def links(text, name):
-    native = read_bytes("artemis", text.encode(), name)
-    assert native.problems == []
+    config = read_bytes("artemis", text.encode(), name)
+    assert config.problems == ()
     return [
-        (one.outward, one.addresses[0][1:3], one.max_hops, [each[:3] for each in one.passes]) for one in native.links
+        (one.outward, one.remote.addresses[0][1:3], one.max_hops, [each[:3] for each in one.filters])
+        for one in config.routes
     ]
 
 

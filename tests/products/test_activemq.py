@@ -12,7 +12,7 @@ import pytest
 from momlint.analysers.bridged.form import Need
 from momlint.findings import Severity
 from momlint.lint import Options, lint_bytes, lint_files
-from momlint.products.builder import BrokerBuilder
+from momlint.network.broker import Broker
 from momlint.products.registry import kind_of
 from tests.budget import examples
 from tests.products.judging import copies, relay_of_files
@@ -50,59 +50,59 @@ def mixed(key: str, destinations: list[tuple[str, str]]) -> str:
     return f"<{key}>{inside}</{key}>"
 
 
-def read(connectors: str) -> BrokerBuilder:
+def read(connectors: str) -> Broker:
     """Read a broker with these connectors."""
     return read_bytes("activemq", broker("edge", connectors).encode(), "edge.xml")
 
 
-def passes(native: BrokerBuilder) -> list[tuple[str, int | None, list[tuple[str, bool]]]]:
-    return [(link.id, link.max_hops, [(one.filter, one.denied) for one in link.passes]) for link in native.links]
+def passes(config: Broker) -> list[tuple[str, int | None, list[tuple[str, bool]]]]:
+    return [(link.id, link.max_hops, [(one.pattern, one.denied) for one in link.filters]) for link in config.routes]
 
 
 # -- links ------------------------------------------------------------------------------------------------------------
 
 
 def test_a_connector_is_outbound_unless_it_is_duplex() -> None:
-    native = read(to("hub") + to("other", 'duplex="true" networkTTL="3"'))
-    assert passes(native) == [
+    config = read(to("hub") + to("other", 'duplex="true" networkTTL="3"'))
+    assert passes(config) == [
         ("to-hub.out", 1, [(">", False)]),
         ("to-other.out", 3, [(">", False)]),
         ("to-other.in", 3, [(">", False)]),
     ]
-    assert [link.outward for link in native.links] == [True, True, False]
-    assert [(one.host, one.port) for one in native.links[0].addresses] == [("hub.example", 61616)]
-    assert native.called == "edge"
-    assert native.problems == []
+    assert [link.outward for link in config.routes] == [True, True, False]
+    assert [(one.host, one.port) for one in config.routes[0].remote.addresses] == [("hub.example", 61616)]
+    assert config.called == "edge"
+    assert config.problems == ()
 
 
 def test_network_ttl_overrides_message_ttl_and_minus_one_is_unlimited() -> None:
-    native = read(to("a", 'networkTTL="2" messageTTL="4"') + to("b", 'consumerTTL="5"') + to("c", 'messageTTL="-1"'))
-    assert [link.max_hops for link in native.links] == [2, 1, None]
+    config = read(to("a", 'networkTTL="2" messageTTL="4"') + to("b", 'consumerTTL="5"') + to("c", 'messageTTL="-1"'))
+    assert [link.max_hops for link in config.routes] == [2, 1, None]
 
 
 def test_excluded_goes_first_then_static_then_dynamic() -> None:
     inside = listed("dynamicallyIncludedDestinations", "a.&gt;") + listed("staticallyIncludedDestinations", "s.x")
-    native = read(to("hub", inside=inside + listed("excludedDestinations", "a.secret.>")))
+    config = read(to("hub", inside=inside + listed("excludedDestinations", "a.secret.>")))
     # Static topics cross even without a subscriber, so they get a separate link.
-    assert [one[2] for one in passes(native)] == [
+    assert [one[2] for one in passes(config)] == [
         [("a.secret.>", True), ("s.x", False)],
         [("a.secret.>", True), ("a.>", False)],
     ]
-    assert [link.demand_hops for link in native.links] == [None, 1]
+    assert [link.demand_hops for link in config.routes] == [None, 1]
 
 
 def test_only_a_dynamic_list_restricts_topics() -> None:
     queues = listed("dynamicallyIncludedDestinations", "work.>", kind="queue")
     assert passes(read(to("hub", inside=listed("excludedDestinations", "a"))))[0][2] == [("a", True), (">", False)]
-    assert [link.passes for link in read(to("hub", inside=queues)).links] == [[]]
+    assert [link.filters for link in read(to("hub", inside=queues)).routes] == [()]
     assert passes(read(to("hub", inside=queues + listed("staticallyIncludedDestinations", "s"))))[0][2] == [
         ("s", False)
     ]
 
 
 def test_excluding_a_queue_excludes_no_topic() -> None:
-    native = read(to("hub", inside=listed("excludedDestinations", "a.>", kind="queue")))
-    assert passes(native)[0][2] == [(">", False)]
+    config = read(to("hub", inside=listed("excludedDestinations", "a.>", kind="queue")))
+    assert passes(config)[0][2] == [(">", False)]
 
 
 def test_a_static_bridge_ignores_subscriptions() -> None:
@@ -133,28 +133,28 @@ def test_a_physical_name_may_have_several_names_and_options() -> None:
     ],
 )
 def test_hosts_in_a_uri(uri: str, hosts: list[list[str]]) -> None:
-    native = read(to(uri, name="x"))
-    assert [[one.host for one in link.addresses] for link in native.links] == hosts
+    config = read(to(uri, name="x"))
+    assert [[one.host for one in link.remote.addresses] for link in config.routes] == hosts
 
 
 def test_columns_count_characters() -> None:
     text = broker("bäh", to("hub", inside="\n  " + listed("dynamicallyIncludedDestinations", "ü.>"))).replace(
         "\n", "\r\n"
     )
-    native = read_bytes("activemq", text.encode(), "a.xml")
-    link = native.links[0]
+    config = read_bytes("activemq", text.encode(), "a.xml")
+    link = config.routes[0]
     assert (link.at.line, link.at.column, link.at.end_column) == (4, 0, len("<networkConnector"))
-    assert link.passes[0].at[:4] == (5, 35, 5, 35 + len('<topic physicalName="ü.>'))
+    assert link.filters[0].at[:4] == (5, 35, 5, 35 + len('<topic physicalName="ü.>'))
     line = text.split("\r\n")[4]
-    assert (link.addresses[0].at.line, link.addresses[0].at.column) == (4, line.index("tcp://"))
-    assert native.called == "bäh"
+    assert (link.remote.addresses[0].at.line, link.remote.addresses[0].at.column) == (4, line.index("tcp://"))
+    assert config.called == "bäh"
 
 
 def test_a_declared_single_byte_encoding_is_read() -> None:
     text = broker("bäh", to("hub")).replace("UTF-8", "ISO-8859-1")
-    native = read_bytes("activemq", text.encode("latin-1"), "a.xml")
-    assert native.called == "bäh"
-    assert native.problems == []
+    config = read_bytes("activemq", text.encode("latin-1"), "a.xml")
+    assert config.called == "bäh"
+    assert config.problems == ()
 
 
 # -- invalid input ----------------------------------------------------------------------------------------------------
@@ -181,25 +181,25 @@ def test_finding_codes_and_locations(connector: str, code: str, marked: str) -> 
 
 
 def test_an_invalid_connector_does_not_hide_the_others() -> None:
-    native = read('<networkConnector name="x"/>\n' + to("hub"))
-    assert [link.id for link in native.links] == ["to-hub.out"]
+    config = read('<networkConnector name="x"/>\n' + to("hub"))
+    assert [link.id for link in config.routes] == ["to-hub.out"]
 
 
 def test_a_doctype_is_rejected_before_entities_expand() -> None:
     bomb = '<!DOCTYPE lolz [<!ENTITY a "aaaaaaaaaa"><!ENTITY b "&a;&a;&a;">]>\n<broker brokerName="&b;"/>'
-    native = read_bytes("activemq", bomb.encode(), "a.xml")
-    assert codes(native) == [("MOM101", 1, 1)]
+    config = read_bytes("activemq", bomb.encode(), "a.xml")
+    assert codes(config) == [("MOM101", 1, 1)]
     outside = '<!DOCTYPE x SYSTEM "file:///etc/passwd">\n<broker/>'
     assert codes(read_bytes("activemq", outside.encode(), "a.xml")) == [("MOM101", 1, 1)]
 
 
 def test_invalid_xml_is_located() -> None:
     text = broker("edge", to("hub") + "<networkConnector\n").replace("</broker>", "</brokers>")
-    native = read_bytes("activemq", text.encode(), "a.xml")
-    assert [one[0] for one in codes(native)] == ["MOM101"]
-    assert codes(native)[0][1] in (6, 7)
+    config = read_bytes("activemq", text.encode(), "a.xml")
+    assert [one[0] for one in codes(config)] == ["MOM101"]
+    assert codes(config)[0][1] in (6, 7)
     # Connectors that end before the error are kept.
-    assert [link.id for link in native.links] == ["to-hub.out"]
+    assert [link.id for link in config.routes] == ["to-hub.out"]
 
 
 # -- whole topologies -------------------------------------------------------------------------------------------------

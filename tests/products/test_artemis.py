@@ -11,7 +11,7 @@ import pytest
 from momlint.cli import main
 from momlint.findings import Finding, Severity
 from momlint.lint import Options, lint_files
-from momlint.products.builder import BrokerBuilder
+from momlint.network.broker import Broker
 from momlint.products.registry import kind_of
 from tests.budget import examples
 from tests.products.artemis_model import HEAD, delivered, files_of, random_address, random_topology
@@ -104,7 +104,7 @@ def all_findings(files: dict[str, str], folder: Path) -> list[Finding]:
     return told_in(folder, list(files))
 
 
-def read(body: str, *peers: str) -> BrokerBuilder:
+def read(body: str, *peers: str) -> Broker:
     return read_bytes("artemis", broker("edge", body, *peers).encode(), "edge.xml")
 
 
@@ -163,8 +163,8 @@ def test_a_downstream_reverses_the_direction(tmp_path: Path) -> None:
     """A downstream broker federates from the broker that declares it."""
     up = read(federation("hub", policies=policy()), "hub")
     down = read(federation("hub", policies=policy(), kind="downstream"), "hub")
-    assert [(link.outward, link.max_hops, link.counter) for link in up.links] == [(False, 1, "address federation")]
-    assert [link.outward for link in down.links] == [True]
+    assert [(link.outward, link.max_hops, link.counter) for link in up.routes] == [(False, 1, "address federation")]
+    assert [link.outward for link in down.routes] == [True]
     # Declaring the link at both ends creates two queues and two copies.
     files = {
         "a.xml": broker("a", federation("b", policies=policy(), kind="downstream"), "b"),
@@ -183,14 +183,17 @@ def test_policies_of_one_upstream_share_its_queue(tmp_path: Path) -> None:
     sets = text.replace('<policy ref="news"/><policy ref="more"/>', '<policy ref="all"/>').replace(
         "</federation>", '<policy-set name="all"><policy ref="news"/><policy ref="more"/></policy-set></federation>'
     )
-    assert [link.id for link in read(sets, "a").links] == ["f.a.news", "f.a.more"]
+    assert [link.id for link in read(sets, "a").routes] == ["f.a.news", "f.a.more"]
 
 
 def test_exclusions_and_policies_without_an_include(tmp_path: Path) -> None:
-    native = read(federation("hub", policies=policy(more='<exclude address-match="news.sport.#"/>')), "hub")
-    assert [(one.filter, one.denied) for one in native.links[0].passes] == [("news.sport.#", True), ("news.#", False)]
+    config = read(federation("hub", policies=policy(more='<exclude address-match="news.sport.#"/>')), "hub")
+    assert [(one.pattern, one.denied) for one in config.routes[0].filters] == [
+        ("news.sport.#", True),
+        ("news.#", False),
+    ]
     everything = federation("hub", policies='<address-policy name="news"/>\n')
-    assert [one.filter for one in read(everything, "hub").links[0].passes] == ["#"]
+    assert [one.pattern for one in read(everything, "hub").routes[0].filters] == ["#"]
     # An AMQP policy includes nothing by default.
     nothing = over_amqp("hub").replace('<include address-match="news.#"/>', "")
     assert [one[:2] for one in codes(read(nothing))] == [("MOM805", FIRST + 2)]
@@ -256,12 +259,12 @@ def test_a_bridge_over_amqp_puts_a_prefix_before_names() -> None:
         '<property key="remoteAddressPrefix" value="site."/></bridge-from-address>\n'
         "</bridge></amqp-connection></broker-connections>"
     )
-    native = read(text)
-    assert [(link.outward, [one[:3] for one in link.passes]) for link in native.links] == [
+    config = read(text)
+    assert [(link.outward, [one[:3] for one in link.filters]) for link in config.routes] == [
         (True, [("o.#", "", "site.")]),
         (False, [("site.i.#", "site.", "")]),
     ]
-    assert native.problems == []
+    assert config.problems == ()
 
 
 # -- bridges -----------------------------------------------------------------------------------------------------------
@@ -283,9 +286,9 @@ def test_a_divert_feeds_a_bridge(tmp_path: Path) -> None:
         divert = "<divert name='d'><address>x.y</address>\n<forwarding-address>{}</forwarding-address></divert>"
         return f"{bridge(peer, 'out.q', forwarding)}<diverts>{divert.format('out.q')}</diverts>"
 
-    native = read(both("hub", ""), "hub")
-    assert [one[:3] for one in native.links[0].passes] == [("out.q", "", ""), ("x.y", "x.y", "out.q")]
-    assert native.problems == []
+    config = read(both("hub", ""), "hub")
+    assert [one[:3] for one in config.routes[0].filters] == [("out.q", "", ""), ("x.y", "x.y", "out.q")]
+    assert config.problems == ()
     # A bridge back to the diverted address creates a loop.
     files = {f"{one}.xml": broker(one, both(other, "x.y"), other) for one, other in ("ab", "ba")}
     assert [one[0] for one in verdict(files, tmp_path)] == ["MOM801"]
@@ -304,14 +307,14 @@ def test_a_divert_feeds_a_bridge(tmp_path: Path) -> None:
 
 
 def test_the_address_of_a_bridges_source_queue() -> None:
-    native = read(bridge("hub", "x.y", "x.z"), "hub")
-    assert [one[:3] for one in native.links[0].passes] == [("x.y", "x.y", "x.z")]
+    config = read(bridge("hub", "x.y", "x.z"), "hub")
+    assert [one[:3] for one in config.routes[0].filters] == [("x.y", "x.y", "x.z")]
     named = bridge("hub", "x.y").replace("<queue-name>q<", "<queue-name>far.off::q<")
-    assert [one.filter for one in read(named, "hub").links[0].passes] == ["far.off"]
+    assert [one.pattern for one in read(named, "hub").routes[0].filters] == ["far.off"]
     unknown = bridge("hub", "x.y").replace('<queue name="q"/>', "")
-    native = read(unknown, "hub")
-    assert [one.filter for one in native.links[0].passes] == ["q"]
-    assert [queue.at.line for _, queue in native.server.undeclared] == [FIRST]
+    config = read(unknown, "hub")
+    assert [one.pattern for one in config.routes[0].filters] == ["q"]
+    assert [queue.at.line for queue in config.settings.undeclared.values()] == [FIRST]
 
 
 # -- clusters ----------------------------------------------------------------------------------------------------------
@@ -408,9 +411,9 @@ def test_unknown_elements_are_reported_once() -> None:
 
 def test_invalid_xml_is_located(tmp_path: Path) -> None:
     text = broker("edge", federation("hub", policies=policy()).replace("</federation>", "</fed>", 1), "hub")
-    native = read_bytes("artemis", text.encode(), "edge.xml")
-    assert [one[0] for one in codes(native)] == ["MOM101"]
-    assert codes(native)[0][1] == text[: text.index("</fed>")].count("\n") + 1
+    config = read_bytes("artemis", text.encode(), "edge.xml")
+    assert [one[0] for one in codes(config)] == ["MOM101"]
+    assert codes(config)[0][1] == text[: text.index("</fed>")].count("\n") + 1
     bomb = '<!DOCTYPE a [<!ENTITY b "cc">]>\n<configuration xmlns="urn:activemq"><core/></configuration>'
     assert codes(read_bytes("artemis", bomb.encode(), "a.xml")) == [("MOM101", 1, 1)]
     assert verdict({"a.xml": bomb}, tmp_path) == [("MOM101", "a.xml", 1)]
@@ -454,8 +457,10 @@ def test_broker_names_without_a_manifest(tmp_path: Path) -> None:
 def test_hosts_in_a_connector(connector: str, hosts: list[tuple[str, int | None]]) -> None:
     text = broker("edge", federation("hub", policies=policy()))
     text = text.replace("<connectors>", f'<connectors><connector name="to-hub">{connector}</connector>')
-    native = read_bytes("artemis", text.encode(), "a.xml")
-    assert [[(one.host, one.port) for one in link.addresses] for link in native.links] == ([hosts] if hosts else [])
+    config = read_bytes("artemis", text.encode(), "a.xml")
+    assert [[(one.host, one.port) for one in link.remote.addresses] for link in config.routes] == (
+        [hosts] if hosts else []
+    )
 
 
 def test_old_connectors_and_acceptors_have_parameters() -> None:
@@ -463,14 +468,14 @@ def test_old_connectors_and_acceptors_have_parameters() -> None:
     text = broker("edge", federation("hub", policies=policy()))
     text = text.replace("<connectors>", f'<connectors><connector name="to-hub">{params}</connector>')
     text = text.replace("</acceptors>", '<acceptor name="b"><param key="port" value="5446"/></acceptor></acceptors>')
-    native = read_bytes("artemis", text.encode(), "a.xml")
-    assert [(one.host, one.port) for one in native.links[0].addresses] == [("hub.example", 5445)]
-    assert native.brokers[0].ports == {61616, 5672, 5446}
+    config = read_bytes("artemis", text.encode(), "a.xml")
+    assert [(one.host, one.port) for one in config.routes[0].remote.addresses] == [("hub.example", 5445)]
+    assert config.ports == {61616, 5672, 5446}
 
 
 def test_alternatives_of_an_amqp_connection(tmp_path: Path) -> None:
     text = over_amqp("a").replace("a.example:5672?a=b", "a.example:5672?a=b#b.example:5672,c:1")
-    assert [one.host for one in read(text).links[0].addresses] == ["a.example", "b.example", "c"]
+    assert [one.host for one in read(text).routes[0].remote.addresses] == ["a.example", "b.example", "c"]
 
 
 def test_custom_wildcard_characters(tmp_path: Path) -> None:
@@ -479,7 +484,7 @@ def test_custom_wildcard_characters(tmp_path: Path) -> None:
         "</wildcard-addresses>"
     )
     text = own + federation("hub", policies=policy()).replace("news.#", "news/+/>")
-    assert [one.filter for one in read(text, "hub").links[0].passes] == ["news.*.#"]
+    assert [one.pattern for one in read(text, "hub").routes[0].filters] == ["news.*.#"]
 
 
 def test_formatting_does_not_change_the_verdict(tmp_path: Path) -> None:

@@ -15,9 +15,9 @@ class Config(XmlConfig):
     true = frozenset(("true", "on", "yes", "1"))
     false = frozenset(("false", "off", "no", "0"))
 
-    def __init__(self, native: BrokerBuilder, context: Context) -> None:
-        super().__init__(native, context)
-        self.settings = native.server = Settings()
+    def __init__(self, broker: BrokerBuilder, context: Context) -> None:
+        super().__init__(broker, context)
+        self.settings = broker.settings = Settings()
 
     def flag(self, element: Element, key: str, *, default: bool, unknown: bool | None = None) -> bool:
         """Convert a boolean attribute."""

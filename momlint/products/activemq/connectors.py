@@ -21,7 +21,7 @@ _DISCOVERIES: Final = ("multicast", "zeroconf", "discovery", "rendezvous", "http
 _TTLS: Final = ("messageTTL", "consumerTTL")
 
 
-def read_connector(config: Config, element: Element, broker: str) -> Connector | None:
+def read_connector(config: Config, element: Element, node: str) -> Connector | None:
     """Return the connector of the broker with this key, or None if it cannot forward anything."""
     if "discoveryAgent" in element.attributes or element.child("discoveryAgent"):
         config.incomplete(element.at, "the brokers that this discovery agent finds are unknown", DECLARE_PEERS)
@@ -41,7 +41,7 @@ def read_connector(config: Config, element: Element, broker: str) -> Connector |
     lists = read_lists(config, element, static_only=static_only)
     attributes = element.attributes
     if message_ttl == 0:
-        config.native.report(
+        config.broker.report(
             "MOM805",
             (attributes.get("networkTTL") or attributes["messageTTL"]).at,
             "with a TTL of 0 nothing crosses this connector",
@@ -53,7 +53,7 @@ def read_connector(config: Config, element: Element, broker: str) -> Connector |
     conduit = config.flag(element, "conduitSubscriptions", default=True)
     has_virtual_demand = config.flag(element, "useVirtualDestSubs", default=False)
     return Connector(
-        broker,
+        node,
         element.at,
         Token(name.text or "NC", name.at),
         remotes,
@@ -77,7 +77,7 @@ def _ttls(config: Config, element: Element) -> list[int | None]:
     ttls = {key: config.number(element, key, both) for key in _TTLS}
     for key, ttl in ttls.items():
         if written is not None and ttl != both and not unknown_names(written.text + element.attributes[key].text):
-            config.native.report(
+            config.broker.report(
                 "MOM805",
                 element.attributes[key].at,
                 f"`{key}` has no effect, because `networkTTL` overrides it with {both}",
@@ -102,7 +102,7 @@ def _remote(config: Config, part: Token, uri: Token) -> list[Address]:
     ]
     unknown = [one for one in addresses if one.unknown]
     for address in unknown:
-        config.native.is_unknown(address.text, address.at, "network connector address")
+        config.broker.is_unknown(address.text, address.at, "network connector address")
     if unknown and addresses[0].unknown:
         return []
     hidden = [one for one in addresses if scheme_of(one.text) in ("vm", *discoveries)]
@@ -110,7 +110,7 @@ def _remote(config: Config, part: Token, uri: Token) -> list[Address]:
         config.incomplete(address.at, f"momlint does not resolve `{scheme_of(address.text)}:` addresses")
     addresses = [one for one in addresses if one.host and one not in unknown and one not in hidden]
     if not (addresses or hidden or config.partial):
-        config.native.report(
+        config.broker.report(
             "MOM813",
             part.at,
             f"`{read_address(part.text, part.at).text[:80]}` has no host name, so the connector cannot connect",

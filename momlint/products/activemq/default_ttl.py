@@ -7,17 +7,18 @@ from collections.abc import Iterator, Sequence
 from contextlib import suppress
 from itertools import islice
 
-from momlint.findings import Problem, Severity
+from momlint.findings import Severity
+from momlint.network.model import NodeId
 from momlint.products.activemq.model import KINDS, Bridge
 from momlint.products.amqp_keys import TooMany, Words, example
 from momlint.products.linker import Linker
-from momlint.products.queues import BrokerId, QueueRoute, Routes
+from momlint.products.queues import QueueRoute, Routes
 
 #: The number of destination names of each kind that are tried.
 _MAX_NAMES = 32
 
 
-def check_default_ttl(bridges: Sequence[Bridge], network: Linker) -> None:
+def check_default_ttl(bridges: Sequence[Bridge], linker: Linker) -> None:
     """Report the first pair of brokers that would exchange a destination if the default TTLs were unlimited."""
     bridges = [one for one in bridges if one.source[0] and one.target[0]]
     if not any(one.connector.defaults for one in bridges):
@@ -30,15 +31,15 @@ def check_default_ttl(bridges: Sequence[Bridge], network: Linker) -> None:
             for start in actual.leaving:
                 reached = {*actual.paths(start), *standbys[start]}
                 if path := next((path for end, path in raised.paths(start).items() if end not in reached), None):
-                    _report(path, kind, name, network)
+                    _report(path, kind, name, linker)
                     return
 
 
-def _standbys(bridges: Sequence[Bridge]) -> dict[BrokerId, set[BrokerId]]:
+def _standbys(bridges: Sequence[Bridge]) -> dict[NodeId, set[NodeId]]:
     """Return the brokers that share a failover list with each broker. They never run at the same time."""
-    found: dict[BrokerId, set[BrokerId]] = defaultdict(set)
-    group: set[BrokerId] = set()
-    for bridge in (one for one in bridges if one.source == (one.native.id, one.connector.broker)):
+    found: dict[NodeId, set[NodeId]] = defaultdict(set)
+    group: set[NodeId] = set()
+    for bridge in (one for one in bridges if one.source == (one.owner.id, one.connector.node)):
         group = {bridge.target, *(group if bridge.is_standby else ())}
         for member in group:
             found[member] |= group
@@ -61,8 +62,8 @@ def _raised(bridge: Bridge, route: QueueRoute) -> QueueRoute:
     )
 
 
-def _report(path: Sequence[QueueRoute], kind: str, name: Words, network: Linker) -> None:
-    names = [network.name(*path[0].source), *(network.name(*one.target) for one in path)]
+def _report(path: Sequence[QueueRoute], kind: str, name: Words, linker: Linker) -> None:
+    names = [linker.peers.name(*path[0].source), *(linker.peers.name(*one.target) for one in path)]
     route = next((one for one in path[1:] if one.max_hops is None), None)
     route = route or next(one for one in path if one.demand_hops is None)
     message = (
@@ -73,7 +74,4 @@ def _report(path: Sequence[QueueRoute], kind: str, name: Words, network: Linker)
         f'set `networkTTL="{len(path)}"` on each connector of {" → ".join(names)} and check again for duplicates; '
         'if the separation is intended, set `networkTTL="1"`'
     )
-    file = route.native.texts[route.at.text][0]
-    route.native.problems.append(
-        Problem("MOM803", route.at.span, message, help_, (), file, "default TTL", severity=Severity.WARNING)
-    )
+    route.owner.report("MOM803", route.at, message, help_, label="default TTL", severity=Severity.WARNING)

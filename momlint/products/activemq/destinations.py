@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Final
 
+from momlint.network.gaps import Effect
 from momlint.network.locations import Token
 from momlint.products.activemq.config import Config
 from momlint.products.activemq.model import KINDS, Lists
@@ -38,7 +39,7 @@ def read_lists(config: Config, connector: Element, *, static_only: bool) -> dict
                 continue
             for name in _names(config, element):
                 into: list[Token] = getattr(lists[element.name], role)
-                if not config.native.is_unknown(name.text, name.at, f"{element.name} name", is_filter=True):
+                if not config.broker.is_unknown(name.text, name.at, f"{element.name} name", effect=Effect.FILTER):
                     into.append(name)
                 elif role == "excluded":
                     blocked.update(() if config.context.widen else [element.name])
@@ -57,7 +58,7 @@ def _names(config: Config, element: Element) -> Iterator[Token]:
     value = element.attributes.get("physicalName")
     if value is None or not value.text:
         message = "this destination has no `physicalName`; it matches nothing"
-        config.native.report(
+        config.broker.report(
             "MOM813", element.at, message, f'write `<{element.name} physicalName="…"/>`', label="matches nothing"
         )
     elif element.name in KINDS:

@@ -11,30 +11,30 @@ from collections.abc import Iterator, Sequence
 from itertools import product
 
 from momlint.network.locations import At
+from momlint.network.model import NodeId
 from momlint.products.activemq.model import Bridge, common_name, patterns
 from momlint.products.amqp_keys import TooMany, Words
 from momlint.products.linker import Linker
-from momlint.products.queues import BrokerId
 
 _SEPARATE = "give the two connectors topics that do not overlap"
 
 
-def check_duplicates(bridges: Sequence[Bridge], network: Linker, *, has_subscriptions: bool) -> None:
+def check_duplicates(bridges: Sequence[Bridge], linker: Linker, *, has_subscriptions: bool) -> None:
     """Report MOM804 at most once for each connector. The topic engine counts the copies for declared subscriptions."""
-    parallel: dict[tuple[BrokerId, BrokerId], list[Bridge]] = defaultdict(list)
+    parallel: dict[tuple[NodeId, NodeId], list[Bridge]] = defaultdict(list)
     reported: set[tuple[str, At]] = set()
     for bridge in bridges:
         if bridge.is_standby or bridge.connector.lists["topic"].is_empty:
             continue
-        earlier, key = parallel[bridge.source, bridge.target], (bridge.native.id, bridge.connector.at)
+        earlier, key = parallel[bridge.source, bridge.target], (bridge.owner.id, bridge.connector.at)
         try:
             if key not in reported and (
-                _check_parallel(bridge, earlier, network) or _check_conduit(bridge, has_subscriptions)
+                _check_parallel(bridge, earlier, linker) or _check_conduit(bridge, has_subscriptions)
             ):
                 reported.add(key)
         except TooMany:
             message = "another connector joins the same brokers, and momlint does not check whether both forward a copy"
-            bridge.native.incomplete(bridge.connector.at, message, _SEPARATE)
+            bridge.owner.incomplete(bridge.connector.at, message, _SEPARATE)
         earlier.append(bridge)
 
 
@@ -46,13 +46,15 @@ def _subscriptions(bridge: Bridge) -> Iterator[tuple[list[Words], bool]]:
         yield patterns(lists.dynamic), bridge.connector.suppresses_duplicates
 
 
-def _check_parallel(bridge: Bridge, earlier: Sequence[Bridge], network: Linker) -> bool:
+def _check_parallel(bridge: Bridge, earlier: Sequence[Bridge], linker: Linker) -> bool:
     for other in (one for one in earlier if one.connector is not bridge.connector):
         excluded = [*bridge.excluded("topic"), *other.excluded("topic")]
         for (ours, merged), (theirs, also_merged) in product(_subscriptions(bridge), _subscriptions(other)):
             if not (merged and also_merged) and (name := common_name(ours, theirs, excluded)):
-                source, target = (network.name(*one) if one[0] else one[1] for one in (bridge.source, bridge.target))
-                bridge.native.report(
+                source, target = (
+                    linker.peers.name(*one) if one[0] else one[1] for one in (bridge.source, bridge.target)
+                )
+                bridge.owner.report(
                     "MOM804",
                     bridge.connector.at,
                     f"two connectors each forward a copy of topics such as `{'.'.join(name)}` "
@@ -60,7 +62,7 @@ def _check_parallel(bridge: Bridge, earlier: Sequence[Bridge], network: Linker) 
                     f"{_SEPARATE}; ActiveMQ merges only dynamic topics, and only with "
                     "`suppressDuplicateTopicSubscriptions`",
                     label="the second copy",
-                    related=(other.native.related(other.connector.at, "the first copy"),),
+                    related=(other.owner.related(other.connector.at, "the first copy"),),
                 )
                 return True
     return False
@@ -73,7 +75,7 @@ def _check_conduit(bridge: Bridge, has_subscriptions: bool) -> bool:
     dynamic = patterns(lists.dynamic)
     name = common_name(patterns(lists.static) if has_subscriptions else dynamic, dynamic, bridge.excluded("topic"))
     if name:
-        bridge.native.report(
+        bridge.owner.report(
             "MOM804",
             at,
             f"this connector forwards a copy of topics such as `{'.'.join(name)}` for each subscription, and every "

@@ -16,17 +16,17 @@ _OPENWIRE: Final = frozenset(("tcp", "nio", "ssl", "auto"))
 _OTHER_PROTOCOLS: Final = frozenset(("stomp", "mqtt", "amqp"))
 
 
-def check_transports(native: BrokerBuilder, network: Linker) -> None:
+def check_transports(broker: BrokerBuilder, linker: Linker) -> None:
     """Compare each address of each connector with the only listener on its port."""
-    for address in dict.fromkeys(native.peers):
-        peer = direct_peer(native, address, network)
-        listeners = settings_of(peer).listeners.get(network.port_at(native, address), []) if peer else []
+    for address in dict.fromkeys(broker.peers):
+        peer = direct_peer(broker, address, linker)
+        listeners = settings_of(peer).listeners.get(linker.peers.port_at(broker, address), []) if peer else []
         if peer is None or len(listeners) != 1 or not (fault := _fault(address, listeners[0])):
             continue
-        is_scripted = settings_of(native).is_scripted or settings_of(peer).is_scripted
-        if not is_scripted and is_literal(native, address.at) and is_literal(peer, listeners[0].at):
+        is_scripted = settings_of(broker).is_scripted or settings_of(peer).is_scripted
+        if not is_scripted and is_literal(broker, address.at) and is_literal(peer, listeners[0].at):
             related = peer.related(listeners[0].at, "the listener")
-            report_refused(native, address.at, f"`{network.name_of(peer)}` {fault[0]}", fault[1], related)
+            report_refused(broker, address.at, f"`{linker.peers.name_of(peer)}` {fault[0]}", fault[1], related)
 
 
 def _fault(address: Address, listener: Address) -> tuple[str, str] | None:

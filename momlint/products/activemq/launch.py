@@ -37,9 +37,9 @@ def launch(container: Container, context: Context) -> BrokerBuilder | None:
     _check_unknown_folder(startup)
     file = startup.config(named, startup.standard_paths())
     if file is not None:
-        native = read(file, startup.context)
-        settings_of(native).is_scripted = container.is_scripted
-        return startup.finish(native, has_config=True)
+        broker = read(file, startup.context)
+        settings_of(broker).is_scripted = container.is_scripted
+        return startup.finish(broker, has_config=True)
     for name, value in container.environment.items():
         if re.search("NETWORK_?(?:CONNECTOR|OF_BROKERS)|MESH_", name) or re.search(r"static:/*\(", value.value):
             startup.gap(value, f"momlint does not know which network connectors the image generates from `{name}`")

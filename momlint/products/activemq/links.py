@@ -3,12 +3,14 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
-from dataclasses import replace
 
 from momlint.base.labels import reserve
 from momlint.network.addresses import Address
+from momlint.network.broker import Broker
+from momlint.network.gaps import Effect, is_unread
 from momlint.network.locations import At
-from momlint.network.model import Route
+from momlint.network.model import End, NodeId, Route
+from momlint.network.peers import Linked, Peers
 from momlint.products.activemq.connectors import DECLARE_PEERS
 from momlint.products.activemq.default_ttl import check_default_ttl
 from momlint.products.activemq.duplicates import check_duplicates
@@ -22,148 +24,151 @@ from momlint.products.amqp_keys import literal
 from momlint.products.builder import BrokerBuilder
 from momlint.products.discovery import Discovery
 from momlint.products.linker import Linker
-from momlint.products.queues import BrokerId, check_queues, has_unread_routes
+from momlint.products.queues import check_queues
 from momlint.products.xml_values import DECLARE_LINKS
 
 
-def connect(files: Sequence[BrokerBuilder], network: Linker) -> None:
-    """Remove the links that carry nothing, and check TTLs, duplicates, queues and broker settings."""
-    brokers = _Brokers(files, network)
-    brokers.discover()
+def link(members: Sequence[Broker], peers: Peers) -> Linked:
+    """Remove the routes that carry nothing, and check TTLs, duplicates, queues and broker settings."""
+    linker = Linker(members, peers)
+    brokers, network = linker.brokers, _Network(linker)
+    network.discover()
     bridges = [
-        one
-        for native in files
-        for connector in settings_of(native).connectors
-        for one in brokers.bridges(native, connector)
+        bridge
+        for broker in brokers
+        for connector in settings_of(broker).connectors
+        for bridge in network.bridges(broker, connector)
     ]
-    check_logins(brokers.files, bridges, network)
-    brokers.settle_permissions(bridges)
-    for native in files:
-        check_transports(native, network)
-        native.links[:] = [link for link in native.links if brokers.keep(native, link)]
-        native.clients[:] = [one for one in native.clients if brokers.at(native, one.address) != (native.id, "")]
-    is_complete = not any(has_unread_routes(native) or native.unknown_filters for native in files)
-    if is_complete and not network.declares_interest and not network.queues:
-        check_default_ttl(bridges, network)
-    brokers.check_settings(bridges)
-    check_forwards(brokers.files, bridges, network)
-    has_subscriptions = any(network.subscribed(native, broker.key) for native in files for broker in native.brokers)
-    check_duplicates(bridges, network, has_subscriptions=has_subscriptions)
-    check_queues(files, network, lambda name: filter(None, (one.route("queue", literal(name)) for one in bridges)))
+    check_logins(bridges, linker)
+    network.settle_permissions(bridges)
+    for broker in brokers:
+        check_transports(broker, linker)
+        broker.routes = [settled for route in broker.routes if (settled := network.settled(broker, route))]
+        broker.client_ids = [id_ for id_ in broker.client_ids if network.at(broker, id_.address) != (broker.id, "")]
+    problems = (problem for broker in brokers for problem in broker.problems)
+    is_complete = not any(problem.code == "MOM101" or is_unread(problem) for problem in problems)
+    if is_complete and not linker.manifest.declares_interest and not linker.manifest.queues:
+        check_default_ttl(bridges, linker)
+    network.check_settings(bridges)
+    check_forwards(bridges, network.restricted, linker)
+    has_subscriptions = any(peers.subscribed(broker, node.key) for broker in brokers for node in broker.nodes)
+    check_duplicates(bridges, linker, has_subscriptions=has_subscriptions)
+    check_queues(brokers, linker, lambda name: filter(None, (hop.route("queue", literal(name)) for hop in bridges)))
+    return linker.build()
 
 
-class _Brokers:
-    def __init__(self, files: Sequence[BrokerBuilder], network: Linker) -> None:
-        self.files = {native.id: native for native in files}
-        self.network = network
-        self.discovered: dict[tuple[str, At], list[BrokerId]] = {}
+class _Network:
+    def __init__(self, linker: Linker) -> None:
+        self.brokers = linker.by_id
+        self.linker = linker
+        self.discovered: dict[tuple[str, At], list[NodeId]] = {}
+        #: The brokers whose authorisation plugin may restrict a bridge.
+        self.restricted: set[NodeId] = set()
 
     def discover(self) -> None:
         """Link each multicast connector to the brokers that announce themselves on its group."""
         groups = [
-            (native, one, one.group)
-            for native in self.files.values()
-            for one in settings_of(native).connectors
+            (broker, one, one.group)
+            for broker in self.brokers.values()
+            for one in settings_of(broker).connectors
             if one.group
         ]
-        discovery = Discovery(list(self.files.values()) if groups else [])
-        for native, connector, group in groups:
-            found = self.discovered[native.id, connector.at] = [
-                (one.id, "") for one in discovery.announcers(native, group)
+        discovery = Discovery(list(self.brokers.values()) if groups else [])
+        for broker, connector, group in groups:
+            found = self.discovered[broker.id, connector.at] = [
+                NodeId(there.id) for there in discovery.announcers(broker, group)
             ]
             if not found:
-                native.incomplete(
+                broker.incomplete(
                     group.at, "the brokers that `multicast:` discovers at run time are unknown", DECLARE_PEERS
                 )
-            taken = {link.connection or "" for link in native.links}
+            taken = {route.connection or "" for route in broker.routes}
             for remote in found:
-                name = reserve(f"{connector.name.text} to {self.network.name(*remote)}", taken)
-                native.links += (replace(link, other=remote) for link in topic_links(connector, name, ()))
+                name = reserve(f"{connector.name.text} to {self.linker.peers.name(*remote)}", taken)
+                broker.routes += topic_links(connector, name, End(*remote))
 
-    def at(self, native: BrokerBuilder, address: Address) -> BrokerId:
+    def at(self, broker: BrokerBuilder, address: Address) -> NodeId:
         """Return the broker at an address. The port selects one of several brokers in a file."""
-        there = self.network.file_at(native, address)
+        there = self.linker.broker_at(broker, address)
         if there is None:
-            return "", address.text
-        return there.id, next((one for one in there.brokers if address.port in one.ports), there.brokers[0]).key
+            return NodeId("", address.text)
+        return NodeId(there.id, settings_of(there).nodes.get(address.port, there.nodes[0].key))
 
-    def no_advisories(self, broker: BrokerId) -> At | None:
-        return settings_of(self.files[broker[0]]).no_advisories.get(broker[1]) if broker[0] else None
+    def no_advisories(self, node: NodeId) -> At | None:
+        return settings_of(self.brokers[node[0]]).no_advisories.get(node[1]) if node[0] else None
 
-    def bridges(self, native: BrokerBuilder, connector: Connector) -> Iterator[Bridge]:
-        local = native.id, connector.broker
-        failovers = [[self.at(native, one) for one in addresses] for addresses in connector.remotes]
-        failovers += ([one] for one in self.discovered.get((native.id, connector.at), ()))
+    def bridges(self, broker: BrokerBuilder, connector: Connector) -> Iterator[Bridge]:
+        local = NodeId(broker.id, connector.node)
+        failovers = [[self.at(broker, one) for one in addresses] for addresses in connector.remotes]
+        failovers += ([one] for one in self.discovered.get((broker.id, connector.at), ()))
         for position, remotes in enumerate(failovers):
             for index, remote in enumerate(one for one in dict.fromkeys(remotes) if one != local):
                 for source, target in [(local, remote), (remote, local)][: 1 + connector.duplex]:
                     sees_demand = self.no_advisories(target) is None
-                    yield Bridge(native, connector, source, target, sees_demand, index > 0, position)
+                    yield Bridge(broker, connector, source, target, sees_demand, index > 0, position)
 
     def settle_permissions(self, bridges: Sequence[Bridge]) -> None:
-        """Keep only the authorisation plugins that may restrict a bridge."""
+        """Find the authorisation plugins that may restrict a bridge."""
         plugins = {
             (id_, key): one
-            for id_, native in self.files.items()
-            for key, one in settings_of(native).authorisation.items()
+            for id_, broker in self.brokers.items()
+            for key, one in settings_of(broker).authorisation.items()
         }
-        restricting = {
+        self.restricted = {
             end
             for one in bridges
             for end in (one.source, one.target)
             if end in plugins
-            and not allows(plugins[end], one.connector, is_local=end == (one.native.id, one.connector.broker))
+            and not allows(plugins[end], one.connector, is_local=end == (one.owner.id, one.connector.node))
         }
-        for id_, key in plugins.keys() - restricting:
-            del settings_of(self.files[id_]).authorisation[key]
 
-    def keep(self, native: BrokerBuilder, link: Route) -> bool:
-        """Return whether a link can carry messages."""
-        local = native.id, link.broker
+    def settled(self, broker: BrokerBuilder, route: Route) -> Route | None:
+        """Return a route with its remote broker, or None if it cannot carry messages."""
+        local = NodeId(broker.id, route.local.key)
         # A broker skips its own address, so all brokers can share one list (confirmed on ActiveMQ 5.17.2).
-        link.addresses = [one for one in link.addresses if self.at(native, one) != local]
-        if not link.addresses and link.other is None:
-            return False
-        remote = link.other or self.at(native, link.addresses[0])
-        link.far_key = remote[1] if remote[0] else ""
-        if (self.network.queues and link.guarantees) or any(
-            not one.is_built_in for one in settings_of(native).forwards
-        ):
-            link.unmodelled = ALSO_QUEUES
+        addresses = tuple(address for address in route.remote.addresses if self.at(broker, address) != local)
+        if not addresses and not route.remote.broker:
+            return None
+        remote = self.at(broker, addresses[0]) if addresses else NodeId(route.remote.broker)
+        route = route._replace(remote=route.remote._replace(addresses=addresses, key=remote.broker and remote.key))
+        has_forwards = any(not forward.is_built_in for forward in settings_of(broker).forwards)
+        if (self.linker.manifest.queues and route.guarantees) or has_forwards:
+            route = route._replace(unmodelled=ALSO_QUEUES)
         # A connector logs in at both ends.
-        if any(id_ and key in settings_of(self.files[id_]).authorisation for id_, key in (local, remote)):
-            self.network.may_block(link)
-        return link.demand_hops is None or self.no_advisories(remote if link.outward else local) is None
+        if local in self.restricted or remote in self.restricted:
+            route = route.may_block()
+        sees_demand = self.no_advisories(remote if route.outward else local) is None
+        return route if route.demand_hops is None or sees_demand else None
 
     def check_settings(self, bridges: Sequence[Bridge]) -> None:
         """Report the settings of each broker that affect its bridges."""
         linked = {end for one in bridges for end in (one.source, one.target)}
         for bridge in bridges:
             self._check_advisories(bridge)
-        for native in self.files.values():
-            settings = settings_of(native)
+        for broker in self.brokers.values():
+            settings = settings_of(broker)
             for connector in settings.connectors:
                 # Without declared clients, every broker already counts as a subscriber.
-                if connector.virtual_demand and (self.network.declares_interest or self.network.queues):
+                if connector.virtual_demand and (self.linker.manifest.declares_interest or self.linker.manifest.queues):
                     message = "momlint does not evaluate the `useVirtualDestSubs` attribute"
-                    native.incomplete(connector.virtual_demand, message, DECLARE_LINKS)
-            for key in (one.key for one in native.brokers if (native.id, one.key) in linked):
+                    broker.incomplete(connector.virtual_demand, message, DECLARE_LINKS)
+            for key in (one.key for one in broker.nodes if (broker.id, one.key) in linked):
                 for at, message in settings.unmodelled.get(key, ()):
-                    native.incomplete(at, message, DECLARE_LINKS)
-                if key in settings.authorisation:
+                    broker.incomplete(at, message, DECLARE_LINKS)
+                if (broker.id, key) in self.restricted:
                     message = "this plugin may block topics of a network connector; momlint assumes that it allows them"
                     help_ = "check that the connector's user may read and write its topics and the advisory topics"
-                    native.incomplete(settings.authorisation[key].at, message, help_, is_filter=True)
+                    broker.incomplete(settings.authorisation[key].at, message, help_, effect=Effect.FILTER)
 
     def _check_advisories(self, bridge: Bridge) -> None:
         disabled, lists = self.no_advisories(bridge.target), bridge.connector.lists.values()
         if disabled is None or any(one.static for one in lists) or all(one.is_empty for one in lists):
             return
-        receiver = self.files[bridge.target[0]]
-        bridge.native.report(
+        receiver = self.brokers[bridge.target[0]]
+        bridge.owner.report(
             "MOM805",
             bridge.connector.at,
-            f"this connector never learns of subscribers at `{self.network.name_of(receiver)}`, "
+            f"this connector never learns of subscribers at `{self.linker.peers.name_of(receiver)}`, "
             "because that broker sends no advisory messages",
             "enable `advisorySupport` there, or list the topics in `staticallyIncludedDestinations`",
             label="forwards nothing on demand",

@@ -2,14 +2,13 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Sequence
 
 from momlint.network.locations import At
 from momlint.products.activemq.config import attribute
 from momlint.products.activemq.model import Bridge, settings_of
-from momlint.products.builder import BrokerBuilder
 from momlint.products.linker import Linker
-from momlint.products.refused_links import is_fully_read, report_refused
+from momlint.products.refused_links import report_refused
 from momlint.products.xml_syntax import Element
 from momlint.source.template_variables import unknown_names
 
@@ -29,19 +28,19 @@ def read_logins(broker: Element) -> tuple[At, set[str]] | None:
     return plugins[0].at, users
 
 
-def check_logins(files: Mapping[str, BrokerBuilder], bridges: Sequence[Bridge], network: Linker) -> None:
+def check_logins(bridges: Sequence[Bridge], linker: Linker) -> None:
     """Check the user of each connector at both ends, because a connector also logs in to its own broker."""
     for bridge in bridges:
-        native, connector = bridge.native, bridge.connector
-        if bridge.source != (native.id, connector.broker):
+        broker, connector = bridge.owner, bridge.connector
+        if bridge.source != (broker.id, connector.node):
             continue
         for (id_, key), user in ((bridge.target, connector.remote_user), (bridge.source, connector.user)):
-            logins = settings_of(files[id_]).logins.get(key) if id_ else None
-            if logins and _refuses(logins[1], user) and is_fully_read(native) and is_fully_read(files[id_]):
+            logins = settings_of(linker.by_id[id_]).logins.get(key) if id_ else None
+            if logins and _refuses(logins[1], user) and broker.is_fully_read and linker.by_id[id_].is_fully_read:
                 fault = "does not list this connector's user" if user else "refuses a connector without a `userName`"
                 help_ = "set `userName` and `password` to a user that both brokers accept"
-                related = files[id_].related(logins[0], "the accepted users")
-                report_refused(native, connector.at, f"`{network.name(id_, key)}` {fault}", help_, related)
+                related = linker.by_id[id_].related(logins[0], "the accepted users")
+                report_refused(broker, connector.at, f"`{linker.peers.name(id_, key)}` {fault}", help_, related)
                 break
 
 

@@ -8,11 +8,13 @@ from functools import lru_cache
 from typing import Final, NamedTuple
 
 from momlint.network.addresses import Address
+from momlint.network.broker import BrokerView
 from momlint.network.locations import At, Token
+from momlint.network.model import NodeId
 from momlint.products.amqp_keys import EVERYTHING, Words, example, matches, normal, quoted, shared
 from momlint.products.builder import BrokerBuilder
 from momlint.products.discovery import Member
-from momlint.products.queues import BrokerId, QueueRoute
+from momlint.products.queues import QueueRoute
 
 KINDS: Final[tuple[str, ...]] = ("topic", "queue")
 
@@ -50,12 +52,12 @@ def patterns(names: Iterable[Token]) -> list[Words]:
 
 @dataclass(slots=True)
 class Connector:
-    """A network connector of the broker with the key `broker`. A TTL of None is unlimited.
+    """A network connector of the broker with the key `node`. A TTL of None is unlimited.
 
     `remotes` has the failover addresses of each remote broker, and `lists` the destinations of each kind.
     """
 
-    broker: str
+    node: str
     at: At
     name: Token
     remotes: list[list[Address]]
@@ -97,9 +99,9 @@ class Target(NamedTuple):
 
 
 class Forward(NamedTuple):
-    """A virtual topic or composite destination of the broker with the key `broker`."""
+    """A virtual topic or composite destination of the broker with the key `node`."""
 
-    broker: str
+    node: str
     at: At
     kind: str
     name: Words
@@ -129,11 +131,13 @@ class Settings(Member):
     forwards: list[Forward] = field(default_factory=list)
     #: The URIs of the transport connectors, by port.
     listeners: dict[int | None, list[Address]] = field(default_factory=dict)
+    #: The key of the first broker that listens on each port.
+    nodes: dict[int | None, str] = field(default_factory=dict)
     #: Whether a script may have changed the transports.
     is_scripted: bool = False
     #: The location of ``advisorySupport="false"``, by broker key.
     no_advisories: dict[str, At] = field(default_factory=dict)
-    #: The plugin of each broker key. Linking removes those that allow everything to every connector.
+    #: The plugin of each broker key.
     authorisation: dict[str, Authorisation] = field(default_factory=dict)
     #: The location and users of the ``simpleAuthenticationPlugin``, by broker key.
     logins: dict[str, tuple[At, set[str]]] = field(default_factory=dict)
@@ -141,21 +145,21 @@ class Settings(Member):
     unmodelled: dict[str, list[tuple[At, str]]] = field(default_factory=dict)
 
 
-def settings_of(native: BrokerBuilder) -> Settings:
+def settings_of(broker: BrokerView) -> Settings:
     """Return the settings of a file. A stock broker has none."""
-    return native.server if isinstance(native.server, Settings) else Settings()
+    return broker.settings if isinstance(broker.settings, Settings) else Settings()
 
 
 class Bridge(NamedTuple):
-    """One direction of a connector in `native`. An external broker has an empty id and its address as the key.
+    """One direction of a connector in `owner`. An external broker has an empty id and its address as the key.
 
     `sees_demand` says whether the target announces its consumers. `is_standby` marks a failover address.
     """
 
-    native: BrokerBuilder
+    owner: BrokerBuilder
     connector: Connector
-    source: BrokerId
-    target: BrokerId
+    source: NodeId
+    target: NodeId
     sees_demand: bool
     is_standby: bool
     #: The position of the remote broker in the connector. Its failover addresses have the same position.
@@ -178,5 +182,5 @@ class Bridge(NamedTuple):
         if excluded or not included:
             return None
         return QueueRoute(
-            self.source, self.target, self.native, connector.at, connector.message_ttl, connector.consumer_ttl, static
+            self.source, self.target, self.owner, connector.at, connector.message_ttl, connector.consumer_ttl, static
         )

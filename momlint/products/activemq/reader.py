@@ -8,7 +8,7 @@ from typing import Final
 from momlint.base.hosts import ANY_HOST
 from momlint.network.addresses import read_address
 from momlint.network.locations import TOP, Token
-from momlint.network.model import ClientId, Node
+from momlint.network.model import ClientId, End, Listener, Node
 from momlint.products.activemq.config import Config, attribute
 from momlint.products.activemq.connectors import DECLARE_PEERS, read_connector
 from momlint.products.activemq.forwards import read_forwards
@@ -32,11 +32,11 @@ UNNAMED: Final = "localhost"
 
 def read(file: File, context: Context) -> BrokerBuilder:
     """Read an ``activemq.xml`` and its imports. Bad content becomes a problem, never an exception."""
-    native = BrokerBuilder("activemq", [], id=context.id)
-    config = Config(native, context)
+    broker = BrokerBuilder("activemq", [], id=context.id)
+    config = Config(broker, context)
     root = load_context(config, file)
     found = [one for one in root.all("broker") if one.closed or one.children]
-    native.fragment = not found and not config.partial
+    broker.fragment = not found and not config.partial
     for stray in root.all("broker", "networkConnector"):
         if stray.name != "broker":
             help_ = "move it into the broker's `networkConnectors`, or check the file that includes this one"
@@ -46,19 +46,18 @@ def read(file: File, context: Context) -> BrokerBuilder:
         given = not unknown_names(name) and name != UNNAMED and bool(name.strip())
         key = name if given and names.count(name) == 1 else f"{number + 1}"
         if len(found) == 1:
-            key, native.called = "", name if given else None
+            key, broker.called = "", name if given else None
         _read_broker(config, element, key, name)
-    if not native.brokers:
-        native.brokers.append(Node("", TOP))
-        native.ports_known = False
-    return native
+    if not broker.nodes:
+        broker.nodes.append(Node("", TOP))
+        broker.ports_known = False
+    return broker
 
 
 def _read_broker(config: Config, element: Element, key: str, name: str) -> None:
     settings = config.settings
-    broker = Node(key, element.attributes.get("brokerName", element).at)
-    config.native.brokers.append(broker)
-    _read_listeners(config, element, broker)
+    hosts = _read_listeners(config, element, key)
+    config.broker.nodes.append(Node(key, element.attributes.get("brokerName", element).at, hosts))
     if not config.flag(element, "advisorySupport", default=True):
         settings.no_advisories[key] = element.attributes["advisorySupport"].at
     if authorisation := read_authorisation(element):
@@ -71,7 +70,7 @@ def _read_broker(config: Config, element: Element, key: str, name: str) -> None:
     if uris is not None:
         config.incomplete(uris.at, "momlint does not read `networkConnectorURIs`", "use `networkConnectors`")
     if name == UNNAMED and _is_named_at_start(element):
-        name = f"broker-in-{config.native.id}"
+        name = f"broker-in-{config.broker.id}"
     elements = list(_connectors(config, element))
     for one in elements:
         if connector := read_connector(config, one, key):
@@ -79,39 +78,44 @@ def _read_broker(config: Config, element: Element, key: str, name: str) -> None:
     check_names(config, element, elements)
 
 
-def _is_named_at_start(broker: Element) -> bool:
+def _is_named_at_start(element: Element) -> bool:
     """Return whether a broker takes its name from its host or from Amazon MQ, whose listeners have no URI."""
-    has_listener = any("uri" in one.attributes for one in broker.all("transportConnector"))
-    return attribute(broker, "useLocalHostBrokerName") == "true" or not (
-        has_listener or "brokerName" in broker.attributes
+    has_listener = any("uri" in one.attributes for one in element.all("transportConnector"))
+    return attribute(element, "useLocalHostBrokerName") == "true" or not (
+        has_listener or "brokerName" in element.attributes
     )
 
 
-def _read_listeners(config: Config, element: Element, broker: Node) -> None:
+def _read_listeners(config: Config, element: Element, key: str) -> frozenset[str]:
+    """Record the listeners of the broker with this key, and return their host names."""
+    hosts, has_port = set(), False
     for listener in element.all("transportConnector"):
         if announced := listener.attributes.get("discoveryUri"):
-            _announce(config, announced, broker)
+            _announce(config, announced, key)
         value = listener.attributes.get("uri")
         if value is None:
             continue
         address = read_address(value.text.partition("?")[0], value.at)
         if address.port:
-            broker.ports.add(address.port)
+            has_port = True
+            config.broker.listeners.append(Listener(address.port, address.at))
+            config.settings.nodes.setdefault(address.port, key)
             config.settings.listeners.setdefault(address.port, []).append(address)
         elif scheme_of(value.text) != "vm":
-            config.native.ports_known = False
+            config.broker.ports_known = False
         if address.host not in ANY_HOST and not unknown_names(address.host):
-            broker.hosts.add(address.host)
+            hosts.add(address.host)
     has_others = "transportConnectorURIs" in element.attributes or element.child("transportConnectorURIs")
-    if config.partial or has_others or not broker.ports:
-        config.native.ports_known = False
+    if config.partial or has_others or not has_port:
+        config.broker.ports_known = False
+    return frozenset(hosts)
 
 
-def _announce(config: Config, uri: Token, broker: Node) -> None:
-    if (group := group_of(uri)) and not broker.key:
+def _announce(config: Config, uri: Token, key: str) -> None:
+    if (group := group_of(uri)) and not key:
         config.settings.broadcasts.add(group.host)
         # Brokers with the same name are copies or alternatives.
-        config.settings.advertised.update([(config.native.called, None)] if config.native.called else [])
+        config.settings.advertised.update([(config.broker.called, None)] if config.broker.called else [])
     elif group or unknown_names(uri.text):
         config.incomplete(uri.at, "the brokers that discover this listener are unknown", DECLARE_PEERS)
 
@@ -127,16 +131,16 @@ def _connectors(config: Config, broker: Element) -> Iterator[Element]:
 
 
 def _add_connector(config: Config, connector: Connector, broker_name: str) -> None:
-    native, name = config.native, connector.name
+    broker, name = config.broker, connector.name
     config.settings.connectors.append(connector)
     if connector.group:
         config.settings.discovers.add(connector.group.host)
     for remote in connector.remotes:
-        native.peers += remote
-        native.links += topic_links(connector, config.unique_id(name.text), remote)
+        broker.peers += remote
+        broker.routes += topic_links(connector, config.unique_id(name.text), End(addresses=tuple(remote)))
         if not unknown_names(name.text + broker_name) and name.text.strip() and broker_name.strip():
             advice = "give each network connector a unique `name`, and each broker a unique `brokerName`"
             client_id = f"{name.text}_{broker_name}_outbound"
-            native.clients.append(
+            broker.client_ids.append(
                 ClientId(client_id, True, remote[0], name.at, "so that the second is refused", advice)
             )

@@ -61,7 +61,7 @@ def check_connector(config: Config, element: Element) -> None:
         elif needed := _needed_release(key, version):
             assumption = version.assumed(ACTIVEMQ.title, support.current)
             message = f"`{key}` needs version {needed}, so the broker refuses this file ({assumption})"
-            config.native.report("MOM813", value.at, message, "upgrade the broker, or remove the attribute")
+            config.broker.report("MOM813", value.at, message, "upgrade the broker, or remove the attribute")
         elif key in LISTS or (setting.status == "not_modelled" and value.text not in ("false", ">")):
             config.incomplete(value.at, f"momlint does not evaluate the `{key}` attribute")
     for child in element.children:
@@ -119,11 +119,11 @@ def check_names(config: Config, broker: Element, connectors: Sequence[Element]) 
             continue
         # Connectors to the same broker are reported as a clash of client ids.
         if not peers.get(element.at, set()) & peers.get(first.at, set()):
-            config.native.report(
+            config.broker.report(
                 "MOM813",
                 element.attributes["name"].at if "name" in element.attributes else element.at,
                 f"two connectors are named `{name[:80]}`, so the broker does not start",
                 "give each connector a unique `name`",
                 label="already in use",
-                related=(config.native.related(first.at, "the same name"),),
+                related=(config.broker.related(first.at, "the same name"),),
             )

@@ -2,10 +2,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator
 
-from momlint.network.addresses import Address
-from momlint.network.model import Filter, Route
+from momlint.network.model import End, Filter, Route
 from momlint.products.activemq.model import Connector
 from momlint.source.link_traits import QUEUES
 
@@ -14,7 +13,7 @@ _UNLIMITED = 1_000_000
 ALSO_QUEUES = "also forwards queues, which `fix` does not model"
 
 
-def topic_links(connector: Connector, group: str, remote: Sequence[Address]) -> Iterator[Route]:
+def topic_links(connector: Connector, group: str, remote: End) -> Iterator[Route]:
     """Yield the links to one remote broker: in each direction, one for static topics and one that follows demand."""
     lists, queues = connector.lists["topic"], connector.lists["queue"]
     names_queues = any(one.at != connector.at for one in (*queues.static, *queues.dynamic))
@@ -29,11 +28,12 @@ def topic_links(connector: Connector, group: str, remote: Sequence[Address]) -> 
             if names:
                 yield Route(
                     f"{group}.{'out' if outward else 'in'}{suffix}",
-                    connector.broker,
-                    outward,
                     connector.at,
-                    [*denied, *(Filter(one.text, "", "", one.at) for one in names)],
-                    list(remote),
+                    outward,
+                    (*denied, *(Filter(name.text, "", "", name.at) for name in names)),
+                    remote,
+                    End(key=connector.node),
+                    bridge=group,
                     connection=group,
                     max_hops=connector.message_ttl,
                     demand_hops=hops,
@@ -43,16 +43,17 @@ def topic_links(connector: Connector, group: str, remote: Sequence[Address]) -> 
                 )
 
 
-def _queue_links(connector: Connector, group: str, remote: Sequence[Address]) -> Iterator[Route]:
+def _queue_links(connector: Connector, group: str, remote: End) -> Iterator[Route]:
     """Yield links without topics, so that reports and diagrams show a connector that forwards only queues."""
     for direction in ("out", "in")[: 1 + connector.duplex]:
         yield Route(
             f"{group}.{direction}",
-            connector.broker,
-            direction == "out",
             connector.at,
-            [],
-            list(remote),
+            direction == "out",
+            (),
+            remote,
+            End(key=connector.node),
+            bridge=group,
             connection=group,
             unmodelled=ALSO_QUEUES,
         )

@@ -2,67 +2,72 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
 
+from momlint.network.model import NodeId
 from momlint.products.activemq.model import Bridge, Forward, Target, common_name, pattern_of, settings_of
 from momlint.products.activemq.virtual_copies import Copies, Copy
 from momlint.products.amqp_keys import TooMany, Words, meet
-from momlint.products.builder import BrokerBuilder
 from momlint.products.linker import Linker
-from momlint.products.queues import BrokerId
 from momlint.products.xml_values import DECLARE_LINKS
 
 
-def check_forwards(files: Mapping[str, BrokerBuilder], bridges: Sequence[Bridge], network: Linker) -> None:
-    """Report MOM804 for a duplicate, and MOM816 for a virtual destination whose effect is undecided."""
+def check_forwards(bridges: Sequence[Bridge], restricted: Collection[NodeId], linker: Linker) -> None:
+    """Report MOM804 for a duplicate, and MOM816 for a virtual destination whose effect is undecided.
+
+    Permissions may block a bridge at the `restricted` brokers.
+    """
+    brokers = linker.by_id
     linked = dict.fromkeys(end for one in bridges for end in (one.source, one.target) if end[0])
-    forwards = {end: [one for one in settings_of(files[end[0]]).forwards if one.broker == end[1]] for end in linked}
-    if not _uses_built_in([one for some in forwards.values() for one in some], bridges, network):
+    forwards = {end: [one for one in settings_of(brokers[end[0]]).forwards if one.node == end[1]] for end in linked}
+    if not _uses_built_in([one for some in forwards.values() for one in some], bridges, linker):
         forwards = {end: [one for one in some if not one.is_built_in] for end, some in forwards.items()}
     if not any(forwards.values()):
         return
-    checker = _Checker(files, forwards, bridges, network)
-    for broker, forward in ((end, one) for end, some in forwards.items() for one in some):
+    checker = _Checker(forwards, bridges, restricted, linker)
+    for node, forward in ((end, one) for end, some in forwards.items() for one in some):
         if not forward.is_exact:
-            checker.undecided(broker, forward, "use literal names, and a prefix and postfix of whole words")
+            checker.undecided(node, forward, "use literal names, and a prefix and postfix of whole words")
             continue
         try:
             checker.check(forward)
-            touching = [one for one in bridges if broker in (one.source, one.target)]
-            if _changes_declared_delivery(forward, touching, network):
-                checker.undecided(broker, forward, DECLARE_LINKS)
+            touching = [one for one in bridges if node in (one.source, one.target)]
+            if _changes_declared_delivery(forward, touching, linker):
+                checker.undecided(node, forward, DECLARE_LINKS)
         except TooMany:
-            checker.undecided(broker, forward, "make sure that no destination forwards to itself, or lower the TTLs")
+            checker.undecided(node, forward, "make sure that no destination forwards to itself, or lower the TTLs")
 
 
-def _uses_built_in(forwards: Sequence[Forward], bridges: Sequence[Bridge], network: Linker) -> bool:
+def _uses_built_in(forwards: Sequence[Forward], bridges: Sequence[Bridge], linker: Linker) -> bool:
     """Return whether the deployment names ``VirtualTopic.>``. Most brokers have it and never use it."""
     names = [name for one in bridges for kind in ("topic", "queue") for name in one.included(kind)]
     names += (one.name for forward in forwards if not forward.is_built_in for one in forward.targets)
     names += (one.name for one in forwards if not one.is_built_in)
-    names += (pattern_of(one.name) for one in network.queues)
+    names += (pattern_of(one.name) for one in linker.manifest.queues)
     return any("VirtualTopic" in one for one in names)
 
 
 class _Checker:
     def __init__(
         self,
-        files: Mapping[str, BrokerBuilder],
-        forwards: Mapping[BrokerId, Sequence[Forward]],
+        forwards: Mapping[NodeId, Sequence[Forward]],
         bridges: Sequence[Bridge],
-        network: Linker,
+        restricted: Collection[NodeId],
+        linker: Linker,
     ) -> None:
-        self.files, self.network = files, network
+        self.brokers, self.linker, self.restricted = linker.by_id, linker, restricted
         self.origins = dict.fromkeys([*forwards, *(one.source for one in bridges)])
-        subscribed = {end: [*map(pattern_of, network.subscribed(files[end[0]], end[1]))] for end in forwards}
+        subscribed = {
+            end: [*map(pattern_of, linker.peers.subscribed(self.brokers[end[0]], end[1]))] for end in forwards
+        }
         exact = {end: [one for one in some if one.is_exact] for end, some in forwards.items()}
         self.copies = Copies(exact, bridges, {end: some for end, some in subscribed.items() if some})
         self.checked: set[tuple[object, ...]] = set()
         self.reported: set[tuple[str, Words]] = set()
 
-    def undecided(self, broker: BrokerId, forward: Forward, help_: str) -> None:
+    def undecided(self, node: NodeId, forward: Forward, help_: str) -> None:
         what = "virtual topics" if forward.affixes else "composite destinations"
-        self.files[broker[0]].incomplete(forward.at, f"momlint does not check {what}", help_)
+        self.brokers[node[0]].incomplete(forward.at, f"momlint does not check {what}", help_)
 
     def check(self, forward: Forward) -> None:
         """Publish the names of a virtual destination at every broker, and report the first duplicate."""
@@ -81,14 +86,13 @@ class _Checker:
             self.undecided(*(possible[0].forwards + possible[1].forwards)[-1], help_)
 
     def _is_certain(self, copy: Copy) -> bool:
-        queues = self.network.queues
+        queues = self.linker.manifest.queues
         if copy.kind == "queue" and queues and all(len(one.consumers) < 2 for one in queues):
             return False
-        restricted = (key in settings_of(self.files[id_]).authorisation for id_, key in copy.path if id_)
-        return not copy.has_selector and not any(restricted)
+        return not copy.has_selector and not any(node in self.restricted for node in copy.path)
 
     def _report(self, source: Words, first: Copy, second: Copy) -> None:
-        *others, (broker, forward) = dict.fromkeys(first.forwards + second.forwards)
+        *others, (node, forward) = dict.fromkeys(first.forwards + second.forwards)
         if (forward.kind, forward.name) in self.reported:
             return
         self.reported.add((forward.kind, forward.name))
@@ -102,18 +106,18 @@ class _Checker:
             )
         else:
             help_ = "let the connectors forward either the composite destination or its targets, but not both"
-        self.files[broker[0]].report(
+        self.brokers[node[0]].report(
             "MOM804",
             forward.at,
             self._message(source, first, second),
             help_,
             label="the built-in virtual topic makes a copy" if forward.is_built_in else "makes a copy",
-            related=tuple(self.files[id_].related(one.at, "also makes a copy") for (id_, _), one in others),
+            related=tuple(self.brokers[id_].related(one.at, "also makes a copy") for (id_, _), one in others),
         )
 
     def _message(self, source: Words, first: Copy, second: Copy) -> str:
         brokers = (first.path[0], first.path[-1], first.origin, second.origin)
-        start, end, one, other = (self.network.name(id_, key) if id_ else key for id_, key in brokers)
+        start, end, one, other = (self.linker.peers.name(id_, key) if id_ else key for id_, key in brokers)
         name, sent = _text(first.name), f"a message that is sent to `{_text(source)}` at `{start}`"
         if first.kind == "queue":
             return f"consumers of the shared queue `{name}` at `{one}` and `{other}` can both receive {sent}"
@@ -124,18 +128,20 @@ def _text(name: Words) -> str:
     return ".".join(name)[:80]
 
 
-def _changes_declared_delivery(forward: Forward, bridges: Sequence[Bridge], network: Linker) -> bool:
+def _changes_declared_delivery(forward: Forward, bridges: Sequence[Bridge], linker: Linker) -> bool:
     """Return whether a forward feeds or takes a destination that a manifest may declare. `bridges` touch its broker."""
-    if forward.is_built_in or not (network.declares_interest or network.queues):
+    if forward.is_built_in or not (linker.manifest.declares_interest or linker.manifest.queues):
         return False
     kind = forward.kind
     targets = [Target("queue", forward.queues(forward.name))] if forward.affixes else [*forward.targets]
     taken = [] if forward.keeps and not forward.is_fallback else [Target(kind, forward.name)]
-    if network.declares_interest and any(one.kind == "topic" for one in (*targets, *taken)):
+    if linker.manifest.declares_interest and any(one.kind == "topic" for one in (*targets, *taken)):
         return True
     # A target queue gains another route only if the source crosses the network.
     if not forward.is_local and any(
         common_name([forward.name], one.included(kind), one.excluded(kind)) for one in bridges
     ):
         taken += targets
-    return meet((one.name for one in taken if one.kind == "queue"), [pattern_of(one.name) for one in network.queues])
+    return meet(
+        (one.name for one in taken if one.kind == "queue"), [pattern_of(one.name) for one in linker.manifest.queues]
+    )

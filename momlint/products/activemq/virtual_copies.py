@@ -12,10 +12,11 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from functools import cache
 from typing import NamedTuple, TypeAlias
 
+from momlint.network.model import NodeId
 from momlint.products.activemq.model import Bridge, Forward, Target
 from momlint.products.activemq.virtual_names import Names
 from momlint.products.amqp_keys import TooMany, Words, matches
-from momlint.products.queues import BrokerId, QueueRoute, Routes
+from momlint.products.queues import QueueRoute, Routes
 
 #: The largest numbers of copies that are followed in one deployment, and of hops and forwards for one copy.
 MAX_COPIES, _MAX_DEPTH = 100_000, 60
@@ -29,13 +30,13 @@ class Copy(NamedTuple):
 
     kind: str
     name: Words
-    path: tuple[BrokerId, ...]
-    forwards: tuple[tuple[BrokerId, Forward], ...] = ()
+    path: tuple[NodeId, ...]
+    forwards: tuple[tuple[NodeId, Forward], ...] = ()
     has_selector: bool = False
     demand: float = math.inf
 
     @property
-    def origin(self) -> BrokerId:
+    def origin(self) -> NodeId:
         """Return the broker where the message entered this destination."""
         return self.forwards[-1][0] if self.forwards else self.path[0]
 
@@ -48,7 +49,7 @@ class Copy(NamedTuple):
         return self.forwards != other.forwards or len(self.path) == 1
 
 
-_Deliveries: TypeAlias = dict[tuple[BrokerId, str, Words], Copy]
+_Deliveries: TypeAlias = dict[tuple[NodeId, str, Words], Copy]
 
 
 class Copies:
@@ -56,9 +57,9 @@ class Copies:
 
     def __init__(
         self,
-        forwards: Mapping[BrokerId, Sequence[Forward]],
+        forwards: Mapping[NodeId, Sequence[Forward]],
         bridges: Sequence[Bridge],
-        subscribed: Mapping[BrokerId, Sequence[Words]],
+        subscribed: Mapping[NodeId, Sequence[Words]],
     ) -> None:
         self._forwards, self._bridges, self._subscribed = forwards, bridges, subscribed
         every = [one for some in forwards.values() for one in some]
@@ -67,10 +68,10 @@ class Copies:
         self._pairs: list[tuple[Copy, Copy]] = []
         self._hops, self._matching = cache(self._find_hops), cache(self._find_matching)
 
-    def duplicates(self, broker: BrokerId, kind: str, name: Words) -> list[tuple[Copy, Copy]]:
+    def duplicates(self, node: NodeId, kind: str, name: Words) -> list[tuple[Copy, Copy]]:
         """Return the pairs of copies of one message that reach one destination of a broker. May raise `TooMany`."""
         self._pairs = []
-        self._arrive(Copy(kind, name, (broker,)))
+        self._arrive(Copy(kind, name, (node,)))
         return self._pairs
 
     def _arrive(self, copy: Copy) -> _Deliveries:
@@ -112,11 +113,11 @@ class Copies:
 
     def _deliver(self, copy: Copy) -> _Deliveries:
         """Return the local delivery and those over bridges. Each entry of `choices` holds exclusive alternatives."""
-        broker, is_queue = copy.path[-1], copy.kind == "queue"
+        node, is_queue = copy.path[-1], copy.kind == "queue"
         choices: dict[object, _Deliveries] = defaultdict(dict)
-        if is_queue or self._subscribes(broker, copy.name):
-            choices[None][broker, copy.kind, copy.name] = copy
-        for bridge, route in self._hops(copy.kind, copy.name).get(broker, ()) if copy.demand else ():
+        if is_queue or self._subscribes(node, copy.name):
+            choices[None][node, copy.kind, copy.name] = copy
+        for bridge, route in self._hops(copy.kind, copy.name).get(node, ()) if copy.demand else ():
             if route.target in copy.path or len(copy.path) > (route.max_hops or math.inf):
                 continue
             demand = min(copy.demand, route.demand_hops or math.inf) - 1 if is_queue and not route.static else math.inf
@@ -134,10 +135,10 @@ class Copies:
                     self._pairs.append((first, copy))
         return found
 
-    def _find_matching(self, broker: BrokerId, kind: str, name: Words) -> list[Forward]:
-        return [one for one in self._forwards.get(broker, ()) if one.kind == kind and matches(one.name, name)]
+    def _find_matching(self, node: NodeId, kind: str, name: Words) -> list[Forward]:
+        return [one for one in self._forwards.get(node, ()) if one.kind == kind and matches(one.name, name)]
 
-    def _find_hops(self, kind: str, name: Words) -> dict[BrokerId, list[tuple[Bridge, QueueRoute]]]:
+    def _find_hops(self, kind: str, name: Words) -> dict[NodeId, list[tuple[Bridge, QueueRoute]]]:
         hops = [(one, route) for one in self._bridges if (route := one.route(kind, name))]
         leaving = defaultdict(list)
         for bridge, route in hops:
@@ -149,5 +150,5 @@ class Copies:
         paths = Routes([first, *(one for one in routes if one.source != first.source)]).paths(first.source)
         return any(path[-1].static or self._subscribes(end, topic) for end, path in paths.items() if path)
 
-    def _subscribes(self, broker: BrokerId, topic: Words) -> bool:
-        return not self._subscribed or any(matches(one, topic) for one in self._subscribed.get(broker, ()))
+    def _subscribes(self, node: NodeId, topic: Words) -> bool:
+        return not self._subscribed or any(matches(one, topic) for one in self._subscribed.get(node, ()))

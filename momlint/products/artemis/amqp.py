@@ -5,12 +5,11 @@ Only federation counts hops. Bridges, senders and receivers have no loop prevent
 
 from __future__ import annotations
 
-from momlint.network.addresses import Address
 from momlint.network.locations import Token
-from momlint.network.model import Filter, Route
+from momlint.network.model import End, Filter, Route
 from momlint.products.artemis.cluster_settings import read_prefixes
 from momlint.products.artemis.config import Config, undeclared_note
-from momlint.products.artemis.filters import passes_of
+from momlint.products.artemis.filters import route_filters
 from momlint.products.artemis.model import BY_AMQP
 from momlint.products.artemis.prefixes import AddressSet
 from momlint.products.artemis.queues import matched, read_queue_policy
@@ -33,28 +32,29 @@ def read_amqp(config: Config, element: Element) -> None:
     addresses = config.addresses(uri)
     if not addresses:
         return
-    config.native.peers.append(addresses[0])
+    config.broker.peers.append(addresses[0])
+    remote = End(addresses=tuple(addresses))
     for child in element.children:
         match child.name:
             case "federation" if config.requires(child, "AMQP federation", 2, 31):
-                _federate(config, child, called, addresses)
+                _federate(config, child, called, remote)
             case "bridge" if config.requires(child, "an AMQP bridge", 2, 41):
-                _bridge(config, child, called, addresses)
+                _bridge(config, child, called, remote)
             case "sender" | "receiver":
-                _transfer(config, child, called, addresses)
+                _transfer(config, child, called, remote)
             case "mirror":
-                _mirror(config, child, called, addresses)
+                _mirror(config, child, called, remote)
             case "peer":
                 config.incomplete(child.at, "momlint does not check `peer` connections to Qpid Dispatch routers")
 
 
-def _federate(config: Config, element: Element, called: str, addresses: list[Address]) -> None:
+def _federate(config: Config, element: Element, called: str, remote: End) -> None:
     config.check(element, "AMQP federation", "a federation over AMQP")
     for policy in element.children:
         if policy.name in ("local-queue-policy", "remote-queue-policy") and _includes_any(config, policy):
             config.check(policy, "queue-policy", "a queue policy")
             outward = policy.name == "remote-queue-policy"
-            config.server.queue_policies.append(read_queue_policy(config, policy, called, addresses, outward=outward))
+            config.server.queue_policies.append(read_queue_policy(config, policy, called, remote, outward=outward))
         if policy.name not in ("local-address-policy", "remote-address-policy"):
             continue
         config.check(policy, "address-policy", "an address policy")
@@ -69,19 +69,17 @@ def _federate(config: Config, element: Element, called: str, addresses: list[Add
         if not _includes_any(config, policy):
             continue
         name = policy.attributes.get("name")
-        link = Route(
+        route = Route(
             config.unique_id(f"{called}.{policy.name if name is None else name.text}"),
-            "",
-            policy.name == "remote-address-policy",
             at,
-            passes_of(filters, ()),
-            addresses,
+            policy.name == "remote-address-policy",
+            route_filters(filters, ()),
+            remote,
             max_hops=hops if hops > 0 else None,
             counter=BY_AMQP,
         )
-        if link.passes and config.has_room():
-            config.add_policy(link, policy)
-            config.server.federated.append(link)
+        if route.filters and config.has_room():
+            config.add_policy(route, policy)
 
 
 def _includes_any(config: Config, policy: Element) -> bool:
@@ -90,7 +88,7 @@ def _includes_any(config: Config, policy: Element) -> bool:
         return True
     if config.partial:
         return False
-    config.native.report(
+    config.broker.report(
         "MOM805",
         policy.at,
         "without an `include` this policy matches no address",
@@ -100,11 +98,11 @@ def _includes_any(config: Config, policy: Element) -> bool:
     return False
 
 
-def _bridge(config: Config, element: Element, called: str, addresses: list[Address]) -> None:
+def _bridge(config: Config, element: Element, called: str, remote: End) -> None:
     config.check(element, "AMQP bridge", "a bridge over AMQP")
     for policy in element.children:
         if policy.name in ("bridge-from-queue", "bridge-to-queue") and _includes_any(config, policy):
-            _bridge_queues(config, policy, called, addresses)
+            _bridge_queues(config, policy, called, remote)
         if policy.name not in ("bridge-from-address", "bridge-to-address") or not _includes_any(config, policy):
             continue
         outward = policy.name == "bridge-to-address"
@@ -120,21 +118,21 @@ def _bridge(config: Config, element: Element, called: str, addresses: list[Addre
             config.incomplete(other.at, "momlint does not check a bridge that sets a remote address or suffix")
             continue
         prefix = settings.get("remoteaddressprefix")
-        if prefix is not None and config.native.is_unknown(prefix.text, prefix.at, "remote address prefix"):
+        if prefix is not None and config.broker.is_unknown(prefix.text, prefix.at, "remote address prefix"):
             continue
         before = "" if prefix is None else prefix.text.replace(config.wildcards.delimiter, ".")
-        passes = [
-            one._replace(add=before) if outward else one._replace(filter=before + one.filter, strip=before)
-            for one in passes_of(config.matches(policy), ())
-        ]
+        filters = tuple(
+            entry._replace(add=before) if outward else entry._replace(pattern=before + entry.pattern, strip=before)
+            for entry in route_filters(config.matches(policy), ())
+        )
         name = policy.attributes.get("name")
-        link_id = config.unique_id(f"{called}.{policy.name if name is None else name.text}")
+        route_id = config.unique_id(f"{called}.{policy.name if name is None else name.text}")
         at = policy.at if name is None else name.at
-        if passes and is_open:
-            config.add_policy(Route(link_id, "", outward, at, passes, addresses, unguarded=True), policy)
+        if filters and is_open:
+            config.add_policy(Route(route_id, at, outward, filters, remote, unguarded=True), policy)
 
 
-def _bridge_queues(config: Config, element: Element, called: str, addresses: list[Address]) -> None:
+def _bridge_queues(config: Config, element: Element, called: str, remote: End) -> None:
     """Read a queue policy of a bridge. It pulls for local consumers, or pushes every message."""
     config.check(element, "AMQP bridge policy", "a bridge policy")
     if other := next((one for key, one in element.attributes.items() if key.startswith("remote-address")), None):
@@ -142,28 +140,27 @@ def _bridge_queues(config: Config, element: Element, called: str, addresses: lis
         return
     if "filter" in element.attributes and not config.passes_selector(element.attributes["filter"].at):
         return
-    policy = read_queue_policy(config, element, called, addresses, outward=element.name == "bridge-to-queue")
+    policy = read_queue_policy(config, element, called, remote, outward=element.name == "bridge-to-queue")
     server = config.server
     topics = AddressSet.named(server.multicast - {address for address, _ in server.queues})
-    if not policy.link.outward:
+    if not policy.route.outward:
         server.queue_policies.append(policy)
     elif carries := matched(policy, server.queues) - topics:
-        policy.link.unguarded = True
-        config.native.links.append(carries.restrict(policy.link, policy.link.at))
+        config.broker.routes.append(carries.restrict(policy.route._replace(unguarded=True), policy.route.at))
 
 
-def _mirror(config: Config, element: Element, called: str, addresses: list[Address]) -> None:
+def _mirror(config: Config, element: Element, called: str, remote: End) -> None:
     config.check(element, "mirror", "a mirror")
     if not config.context.version.at_least(2, 18):
         config.incomplete(element.at, "momlint does not check mirrors before Artemis 2.18", "upgrade the broker")
         return
     given = element.attributes.get("address-filter", Token("", element.at))
-    link = Route(config.unique_id(f"{called}.mirror"), "", True, given.at, [], addresses)
-    link.unmodelled = "also mirrors queues and acknowledgements"
-    config.server.mirrors.append((link, read_prefixes(config, given, "address filter")))
+    unmodelled = "also mirrors queues and acknowledgements"
+    route = Route(config.unique_id(f"{called}.mirror"), given.at, True, (), remote, unmodelled=unmodelled)
+    config.server.mirrors.append((route, read_prefixes(config, given, "address filter")))
 
 
-def _transfer(config: Config, element: Element, called: str, addresses: list[Address]) -> None:
+def _transfer(config: Config, element: Element, called: str, remote: End) -> None:
     """Add the link for a ``sender`` or ``receiver``."""
     match, queue = element.attributes.get("address-match"), element.attributes.get("queue-name")
     given = match if match is not None else queue
@@ -174,7 +171,7 @@ def _transfer(config: Config, element: Element, called: str, addresses: list[Add
         config.incomplete(*undeclared_note(given))
     pattern = config.pattern(given if match is not None else Token(config.bound_to(given), given.at))
     if pattern is not None:
-        link_id = config.unique_id(f"{called}.{element.name}")
-        passes = [Filter(pattern.text, "", "", pattern.at)]
+        route_id = config.unique_id(f"{called}.{element.name}")
+        filters = (Filter(pattern.text, "", "", pattern.at),)
         outward = element.name == "sender"
-        config.native.links.append(Route(link_id, "", outward, given.at, passes, addresses, unguarded=True))
+        config.broker.routes.append(Route(route_id, given.at, outward, filters, remote, unguarded=True))

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from momlint.network.locations import Token
-from momlint.network.model import Filter, Route
+from momlint.network.model import End, Filter, Route
 from momlint.products.artemis.config import Config, undeclared_note
 from momlint.products.artemis.ends import Brokers
 from momlint.products.xml_syntax import Element
@@ -19,7 +19,7 @@ def read_bridge(config: Config, element: Element) -> None:
             config.incomplete(at, "the source queue of this bridge is unknown", "set `queueName`")
         if config.partial or config.lacks_xml:
             return
-        config.native.report(
+        config.broker.report(
             "MOM813",
             at,
             "this bridge has no `queue-name`; the broker refuses this file",
@@ -28,7 +28,7 @@ def read_bridge(config: Config, element: Element) -> None:
         )
         return
     addresses = config.failover_addresses(element)
-    config.native.peers += addresses[:1]
+    config.broker.peers += addresses[:1]
     config.report_unmodelled(element)
     address = config.bound_to(queue.text)
     source = config.pattern(Token(address, queue.text.at))
@@ -40,33 +40,37 @@ def read_bridge(config: Config, element: Element) -> None:
     if own is not None:
         called = config.unique_id("bridge" if name is None else name.text)
         consumes = f"consumes the queue `{queue.text.text}`, which could fill up"
-        link = Route(called, "", True, at, [own], addresses, unguarded=True, unmodelled=consumes)
-        _include_diverts(config, link, address, target or source)
-        config.add_forwarder(link, element)
-        config.server.bridges.append((link, queue.text.text))
+        route = Route(called, at, True, (own,), End(addresses=tuple(addresses)), unguarded=True, unmodelled=consumes)
+        config.add_forwarder(_with_diverts(config, route, address, target or source), element)
+        config.server.bridges[called] = queue.text.text
         config.add_selector(config.selector(element) or config.queue_filters.get(queue.text.text), at)
         if config.is_undeclared(queue.text):
-            config.server.undeclared.append((link, queue.text))
+            config.server.undeclared[called] = queue.text
 
 
 def report_undeclared(brokers: Brokers) -> None:
     """Report MOM816 for an undeclared source queue, unless no address can make its bridge loop or duplicate."""
-    for native, server in brokers:
-        for link, queue in server.undeclared:
-            others = (brokers.ends(owner, one) for owner, _ in brokers for one in owner.links if one is not link)
-            is_only_link = brokers.remote(native, link) != native.id and not any(native.id in ends for ends in others)
+    for broker, server in brokers:
+        for route_id, queue in server.undeclared.items():
+            is_only_link = all(
+                (owner, route.id) == (broker, route_id) and brokers.remote(owner, route) != broker.id
+                for owner, route in brokers.routes()
+                if broker.id in brokers.ends(owner, route)
+            )
             if brokers.has_declarations or server.diverts or not is_only_link:
-                native.incomplete(*undeclared_note(queue))
+                broker.incomplete(*undeclared_note(queue))
 
 
-def _include_diverts(config: Config, link: Route, address: str, target: Token) -> None:
+def _with_diverts(config: Config, route: Route, address: str, target: Token) -> Route:
     """Add a filter for each divert to the bridge's source `address`. The messages arrive as `target`."""
+    filters = [*route.filters]
     for given, divert in config.diverts.get(address, ()):
         if diverted := config.pattern(given):
-            config.add_selector(config.selector(divert), link.at, diverted.text)
-            config.bridged_diverts.setdefault(id(divert), []).append(link)
+            config.add_selector(config.selector(divert), route.at, diverted.text)
+            config.bridged_diverts.setdefault(id(divert), []).append(route.id)
             # Filters at one location count as used if either is, so nothing need publish to the bridge's own address.
-            link.passes += filter(None, [_renamed(config, diverted._replace(at=link.passes[0].at), target)])
+            filters += filter(None, [_renamed(config, diverted._replace(at=filters[0].at), target)])
+    return route._replace(filters=tuple(filters))
 
 
 def _renamed(config: Config, source: Token, target: Token | None) -> Filter | None:

@@ -6,6 +6,7 @@ import re
 from typing import Final
 from urllib.parse import unquote
 
+from momlint.network.gaps import Effect
 from momlint.network.locations import Token
 from momlint.products.artemis.config import Config
 from momlint.products.artemis.model import Cluster
@@ -49,7 +50,7 @@ def read_cluster(config: Config, element: Element) -> None:
     only = None if static is None else static.attributes.get("allow-direct-connections-only")
     cluster.direct = config.truth("allow-direct-connections-only", only, default=False, unknown=True)
     cluster.seeds = [addresses for addresses in config.peers(element) if addresses]
-    config.native.peers += [addresses[0] for addresses in cluster.seeds]
+    config.broker.peers += [addresses[0] for addresses in cluster.seeds]
     if address := element.value("address"):
         # The broker puts each prefix in a `LIKE 'prefix%'` selector, so a final `%` changes nothing.
         plain = address if unknown_names(address.text) else Token(re.sub(r"%(?=,|$)", "", address.text), address.at)
@@ -67,7 +68,7 @@ def read_cluster(config: Config, element: Element) -> None:
 def read_prefixes(config: Config, given: Token, what: str) -> AddressSet:
     """Convert a comma-separated list of literal prefixes, in which ``!`` excludes. Report one that cannot match."""
     assumed = EVERYTHING if config.context.widen else NOTHING
-    if config.native.is_unknown(given.text, given.at, what, is_filter=True):
+    if config.broker.is_unknown(given.text, given.at, what, effect=Effect.FILTER):
         return assumed
     if len(given.text) > _MAX_LENGTH or re.search(r"[%?\\]", given.text):
         help_ = f"use plain prefixes, in at most {_MAX_LENGTH:,} characters"
@@ -89,5 +90,5 @@ def _can_match(config: Config, prefix: Token) -> bool:
     else:
         return True
     message = f"`{text.strip()[:80]}` matches no address, because {why}"
-    config.native.report("MOM805", prefix.at, message, help_, label="never used")
+    config.broker.report("MOM805", prefix.at, message, help_, label="never used")
     return False

@@ -12,13 +12,13 @@ from typing import TypeAlias
 
 from momlint.base.hosts import is_loopback
 from momlint.network.addresses import Address
-from momlint.network.model import Node, Route
+from momlint.network.model import End, Node, Route
 from momlint.products.artemis.ends import Brokers, is_match
-from momlint.products.artemis.model import BY_CLUSTER, DISCOVERY, STOCK_QUEUES, Cluster, Server, server_of
+from momlint.products.artemis.model import BY_CLUSTER, DISCOVERY, STOCK_QUEUES, Cluster, Server
 from momlint.products.artemis.prefixes import EVERYTHING, NOTHING, AddressSet
 from momlint.products.builder import BrokerBuilder
 from momlint.products.discovery import Discovery
-from momlint.products.refused_links import is_fully_read, report_refused
+from momlint.products.refused_links import report_refused
 
 #: The addresses that travel from one broker to another, by sender and receiver.
 Carried: TypeAlias = dict[tuple[str, str], AddressSet]
@@ -37,9 +37,9 @@ def link_clusters(brokers: Brokers, discovery: Discovery) -> Carried:
     return clusters.carried
 
 
-def report_unknown(native: BrokerBuilder, group: Address) -> None:
+def report_unknown(broker: BrokerBuilder, group: Address) -> None:
     """Report a discovery group on which no known broker announces itself."""
-    native.incomplete(
+    broker.incomplete(
         group.at,
         "the brokers that this discovery group finds at run time are unknown",
         "list the brokers in `static-connectors`, or declare their `links` in a manifest",
@@ -50,7 +50,7 @@ class _Clusters:
     def __init__(self, brokers: Brokers) -> None:
         self.brokers = brokers
         self.clusters: dict[_Node, Cluster] = {
-            (native.id, number): one for native, server in brokers for number, one in enumerate(server.clusters)
+            (broker.id, number): one for broker, server in brokers for number, one in enumerate(server.clusters)
         }
         #: The seeds of each cluster connection that belong to the deployment.
         self.named: dict[_Node, list[_Node]] = {node: [] for node in self.clusters}
@@ -61,15 +61,15 @@ class _Clusters:
         self.first_user: dict[tuple[str, str, int | None], _Node] = {}
 
     def find_seeds(self, node: _Node, discovery: Discovery) -> None:
-        cluster, native = self.clusters[node], self.brokers.files[node[0]]
+        cluster, broker = self.clusters[node], self.brokers.by_id[node[0]]
         for addresses in cluster.seeds:
             first = addresses[0]
             if first.path == DISCOVERY:
-                found = discovery.announcers(native, first)
+                found = discovery.announcers(broker, first)
                 if not found and not self.add_replica(node, first):
-                    report_unknown(native, first)
-            elif (there := self.brokers.network.file_at(native, first)) is not None:
-                found = [] if there is native else [there]
+                    report_unknown(broker, first)
+            elif (there := self.brokers.linker.broker_at(broker, first)) is not None:
+                found = [] if there is broker else [there]
             else:
                 found = []
                 self.outside[node].append(addresses)
@@ -80,34 +80,34 @@ class _Clusters:
 
     def check_announced(self, node: _Node) -> None:
         """Report a member that announces a loopback address to members outside its container or machine."""
-        address, native = self.clusters[node].announced, self.brokers.files[node[0]]
-        if address is None or not is_loopback(address.host) or not native.has_own_network or not is_fully_read(native):
+        address, broker = self.clusters[node].announced, self.brokers.by_id[node[0]]
+        if address is None or not is_loopback(address.host) or not broker.has_own_network or not broker.is_fully_read:
             return
-        members = (self.brokers.files[one[0]] for one in self.clusters if self.group[one] == self.group[node])
-        if any(one is not native and one.has_own_network for one in members):
+        members = (self.brokers.by_id[one[0]] for one in self.clusters if self.group[one] == self.group[node])
+        if any(one is not broker and one.has_own_network for one in members):
             message = f"this broker announces `{address.text}` to its cluster, so the other members cannot reach it"
-            report_refused(native, address.at, message, "use a host name that the other members can resolve")
+            report_refused(broker, address.at, message, "use a host name that the other members can resolve")
 
     def join_through(self, node: _Node, seed: Address) -> None:
         """Join the members that list the same external seed, because they belong to its cluster."""
-        if self.brokers.network.resolution(self.brokers.files[node[0]], seed).kind not in ("private", "ambiguous"):
+        if self.brokers.peers.resolution(self.brokers.by_id[node[0]], seed).kind not in ("private", "ambiguous"):
             self.join(node, self.first_user.setdefault((self.clusters[node].name, seed.host, seed.port), node))
 
     def add_replica(self, node: _Node, group: Address) -> bool:
         """Link a template to a second instance of itself, if the cluster is the deployment's only connection."""
-        native, server = self.brokers.files[node[0]], self.brokers.server(node[0])
-        has_others = native.links or server.mirrors or server.queue_policies or len(self.brokers.files) > 1
+        broker, server = self.brokers.by_id[node[0]], self.brokers.server(node[0])
+        has_others = broker.routes or server.mirrors or server.queue_policies or len(self.brokers.by_id) > 1
         if has_others or not server.is_template or group.host not in server.broadcasts:
             return False
         cluster = self.clusters[node]
-        native.brokers.append(Node("replica", group.at))
-        for name, outward in (("replica.out", True), ("replica.in", False)) if cluster.hops > 0 else ():
-            self.append(node, Route(name, "", outward, cluster.at, [], other=(native.id, "replica")), cluster.carries)
+        broker.nodes.append(Node("replica", group.at))
+        for direction in ("out", "in") if cluster.hops > 0 else ():
+            self.append(node, "replica", End(broker.id, "replica"), cluster.carries, direction)
         return True
 
     def counterpart(self, cluster: Cluster, there: BrokerBuilder) -> _Node:
         """Return the matching cluster connection of another broker: the one with the same name, else the first."""
-        others = server_of(there).clusters
+        others = self.brokers.server(there.id).clusters
         named = [number for number, one in enumerate(others) if one.name == cluster.name]
         return there.id, (named or [*range(len(others)), -1])[0]
 
@@ -146,23 +146,32 @@ class _Clusters:
         balanced = _balanced(cluster, self.brokers.server(node[0]))
         for far in sorted(known):
             taken = self.carried.get((node[0], far[0]), NOTHING)
-            link = Route(self.brokers.name(far[0]), "", True, cluster.at, [], other=(far[0], ""))
-            self.append(node, link, (known[far] & balanced) - taken)
+            self.append(node, self.brokers.name(far[0]), End(far[0]), (known[far] & balanced) - taken)
             self.carried[node[0], far[0]] = taken | (known[far] & balanced)
         for number, addresses in enumerate(self.outside[node], 1):
+            name, remote = f"outside {number}", End(addresses=tuple(addresses))
             if cluster.hops > 0:
-                link = Route(f"outside {number}.out", "", True, cluster.at, [], addresses)
-                self.append(node, link, cluster.carries & balanced)
+                self.append(node, name, remote, cluster.carries & balanced, "out")
             if not cluster.direct:
-                self.append(node, Route(f"outside {number}.in", "", False, cluster.at, [], addresses), cluster.carries)
+                self.append(node, name, remote, cluster.carries, "in")
 
-    def append(self, node: _Node, link: Route, carries: AddressSet) -> None:
+    def append(self, node: _Node, name: str, remote: End, carries: AddressSet, direction: str = "") -> None:
+        """Add a route, unless it carries nothing. Without a `direction`, it is the only route of its name."""
         cluster, first = self.clusters[node], self.group[node]
-        link.id = f"{cluster.name}.{node[1] + 1}.{link.id}"
-        link.connection = f"cluster {self.clusters.get(first, cluster).name} of {self.brokers.name(first[0])}"
-        link.global_connection, link.counter = True, BY_CLUSTER
+        bridge = f"{cluster.name}.{node[1] + 1}.{name}"
+        route = Route(
+            f"{bridge}.{direction}" if direction else bridge,
+            cluster.at,
+            direction != "in",
+            (),
+            remote,
+            connection=f"cluster {self.clusters.get(first, cluster).name} of {self.brokers.name(first[0])}",
+            global_connection=True,
+            counter=BY_CLUSTER,
+            bridge=bridge,
+        )
         if carries:
-            self.brokers.files[node[0]].links.append(carries.restrict(link, cluster.carries_at or cluster.at))
+            self.brokers.by_id[node[0]].routes.append(carries.restrict(route, cluster.carries_at or cluster.at))
 
 
 def _balanced(cluster: Cluster, server: Server) -> AddressSet:

@@ -7,6 +7,7 @@ from typing import Final, NamedTuple
 
 from momlint.base.hosts import ANY_HOST, is_loopback
 from momlint.network.addresses import Address
+from momlint.network.gaps import Effect
 from momlint.network.locations import TOP, At, Token
 from momlint.network.model import Route
 from momlint.products.artemis.extensions import only_adds_headers
@@ -47,9 +48,9 @@ class Config(XmlConfig):
     true = frozenset(("true", "1"))
     false = frozenset(("false", "0"))
 
-    def __init__(self, native: BrokerBuilder, context: Context) -> None:
-        super().__init__(native, context)
-        self.server = native.server = Server(version=context.version)
+    def __init__(self, broker: BrokerBuilder, context: Context) -> None:
+        super().__init__(broker, context)
+        self.server = broker.settings = Server(version=context.version)
         self.wildcards = Wildcards()
         #: The URI of each connector.
         self.connectors: dict[str, Token] = {}
@@ -64,8 +65,8 @@ class Config(XmlConfig):
         self.lacks_xml = False
         #: The source address and element of each divert, by forwarding address.
         self.diverts: dict[str, list[tuple[Token, Element]]] = {}
-        #: The links of the core bridges that include a divert, by the id of its element.
-        self.bridged_diverts: dict[int, list[Route]] = {}
+        #: The route ids of the core bridges that include a divert, by the id of its element.
+        self.bridged_diverts: dict[int, list[str]] = {}
 
     def dotted(self, address: str) -> str:
         """Return an address with the default delimiter."""
@@ -75,11 +76,11 @@ class Config(XmlConfig):
         """Return the `match` of a setting with the default delimiter and wildcards."""
         return pattern.translate(dict(zip(map(ord, self.wildcards), Wildcards(), strict=True)))
 
-    def add_forwarder(self, link: Route, element: Element) -> None:
+    def add_forwarder(self, route: Route, element: Element) -> None:
         """Add the link of a core bridge or divert."""
-        self.native.links.append(link)
+        self.broker.routes.append(route)
         if given := element.value("routing-type"):
-            self.server.routing_types.append((link, given))
+            self.server.routing_types.append((route, given))
 
     def advertise(self, ref: Element | None) -> Address | None:
         """Record the connector that this broker gives to its peers, and return its first address."""
@@ -96,7 +97,8 @@ class Config(XmlConfig):
     def add_host(self, address: Address) -> None:
         """Record a host name of this broker, if other brokers could use it."""
         if address.host not in ANY_HOST and not is_loopback(address.host) and not unknown_names(address.host):
-            self.native.brokers[0].hosts.add(address.host)
+            node = self.broker.nodes[0]
+            self.broker.nodes[0] = node._replace(hosts=node.hosts | {address.host})
 
     def bound_to(self, queue: Token) -> str:
         """Return the address of a queue, which is given by name or as ``address::queue``."""
@@ -120,7 +122,7 @@ class Config(XmlConfig):
             uri = self._connector(ref)
             if ref.text is not None:
                 if uri is None:
-                    self.native.is_unknown(ref.text.text, ref.text.at, "connector name")
+                    self.broker.is_unknown(ref.text.text, ref.text.at, "connector name")
                 found.append([one._replace(at=ref.text.at) for one in self.addresses(uri)] if uri else [])
         return found
 
@@ -139,8 +141,8 @@ class Config(XmlConfig):
         if self.lacks_xml:
             message = f"the connector `{name[:80]}` is not declared in these properties"
             self.incomplete(ref.text.at, message, "declare it here, or keep `broker.properties` next to `broker.xml`")
-        elif not self.partial and not self.native.is_unknown(" ".join(self.connectors), ref.text.at, "connector name"):
-            self.native.report(
+        elif not self.partial and not self.broker.is_unknown(" ".join(self.connectors), ref.text.at, "connector name"):
+            self.broker.report(
                 "MOM808",
                 ref.text.at,
                 f"the connector `{name[:80]}` is not declared",
@@ -155,22 +157,22 @@ class Config(XmlConfig):
         found = parse_uri(uri)
         for address in found:
             if address.unknown:
-                self.native.is_unknown(address.text, uri.at, "connector address")
+                self.broker.is_unknown(address.text, uri.at, "connector address")
         if not found:
             self.incomplete(uri.at, "momlint does not resolve in-VM, UDP or JGroups connectors")
         elif uri.text.startswith(('"', "'")):
             message = "the quotes are part of this address, so the broker cannot connect"
-            self.native.report("MOM813", uri.at, message, "remove the quotes", label="quoted")
+            self.broker.report("MOM813", uri.at, message, "remove the quotes", label="quoted")
             return []
         elif not found[0].host:
             message = "this URI has no host name, so the broker cannot connect"
-            self.native.report("MOM813", uri.at, message, "write `tcp://host:port`", label="no host")
+            self.broker.report("MOM813", uri.at, message, "write `tcp://host:port`", label="no host")
         usable = [one for one in found if one.host and not one.unknown]
         return usable if usable[:1] == found[:1] else []
 
     def pattern(self, given: Token, *, is_filter: bool = False) -> Token | None:
         """Convert an address match to an AMQP topic pattern. Report MOM816 and return None if that is impossible."""
-        if self.native.is_unknown(given.text, given.at, "address", is_filter=is_filter):
+        if self.broker.is_unknown(given.text, given.at, "address", effect=Effect.FILTER if is_filter else Effect.ROUTE):
             return None
         delimiter, any_words, single_word = self.wildcards
         words = []
@@ -221,14 +223,14 @@ class Config(XmlConfig):
         self.incomplete(at, *SELECTOR_NOTE, is_filter=True)
         return self.context.widen
 
-    def add_selector(self, at: At | None, link: At, address: str | None = None) -> None:
+    def add_selector(self, at: At | None, route: At, address: str | None = None) -> None:
         """Record the message filter of a core bridge or divert, if it has one."""
         if at is not None:
-            self.server.selectors.append(Selector(at, link, address, self.context.widen))
+            self.server.selectors.append(Selector(at, route, address, self.context.widen))
 
     def has_room(self) -> bool:
         """Return whether the broker is below the link limit. Report MOM816 if it is not."""
-        count = len(self.native.links) + len(self.server.queue_policies)
+        count = len(self.broker.routes) + len(self.server.queue_policies)
         if count >= _MAX_LINKS:
             self.incomplete(TOP, f"momlint reads only the first {_MAX_LINKS:,} links of a broker", "use fewer policies")
         return count < _MAX_LINKS
@@ -255,19 +257,19 @@ class Config(XmlConfig):
         named = self.transformers.get(transformer.text, ())
         return bool(named) and all(map(only_adds_headers, named))
 
-    def add_policy(self, link: Route, policy: Element) -> None:
+    def add_policy(self, route: Route, policy: Element) -> None:
         """Add the link of an address policy."""
         given = policy.attributes.get("enable-divert-bindings")
         ignores_demand = policy.name == "bridge-to-address"
-        self.native.links.append(link)
-        self.server.policies.append((link, self.truth("enable-divert-bindings", given, default=ignores_demand)))
+        self.broker.routes.append(route)
+        self.server.policies[route.id] = self.truth("enable-divert-bindings", given, default=ignores_demand)
 
     def requires(self, element: Element, what: str, *release: int) -> bool:
         """Return whether the broker's version has a feature that came with `release`. Report MOM813 if not."""
         version, needed = self.context.version, ".".join(map(str, release))
         if not version.at_least(*release):
             message = f"{what} needs Artemis {needed}; {version.assumed('Artemis', support_of('artemis').current)}"
-            self.native.report("MOM813", element.at, message, "upgrade the broker", label="not in this version")
+            self.broker.report("MOM813", element.at, message, "upgrade the broker", label="not in this version")
         return version.at_least(*release)
 
     def check(self, element: Element, section: str, what: str) -> None:

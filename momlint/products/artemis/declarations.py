@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from momlint.network.locations import At
+from momlint.network.model import Listener
 from momlint.products.artemis.config import Config, Wildcards
 from momlint.products.artemis.uris import parameters, parse_uri, transport_uri
 from momlint.products.xml_syntax import Element
@@ -47,10 +48,11 @@ def _read_transports(config: Config, core: Element) -> None:
         for address in parse_uri(uri):
             config.add_host(address)
             ports.append(address.port)
+            if address.port:
+                config.broker.listeners.append(Listener(address.port, address.at))
             if "router=" in uri.text or "router" in parameters(element):
                 config.server.routed_ports.add(address.port)
-    config.native.brokers[0].ports.update(filter(None, ports))
-    config.native.ports_known = bool(ports) and all(ports) and not config.partial and not config.lacks_xml
+    config.broker.ports_known = bool(ports) and all(ports) and not config.partial and not config.lacks_xml
 
 
 def _read_groups(config: Config, core: Element) -> None:

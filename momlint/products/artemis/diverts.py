@@ -9,32 +9,33 @@ from __future__ import annotations
 from typing import Final
 
 from momlint.network.locations import Token
-from momlint.network.model import Filter, Node, Route
+from momlint.network.model import End, Filter, Node, Route
 from momlint.products.artemis.config import Config
-from momlint.products.artemis.ends import Brokers, block, filter_for, is_match
-from momlint.products.artemis.model import BY_CLUSTER, Divert, Server
+from momlint.products.artemis.ends import Brokers, blocked, filter_for, is_match
+from momlint.products.artemis.model import BY_CLUSTER, DIVERTS, Divert, Server
 from momlint.products.builder import BrokerBuilder
 from momlint.products.xml_syntax import Element
 
-_KEY: Final = "diverts"
 _LOCAL: Final = "delivers to the queues of its own broker"
 
 
 def read_diverts(config: Config, core: Element) -> None:
     """Add the links of a broker's diverts. Call this after reading its bridges."""
-    native = config.native
+    broker = config.broker
     targets: dict[str, Token] = {}
     for element in core.all("divert"):
         if config.has_room():
             targets.update((one.text, one) for one in _read_divert(config, element))
     if targets:
         at = next(iter(targets.values())).at
-        native.brokers.append(Node(_KEY, at))
-        passes = [Filter(one, "", "", at) for one in targets]
-        name = config.unique_id(_KEY)
-        native.links.append(
-            Route(name, "", False, at, passes, other=(native.id, _KEY), unguarded=True, unmodelled=_LOCAL)
-        )
+        broker.nodes.append(Node(DIVERTS, at))
+        filters = tuple(Filter(target, "", "", at) for target in targets)
+        broker.routes.append(_local_route(config, Token(DIVERTS, at), filters, outward=False))
+
+
+def _local_route(config: Config, name: Token, filters: tuple[Filter, ...], *, outward: bool) -> Route:
+    remote = End(config.broker.id, DIVERTS)
+    return Route(config.unique_id(name.text), name.at, outward, filters, remote, unguarded=True, unmodelled=_LOCAL)
 
 
 def _read_divert(config: Config, element: Element) -> list[Token]:
@@ -54,68 +55,84 @@ def _read_divert(config: Config, element: Element) -> list[Token]:
         config.incomplete(source.at, "momlint does not check a divert that has a wildcard address")
         return []
     exclusive = config.truth("exclusive", element.value("exclusive"), default=False) and selector is None
-    divert = Divert(source, exclusive, config.bridged_diverts.get(id(element), []))
-    config.server.diverts.append(divert)
-    if divert.links:
+    if bridges := config.bridged_diverts.get(id(element)):
+        config.server.diverts.append(Divert(source, exclusive, tuple(bridges)))
         return []
     name = element.attributes.get("name", Token("divert", element.at))
     config.add_selector(selector, name.at)
-    for target in targets:
-        passes = [Filter(source.text, source.text, target.text, source.at)]
-        link_id, other = config.unique_id(name.text), (config.native.id, _KEY)
-        divert.links.append(Route(link_id, "", True, name.at, passes, other=other, unguarded=True, unmodelled=_LOCAL))
-        config.add_forwarder(divert.links[-1], element)
+    filters = (Filter(source.text, source.text, target.text, source.at) for target in targets)
+    routes = [_local_route(config, name, (entry,), outward=True) for entry in filters]
+    for route in routes:
+        config.add_forwarder(route, element)
+    config.server.diverts.append(Divert(source, exclusive, tuple(route.id for route in routes)))
     return targets
 
 
 def apply_diverts(brokers: Brokers) -> None:
-    """Adjust the other links of the deployment to each broker's diverts."""
-    for native, server in brokers:
-        if not server.diverts:
-            continue
-        leaving = brokers.leaving(native.id)
-        _require_demand(brokers, native, server, leaving)
-        links = (link for owner, _ in brokers for link in owner.links if brokers.ends(owner, link)[1] == native.id)
-        group = next((link.connection for link in links if link.counter == BY_CLUSTER), None)
-        own = [link for divert in server.diverts for link in divert.links]
-        for link in own:
-            if group is not None and link.other == (native.id, _KEY):
-                # A message from a cluster member or a mirror goes straight to its queues.
-                link.connection, link.global_connection, link.unguarded, link.counter = group, True, False, _KEY
-        exclusive = [one for one in server.diverts if one.exclusive]
-        for link in (*leaving, *own):
-            block(
-                link,
-                {one.source.text for one in exclusive} - {one.source.text for one in exclusive if link in one.links},
-            )
-        _report_starved(brokers, native, exclusive)
+    """Adjust the other routes of the deployment to each broker's diverts."""
+    for broker, server in brokers:
+        if server.diverts:
+            _require_demand(brokers, broker, server)
+            _join_cluster(brokers, broker)
+            _take_exclusively(brokers, broker, server)
+            _report_starved(brokers, broker, server)
 
 
-def _require_demand(brokers: Brokers, native: BrokerBuilder, server: Server, leaving: list[Route]) -> None:
+def _require_demand(brokers: Brokers, broker: BrokerBuilder, server: Server) -> None:
     """Stop federating an address that only a divert needs, unless the policy has ``enable-divert-bindings``."""
-    subscribed = brokers.network.subscribed(native, "")
+    subscribed = brokers.peers.subscribed(broker, "")
+    leaving = [route for owner, route in brokers.routes() if brokers.leaves(owner, route, broker.id)]
     without_demand = {
         address
-        for address in {one.source.text for one in server.diverts} - {address for address, _ in server.queues}
-        if subscribed and not any(is_match(one, address) for one in subscribed)
-        if not any(filter_for(link, address) for link in leaving)
+        for address in {divert.source.text for divert in server.diverts} - {address for address, _ in server.queues}
+        if subscribed and not any(is_match(pattern, address) for pattern in subscribed)
+        if not any(filter_for(route, address) for route in leaving)
     }
-    for owner, declared in brokers:
-        for link, counts_diverts in declared.policies:
-            if not counts_diverts and brokers.ends(owner, link)[1] == native.id:
-                block(link, without_demand)
+
+    def narrow(owner: BrokerBuilder, route: Route) -> Route:
+        counts_diverts = brokers.server(owner.id).policies.get(route.id, True)
+        is_idle = not counts_diverts and brokers.ends(owner, route)[1] == broker.id
+        return blocked(route, without_demand) if is_idle else route
+
+    brokers.change(narrow)
 
 
-def _report_starved(brokers: Brokers, native: BrokerBuilder, exclusive: list[Divert]) -> None:
-    """Report the subscriptions to an address whose messages an exclusive divert takes."""
-    subscribed, name = brokers.network.subscribed(native, ""), brokers.name(native.id)
-    for source, _, links in exclusive:
-        targets = [
-            by.add for link in links if link.other == (native.id, _KEY) and (by := filter_for(link, source.text))
+def _join_cluster(brokers: Brokers, broker: BrokerBuilder) -> None:
+    """Let a message from a cluster member or a mirror go straight to its queues."""
+    arriving = (route for owner, route in brokers.routes() if brokers.ends(owner, route)[1] == broker.id)
+    if group := next((route.connection for route in arriving if route.counter == BY_CLUSTER), None):
+        broker.routes = [
+            route._replace(connection=group, global_connection=True, unguarded=False, counter=DIVERTS)
+            if route.outward and route.remote.key == DIVERTS
+            else route
+            for route in broker.routes
         ]
-        matching = [one for one in subscribed if is_match(one, source.text)]
-        if any(not any(is_match(one, target) for target in targets) for one in matching):
-            native.report(
+
+
+def _take_exclusively(brokers: Brokers, broker: BrokerBuilder, server: Server) -> None:
+    """Keep the source address of each exclusive divert out of the routes that do not belong to such a divert."""
+    exclusive = [divert for divert in server.diverts if divert.exclusive]
+    diverting = {route_id for divert in server.diverts for route_id in divert.routes}
+
+    def narrow(owner: BrokerBuilder, route: Route) -> Route:
+        if not (owner is broker and route.id in diverting) and not brokers.leaves(owner, route, broker.id):
+            return route
+        own = {divert.source.text for divert in exclusive if owner is broker and route.id in divert.routes}
+        return blocked(route, {divert.source.text for divert in exclusive} - own)
+
+    if exclusive:
+        brokers.change(narrow)
+
+
+def _report_starved(brokers: Brokers, broker: BrokerBuilder, server: Server) -> None:
+    """Report the subscriptions to an address whose messages an exclusive divert takes."""
+    subscribed, name = brokers.peers.subscribed(broker, ""), brokers.name(broker.id)
+    local = {route.id: route for route in broker.routes if route.remote.key == DIVERTS}
+    for source, _, ids in (divert for divert in server.diverts if divert.exclusive):
+        targets = [by.add for id_ in ids if id_ in local and (by := filter_for(local[id_], source.text))]
+        matching = [pattern for pattern in subscribed if is_match(pattern, source.text)]
+        if any(not any(is_match(pattern, target) for target in targets) for pattern in matching):
+            broker.report(
                 "MOM803",
                 source.at,
                 f"subscribers at `{name}` do not receive `{source.text[:80]}`, because an exclusive divert takes it",

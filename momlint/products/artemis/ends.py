@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator
 
 from momlint.network.model import Filter, Route
 from momlint.products.amqp_keys import literal, matches, words_of
@@ -14,43 +14,53 @@ from momlint.products.linker import Linker
 class Brokers:
     """The Artemis brokers of one deployment. An end is a broker's id, or the address of an external broker."""
 
-    def __init__(self, files: Sequence[BrokerBuilder], network: Linker) -> None:
-        self.files = {native.id: native for native in files}
-        self.network = network
+    def __init__(self, linker: Linker) -> None:
+        self.linker, self.peers, self.by_id = linker, linker.peers, linker.by_id
+        #: The declarations of each broker. Linking replaces an entry, and never changes one.
+        self.servers = {broker.id: server_of(broker) for broker in linker.brokers}
 
     def __iter__(self) -> Iterator[tuple[BrokerBuilder, Server]]:
-        return ((native, server_of(native)) for native in self.files.values())
+        return ((broker, self.servers[id_]) for id_, broker in self.by_id.items())
 
     @property
     def has_declarations(self) -> bool:
         """Return whether a manifest declares clients, failures or further links."""
-        network = self.network
-        return network.declares_interest or network.declares_failures or network.declares_links or bool(network.queues)
+        given = self.peers.manifest
+        return given.declares_interest or given.declares_failures or given.declares_links or bool(given.queues)
 
     def server(self, end: str) -> Server:
         """Return the declarations of the broker at an end."""
-        return server_of(self.files[end]) if end in self.files else Server()
+        return self.servers.get(end) or Server()
 
     def name(self, end: str) -> str:
         """Return the name of the broker at an end."""
-        return self.network.name_of(self.files[end]) if end in self.files else end
+        return self.peers.name(end) if end in self.by_id else end
 
-    def remote(self, native: BrokerBuilder, link: Route) -> str:
-        """Return the end that a link connects to."""
-        if link.other is not None:
-            return link.other[0]
-        there = self.network.file_at(native, link.addresses[0])
-        return link.addresses[0].text if there is None else there.id
+    def remote(self, owner: BrokerBuilder, route: Route) -> str:
+        """Return the end that a route connects to."""
+        if route.remote.broker:
+            return route.remote.broker
+        there = self.linker.broker_at(owner, route.remote.addresses[0])
+        return route.remote.addresses[0].text if there is None else there.id
 
-    def ends(self, native: BrokerBuilder, link: Route) -> tuple[str, str]:
-        """Return the sender and the receiver of a link."""
-        local, remote = native.id if link.near is None else link.near[0], self.remote(native, link)
-        return (local, remote) if link.outward else (remote, local)
+    def ends(self, owner: BrokerBuilder, route: Route) -> tuple[str, str]:
+        """Return the sender and the receiver of a route."""
+        local, remote = route.local.broker or owner.id, self.remote(owner, route)
+        return (local, remote) if route.outward else (remote, local)
 
-    def leaving(self, end: str) -> list[Route]:
-        """Return the links from one broker to others."""
-        links = ((link, self.ends(native, link)) for native, _ in self for link in native.links)
-        return [link for link, (sender, receiver) in links if sender == end != receiver]
+    def leaves(self, owner: BrokerBuilder, route: Route, end: str) -> bool:
+        """Return whether a route leads from `end` to another broker."""
+        sender, receiver = self.ends(owner, route)
+        return sender == end != receiver
+
+    def routes(self) -> Iterator[tuple[BrokerBuilder, Route]]:
+        """Yield every route with the broker that declares it."""
+        return ((owner, route) for owner in self.by_id.values() for route in owner.routes)
+
+    def change(self, changed: Callable[[BrokerBuilder, Route], Route]) -> None:
+        """Replace every route with the result of `changed`."""
+        for owner in self.by_id.values():
+            owner.routes = [changed(owner, route) for route in owner.routes]
 
 
 def is_match(pattern: str, address: str) -> bool:
@@ -58,18 +68,21 @@ def is_match(pattern: str, address: str) -> bool:
     return matches(words_of(pattern), literal(address))
 
 
-def filter_for(link: Route, address: str) -> Filter | None:
-    """Return the filter by which a link carries an address, or None."""
-    for one in link.passes:
-        is_prefix = link.syntax == "kafka" and one.filter.endswith("*")
-        if address.startswith(one.filter[:-1]) if is_prefix else is_match(one.filter, address):
-            return None if one.denied else one
+def filter_for(route: Route, address: str) -> Filter | None:
+    """Return the filter by which a route carries an address, or None."""
+    for entry in route.filters:
+        is_prefix = route.syntax == "kafka" and entry.pattern.endswith("*")
+        if address.startswith(entry.pattern[:-1]) if is_prefix else is_match(entry.pattern, address):
+            return None if entry.denied else entry
     return None
 
 
-def block(link: Route, addresses: Iterable[str]) -> None:
-    """Stop a link from carrying these addresses."""
-    denied = [Filter(one, "", "", by.at, denied=True) for one in sorted(addresses) if (by := filter_for(link, one))]
-    if denied:
-        names = {one.filter for one in denied}
-        link.passes, link.unfiltered = [*denied, *(one for one in link.passes if one.filter not in names)], False
+def blocked(route: Route, addresses: Iterable[str]) -> Route:
+    """Return a route that does not carry these addresses."""
+    denied = {
+        name: Filter(name, "", "", by.at, denied=True) for name in sorted(addresses) if (by := filter_for(route, name))
+    }
+    if not denied:
+        return route
+    kept = (entry for entry in route.filters if entry.pattern not in denied)
+    return route._replace(filters=(*denied.values(), *kept), unfiltered=False)

@@ -5,10 +5,9 @@ from __future__ import annotations
 from collections import deque
 from collections.abc import Iterator
 
-from momlint.network.addresses import Address
-from momlint.network.model import Route
+from momlint.network.model import End, Route
 from momlint.products.artemis.config import Config
-from momlint.products.artemis.filters import passes_apart
+from momlint.products.artemis.filters import filters_apart
 from momlint.products.artemis.model import BY_ADDRESS, Filters
 from momlint.products.artemis.queues import read_queue_policy
 from momlint.products.xml_syntax import Element
@@ -37,7 +36,8 @@ def read_federation(config: Config, element: Element) -> None:
         )
         config.advertise(child.child("upstream-connector-ref"))
         addresses = config.failover_addresses(child)
-        config.native.peers += addresses[:1]
+        config.broker.peers += addresses[:1]
+        remote = End(addresses=tuple(addresses))
         key = child.attributes.get("name")
         stream = f"{called}.{child.name if key is None else key.text}"
         _check_has_policy(config, child)
@@ -46,17 +46,15 @@ def read_federation(config: Config, element: Element) -> None:
         last = next((one for one in reversed(policies) if one.name == "address-policy"), None)
         for policy in policies:
             if policy.name == "address-policy":
-                _federate(config, stream, policy, addresses, taken, outward=outward, last=policy is last)
+                _federate(config, stream, policy, remote, taken, outward=outward, last=policy is last)
             elif addresses and config.has_room():
-                config.server.queue_policies.append(
-                    read_queue_policy(config, policy, stream, addresses, outward=outward)
-                )
+                config.server.queue_policies.append(read_queue_policy(config, policy, stream, remote, outward=outward))
 
 
 def _check_has_policy(config: Config, stream: Element) -> None:
     if stream.child("policy") is None and not config.partial and not config.lacks_xml:
         message = f"this {stream.name} names no policy, so it federates nothing"
-        config.native.report("MOM805", stream.at, message, 'add `<policy ref="NAME"/>`', label="never used")
+        config.broker.report("MOM805", stream.at, message, 'add `<policy ref="NAME"/>`', label="never used")
 
 
 def _policies(config: Config, stream: Element, known: dict[str, Element]) -> Iterator[Element]:
@@ -70,9 +68,9 @@ def _policies(config: Config, stream: Element, known: dict[str, Element]) -> Ite
             continue
         policy = known.get(ref.text)
         if policy is None:
-            if config.partial or config.native.is_unknown(" ".join((ref.text, *known)), ref.at, "policy name"):
+            if config.partial or config.broker.is_unknown(" ".join((ref.text, *known)), ref.at, "policy name"):
                 continue
-            config.native.report(
+            config.broker.report(
                 "MOM808",
                 ref.at,
                 f"this federation has no policy `{ref.text[:80]}`; nothing is federated by it",
@@ -92,7 +90,7 @@ def _federate(
     config: Config,
     stream: str,
     policy: Element,
-    addresses: list[Address],
+    remote: End,
     taken: list[Filters],
     *,
     outward: bool,
@@ -106,18 +104,17 @@ def _federate(
     is_open = not any(child.name == "include" for child in policy.children)
     config.report_unmodelled(policy)
     name = policy.attributes.get("name")
-    link = Route(
+    route = Route(
         config.unique_id(f"{stream}.{'policy' if name is None else name.text}"),
-        "",
-        outward,
         at,
-        passes_apart(filters, taken, lambda why, help_: config.incomplete(at, why, help_)),
-        addresses,
+        outward,
+        filters_apart(filters, taken, lambda why, help_: config.incomplete(at, why, help_)),
+        remote,
         # In Artemis' source, a limit of 0 (the default) admits only messages that have made no hop.
         max_hops=None if hops == -1 else max(hops, 1),
         counter=BY_ADDRESS,
         unfiltered=is_open and not filters.excludes and not taken,
     )
     taken.append(filters)
-    if link.passes and addresses:
-        config.add_policy(link, policy)
+    if route.filters and remote.addresses:
+        config.add_policy(route, policy)

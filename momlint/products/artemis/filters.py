@@ -11,14 +11,14 @@ from momlint.products.amqp_keys import TooMany, shared, words_of
 from momlint.products.artemis.model import Filters
 
 #: Limits on subtracting policies: resulting filters, earlier policies, those with exclusions, and words in a pattern.
-_MAX_PASSES, _MAX_TAKEN, _MAX_EXCLUDING, _MAX_WORDS = 500, 60, 3, 20
+_MAX_FILTERS, _MAX_TAKEN, _MAX_EXCLUDING, _MAX_WORDS = 500, 60, 3, 20
 
 
-def passes_of(filters: Filters, taken: Sequence[Filters]) -> list[Filter]:
+def route_filters(filters: Filters, taken: Sequence[Filters]) -> tuple[Filter, ...]:
     """Return first-match link filters for the addresses in `filters` and in none of `taken`. May raise `TooMany`."""
     denied = [Filter(one.text, "", "", one.at, denied=True) for one in filters.excludes]
     if not filters.includes:
-        return []
+        return ()
     given = [one for some in (filters, *taken) for one in (*some.includes, *some.excludes)] if taken else []
     if (
         len(taken) > _MAX_TAKEN
@@ -26,20 +26,20 @@ def passes_of(filters: Filters, taken: Sequence[Filters]) -> list[Filter]:
         or any(one.text.count(".") >= _MAX_WORDS for one in given)
     ):
         raise TooMany
-    left = list(islice(_left(filters.includes, tuple(taken)), _MAX_PASSES + 1))
-    if len(left) > _MAX_PASSES:
+    left = list(islice(_left(filters.includes, tuple(taken)), _MAX_FILTERS + 1))
+    if len(left) > _MAX_FILTERS:
         raise TooMany
-    return [*denied, *left]
+    return *denied, *left
 
 
-def passes_apart(filters: Filters, taken: Sequence[Filters], report: Callable[[str, str], None]) -> list[Filter]:
+def filters_apart(filters: Filters, taken: Sequence[Filters], report: Callable[[str, str], None]) -> tuple[Filter, ...]:
     """Return link filters that skip addresses already matched. If too complex, report that and allow overlaps."""
     try:
-        return passes_of(filters, taken)
+        return route_filters(filters, taken)
     except TooMany:
         why = "these addresses overlap earlier ones in too many ways; momlint assumes that each match sends a copy"
         report(why, "use address patterns that do not overlap")
-        return passes_of(filters, ())
+        return route_filters(filters, ())
 
 
 def _left(includes: Sequence[Token], taken: tuple[Filters, ...]) -> Iterator[Filter]:
@@ -49,7 +49,7 @@ def _left(includes: Sequence[Token], taken: tuple[Filters, ...]) -> Iterator[Fil
     first, rest = taken[0], taken[1:]
     for excluded in first.excludes:
         inside = [one for given in includes for one in _both(given, excluded)]
-        if len(inside) > _MAX_PASSES:
+        if len(inside) > _MAX_FILTERS:
             raise TooMany
         if inside:
             yield from _left(inside, rest)

@@ -73,13 +73,13 @@ def launch(container: Container, context: Context) -> BrokerBuilder | None:
         name = f"{context.id}/broker.xml"
         file, origins[name] = builder.build(name)
     if file is not None or files or system:
-        native = read_layers(file, files or (None if has_config else []), system, startup.context)
-        native.ports_known &= not created  # An image's start script may add acceptors.
+        broker = read_layers(file, files or (None if has_config else []), system, startup.context)
+        broker.ports_known &= not created  # An image's start script may add acceptors.
     else:
-        native = startup.stock()
-    native.origins.update(origins)
-    _report_unread(startup, native, has_cluster=file is not None)
-    return startup.finish(native, has_config=has_config)
+        broker = startup.stock()
+    broker.origins.update(origins)
+    _report_unread(startup, broker, has_cluster=file is not None)
+    return startup.finish(broker, has_config=has_config)
 
 
 def _is_inline_config(text: str, container: Container) -> bool:
@@ -108,9 +108,9 @@ def _property_files(startup: ScriptLaunch) -> list[File]:
     return [file for path in dict.fromkeys(wanted) if (file := startup.required(named._replace(value=path)))]
 
 
-def _report_unread(startup: ScriptLaunch, native: BrokerBuilder, *, has_cluster: bool) -> None:
+def _report_unread(startup: ScriptLaunch, broker: BrokerBuilder, *, has_cluster: bool) -> None:
     """Report the files and settings from which an image may generate more configuration."""
-    container, applied = startup.container, {name for name, _ in native.texts}
+    container, applied = startup.container, {name for name, _ in broker.texts}
     for path in container.paths:
         file = startup.optional(path) if path.endswith(".properties") else None
         if _PATCH.search(path) or (file and file.name not in applied and is_properties(file.data)):

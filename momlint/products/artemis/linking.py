@@ -6,12 +6,15 @@ from collections import defaultdict
 from collections.abc import Sequence
 from dataclasses import replace
 
-from momlint.network.model import Route
+from momlint.network.addresses import Address
+from momlint.network.broker import Broker
+from momlint.network.model import End, NodeId, Route
+from momlint.network.peers import Linked, Peers
 from momlint.products.artemis.bridges import report_undeclared
 from momlint.products.artemis.clusters import Carried, link_clusters, report_unknown
 from momlint.products.artemis.diverts import apply_diverts
-from momlint.products.artemis.ends import Brokers, block
-from momlint.products.artemis.model import BY_CLUSTER, DISCOVERY, STOCK_QUEUES, Server
+from momlint.products.artemis.ends import Brokers, blocked
+from momlint.products.artemis.model import BY_AMQP, BY_CLUSTER, DISCOVERY, STOCK_QUEUES, Server
 from momlint.products.artemis.prefixes import NOTHING
 from momlint.products.artemis.queue_delivery import check_delivery, declare_queues
 from momlint.products.artemis.refusals import report_refusals
@@ -23,17 +26,18 @@ from momlint.products.linker import Linker
 from momlint.products.support import support_of
 
 
-def connect(files: Sequence[BrokerBuilder], network: Linker) -> None:
-    """Add the links of clusters, mirrors and queue policies, and adjust the others to the brokers at their ends."""
-    brokers, discovery = Brokers(files, network), Discovery(files)
+def link(members: Sequence[Broker], peers: Peers) -> Linked:
+    """Add the routes of clusters, mirrors and queue policies, and adjust the others to the brokers at their ends."""
+    linker = Linker(members, peers)
+    brokers, discovery = Brokers(linker), Discovery(linker.brokers)
     _stop_backups(brokers)
     declare_queues(brokers)
-    for native, server in brokers:
-        for link in _declared(native, server):
-            _resolve(brokers, discovery, native, link)
-        _skip_standby_links(brokers, native)
-        _prevent_reflection(brokers, native, server)
-        _skip_anycast(brokers, native, server)
+    for broker in linker.brokers:
+        _resolve(brokers, discovery, broker)
+        _skip_standby_routes(brokers, broker)
+        broker.routes = [
+            _without_anycast(brokers, broker, _without_reflection(brokers, broker, route)) for route in broker.routes
+        ]
     report_refusals(brokers)
     hops = hops_of(brokers)
     carried = link_clusters(brokers, discovery)
@@ -44,99 +48,127 @@ def connect(files: Sequence[BrokerBuilder], network: Linker) -> None:
     report_undeclared(brokers)
     settle_selectors(brokers)
     check_delivery(brokers)
-    for native in files:
-        for link in native.links:
-            # A link and its filters must be in one file.
-            link.passes = [one if one.at.text == link.at.text else one._replace(at=link.at) for one in link.passes]
+    brokers.change(lambda _, route: _in_one_file(route))
+    return linker.build()
 
 
-def _declared(native: BrokerBuilder, server: Server) -> list[Route]:
-    return [*native.links, *(link for link, _ in server.mirrors), *(one.link for one in server.queue_policies)]
+def _in_one_file(route: Route) -> Route:
+    """Locate the filters of another file at the route, because a route and its filters must be in one file."""
+    filters = (entry if entry.at.text == route.at.text else entry._replace(at=route.at) for entry in route.filters)
+    return route._replace(filters=tuple(filters))
 
 
-def _traffic(link: Route) -> tuple[object, ...]:
-    return link.outward, link.counter, link.max_hops, *((*one[:3], one.denied) for one in link.passes)
+def _declared(broker: BrokerBuilder, server: Server) -> list[Route]:
+    mirrors = (route for route, _ in server.mirrors)
+    return [*broker.routes, *mirrors, *(policy.route for policy in server.queue_policies)]
+
+
+def _traffic(route: Route) -> tuple[object, ...]:
+    return route.outward, route.counter, route.max_hops, *((*entry[:3], entry.denied) for entry in route.filters)
 
 
 def _stop_backups(brokers: Brokers) -> None:
-    """Remove the links of backups, which start only after a failover. Report those that no primary has."""
-    active = {_traffic(link) for native, one in brokers if one.backup is None for link in _declared(native, one)}
-    for native, server in brokers:
+    """Remove the routes of backups, which start only after a failover. Report those that no primary has."""
+    active = {
+        _traffic(route) for broker, server in brokers if server.backup is None for route in _declared(broker, server)
+    }
+    for broker, server in brokers:
         if server.backup is None:
             continue
-        if any(_traffic(link) not in active for link in _declared(native, server)):
+        if any(_traffic(route) not in active for route in _declared(broker, server)):
             help_ = "give the backup the same links as its primary, and check them together"
-            native.incomplete(server.backup, "momlint does not model failover to a backup broker", help_)
-        native.links, native.brokers = [], native.brokers[:1]
-        server.federated, server.policies, server.bridges = [], [], []
-        server.mirrors, server.queue_policies, server.diverts = [], [], []
-        server.selectors, server.undeclared = [], []
+            broker.incomplete(server.backup, "momlint does not model failover to a backup broker", help_)
+        broker.routes, broker.nodes = [], broker.nodes[:1]
+        brokers.servers[broker.id] = replace(
+            server, mirrors=[], queue_policies=[], diverts=[], selectors=[], undeclared={}
+        )
 
 
-def _resolve(brokers: Brokers, discovery: Discovery, native: BrokerBuilder, link: Route) -> None:
-    """Choose the broker that a link connects to: the first one that is not a backup."""
-    if link.addresses and link.addresses[0].path == DISCOVERY:
-        if found := discovery.announcers(native, link.addresses[0]):
-            link.other, *link.others = [(one.id, "") for one in found]
-        else:
-            report_unknown(native, link.addresses[0])
-    elif link.addresses:
-        known = {one: there.id for one in link.addresses if (there := brokers.network.file_at(native, one))}
-        link.addresses = sorted(link.addresses, key=lambda one: brokers.server(known.get(one, "")).backup is not None)
-        if link.addresses[0].port in brokers.server(brokers.remote(native, link)).routed_ports:
+def _resolve(brokers: Brokers, discovery: Discovery, broker: BrokerBuilder) -> None:
+    """Choose the broker that each route, mirror and queue policy connects to: the first one that is not a backup."""
+
+    def is_backup(address: Address) -> bool:
+        there = brokers.linker.broker_at(broker, address)
+        return there is not None and brokers.server(there.id).backup is not None
+
+    def resolved(route: Route) -> Route:
+        remote = route.remote
+        if not remote.addresses:
+            return route
+        if remote.addresses[0].path == DISCOVERY:
+            if found := [NodeId(there.id) for there in discovery.announcers(broker, remote.addresses[0])]:
+                return route._replace(remote=remote._replace(broker=found[0].broker, standby=tuple(found[1:])))
+            report_unknown(broker, remote.addresses[0])
+            return route
+        addresses = tuple(sorted(remote.addresses, key=is_backup))
+        route = route._replace(remote=remote._replace(addresses=addresses))
+        if addresses[0].port in brokers.server(brokers.remote(broker, route)).routed_ports:
             message = "a connection router on this port can redirect the link to another broker"
-            native.incomplete(link.addresses[0].at, message, "connect to an acceptor without `router`")
+            broker.incomplete(addresses[0].at, message, "connect to an acceptor without `router`")
+        return route
+
+    server = brokers.server(broker.id)
+    broker.routes = [*map(resolved, broker.routes)]
+    brokers.servers[broker.id] = replace(
+        server,
+        mirrors=[(resolved(route), carries) for route, carries in server.mirrors],
+        queue_policies=[policy._replace(route=resolved(policy.route)) for policy in server.queue_policies],
+    )
 
 
-def _skip_standby_links(brokers: Brokers, native: BrokerBuilder) -> None:
-    """Remove a link to a backup if the broker has the same link to an active broker."""
-    standby = {id(one) for one in native.links if brokers.server(brokers.remote(native, one)).backup is not None}
-    active = {_traffic(one) for one in native.links if id(one) not in standby}
-    native.links = [one for one in native.links if id(one) not in standby or _traffic(one) not in active]
+def _skip_standby_routes(brokers: Brokers, broker: BrokerBuilder) -> None:
+    """Remove a route to a backup if the broker has the same route to an active broker."""
+    standby = {route.id for route in broker.routes if brokers.server(brokers.remote(broker, route)).backup is not None}
+    active = {_traffic(route) for route in broker.routes if route.id not in standby}
+    broker.routes = [route for route in broker.routes if route.id not in standby or _traffic(route) not in active]
 
 
-def _prevent_reflection(brokers: Brokers, native: BrokerBuilder, server: Server) -> None:
-    """Put the AMQP federation links between two brokers in one split-horizon group (ARTEMIS-4658)."""
-    for link in server.federated:
-        ends = brokers.ends(native, link)
-        if brokers.server(ends[0]).version.at_least(2, 33) or brokers.server(ends[1]).version.at_least(2, 33):
-            one, other = sorted(map(brokers.name, ends))
-            link.connection, link.global_connection = f"AMQP between {one} and {other}", True
-        else:
-            assumed = server.version.assumed("Artemis", support_of("artemis").current)
-            link.assumption = f"{assumed} (before 2.33, AMQP federation returns messages to their sender)"
+def _without_reflection(brokers: Brokers, broker: BrokerBuilder, route: Route) -> Route:
+    """Put the AMQP federation routes between two brokers in one split-horizon group (ARTEMIS-4658)."""
+    if route.counter != BY_AMQP:
+        return route
+    ends = brokers.ends(broker, route)
+    if any(brokers.server(end).version.at_least(2, 33) for end in ends):
+        first, second = sorted(map(brokers.name, ends))
+        return route._replace(connection=f"AMQP between {first} and {second}", global_connection=True)
+    assumed = brokers.server(broker.id).version.assumed("Artemis", support_of("artemis").current)
+    return route._replace(assumption=f"{assumed} (before 2.33, AMQP federation returns messages to their sender)")
 
 
-def _skip_anycast(brokers: Brokers, native: BrokerBuilder, server: Server) -> None:
+def _without_anycast(brokers: Brokers, broker: BrokerBuilder, route: Route) -> Route:
     """Keep anycast addresses out of address policies, which match only multicast ones (`FederatedAddress.match`)."""
-    for link, _ in server.policies:
-        anycast = {one for end in brokers.ends(native, link) for one in brokers.server(end).anycast} - STOCK_QUEUES
-        for one in link.passes:
-            if one.filter in anycast and not one.denied:
-                message = f"an address policy does not forward `{one.filter[:80]}`, because that address is anycast"
-                help_ = "use a queue policy, or declare the address as multicast"
-                native.report("MOM805", one.at, message, help_, label="never used")
-        block(link, anycast)
+    if route.id not in brokers.server(broker.id).policies:
+        return route
+    anycast = {name for end in brokers.ends(broker, route) for name in brokers.server(end).anycast} - STOCK_QUEUES
+    for entry in route.filters:
+        if entry.pattern in anycast and not entry.denied:
+            message = f"an address policy does not forward `{entry.pattern[:80]}`, because that address is anycast"
+            help_ = "use a queue policy, or declare the address as multicast"
+            broker.report("MOM805", entry.at, message, help_, label="never used")
+    return blocked(route, anycast)
 
 
 def _share_bridges(brokers: Brokers, carried: Carried) -> None:
     """Send one copy over the bridges of a queue that several cluster members have, because only one gets a message."""
-    groups = {
-        native.id: link.connection for native, _ in brokers for link in native.links if link.counter == BY_CLUSTER
-    }
-    shared: dict[tuple[str | None, str, str], dict[str, Route]] = defaultdict(dict)
-    for native, server in brokers:
-        for link, queue in server.bridges:
-            if native.id in groups and groups.get(brokers.remote(native, link)) != groups[native.id]:
-                address = link.passes[0].filter
-                shared[groups[native.id], address, "" if address in server.anycast else queue][native.id] = link
+    groups = {owner.id: route.connection for owner, route in brokers.routes() if route.counter == BY_CLUSTER}
+    shared: dict[tuple[str | None, str, str], dict[str, int]] = defaultdict(dict)
+    for broker, server in brokers:
+        for index, route in enumerate(broker.routes if broker.id in groups else ()):
+            if route.id in server.bridges and groups.get(brokers.remote(broker, route)) != groups[broker.id]:
+                address = route.filters[0].pattern
+                queue = "" if address in server.anycast else server.bridges[route.id]
+                shared[groups[broker.id], address, queue][broker.id] = index
     for (group, address, _), bridges in shared.items():
         if len(bridges) < 2:
             continue
-        for link in bridges.values():
-            link.connection, link.global_connection, link.unguarded, link.counter = group, True, False, "bridge"
-        for member in [one for one in groups if one not in bridges]:
-            owner = next((one for one in bridges if address in carried.get((member, one), NOTHING)), None)
+        for id_, index in bridges.items():
+            routes = brokers.by_id[id_].routes
+            routes[index] = routes[index]._replace(
+                connection=group, global_connection=True, unguarded=False, counter="bridge"
+            )
+        for member in [id_ for id_ in groups if id_ not in bridges]:
+            owner = next((id_ for id_ in bridges if address in carried.get((member, id_), NOTHING)), None)
             if owner is not None:
-                name = f"{bridges[owner].id} from {brokers.name(member)}"
-                brokers.files[owner].links.append(replace(bridges[owner], id=name, near=(member, "")))
+                routes = brokers.by_id[owner].routes
+                bridge = routes[bridges[owner]]
+                routes.append(bridge._replace(id=f"{bridge.id} from {brokers.name(member)}", local=End(member)))

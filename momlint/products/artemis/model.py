@@ -7,16 +7,18 @@ from typing import Final, NamedTuple
 
 from momlint.base.versions import CURRENT, Version
 from momlint.network.addresses import Address
+from momlint.network.broker import BrokerView
 from momlint.network.locations import At, Token
 from momlint.network.model import Route
 from momlint.products.artemis.prefixes import EVERYTHING, AddressSet
-from momlint.products.builder import BrokerBuilder
 from momlint.products.discovery import Member
 
 #: Hop counters. Each kind of federation counts hops in its own message header, and a cluster hop changes neither.
 BY_ADDRESS, BY_AMQP, BY_CLUSTER = "address federation", "amqp federation", "cluster"
 #: The `Address.path` of a discovery group. Its `host` identifies the group.
 DISCOVERY: Final = "discovery group"
+#: The key of the extra node that diverted messages pass through.
+DIVERTS: Final = "diverts"
 #: The anycast addresses that every new broker has.
 STOCK_QUEUES: Final = frozenset(("DLQ", "ExpiryQueue"))
 
@@ -49,30 +51,30 @@ class Cluster:
 
 
 class QueuePolicy(NamedTuple):
-    """A policy that moves queued messages to a consumer's broker. `link` holds its ends and has no filters.
+    """A policy that moves queued messages to a consumer's broker. `route` holds its ends and has no filters.
 
     A match is an address pattern and a queue pattern. If it `chains`, another policy's consumer counts as demand.
     """
 
-    link: Route
+    route: Route
     includes: list[tuple[str, str]]
     excludes: list[tuple[str, str]]
     chains: bool
 
 
 class Divert(NamedTuple):
-    """A divert from `source`. `links` are the links that carry its copies."""
+    """A divert from `source`. `routes` holds the ids of the routes that carry its copies."""
 
     source: Token
     exclusive: bool
-    links: list[Route]
+    routes: tuple[str, ...]
 
 
 class Selector(NamedTuple):
-    """A message filter on the links declared at `link`. It applies to one source `address`, or to all of them."""
+    """A message filter on the routes declared at `route`. It applies to one source `address`, or to all of them."""
 
     at: At
-    link: At
+    route: At
     address: str | None
     is_widened: bool
 
@@ -83,18 +85,16 @@ class Server(Member):
 
     version: Version = CURRENT
     clusters: list[Cluster] = field(default_factory=list)
-    #: The AMQP federation links.
-    federated: list[Route] = field(default_factory=list)
-    #: The links of all address policies, and whether a divert counts as demand for each.
-    policies: list[tuple[Route, bool]] = field(default_factory=list)
-    #: The core bridges and their source queues.
-    bridges: list[tuple[Route, str]] = field(default_factory=list)
+    #: The route ids of all address policies, and whether a divert counts as demand for each.
+    policies: dict[str, bool] = field(default_factory=dict)
+    #: The source queue of each core bridge, by route id.
+    bridges: dict[str, str] = field(default_factory=dict)
     mirrors: list[tuple[Route, AddressSet]] = field(default_factory=list)
     queue_policies: list[QueuePolicy] = field(default_factory=list)
     diverts: list[Divert] = field(default_factory=list)
     selectors: list[Selector] = field(default_factory=list)
-    #: The core bridges whose source queue is not declared, and its name.
-    undeclared: list[tuple[Route, Token]] = field(default_factory=list)
+    #: The source queues that are not declared, by the route id of their core bridge.
+    undeclared: dict[str, Token] = field(default_factory=dict)
     #: The declared (address, queue) pairs, the addresses that are only anycast, and those that allow multicast.
     queues: set[tuple[str, str]] = field(default_factory=set)
     anycast: set[str] = field(default_factory=set)
@@ -111,6 +111,6 @@ class Server(Member):
     routed_ports: set[int | None] = field(default_factory=set)
 
 
-def server_of(native: BrokerBuilder) -> Server:
+def server_of(broker: BrokerView) -> Server:
     """Return a broker's declarations. A broker with an image's default configuration has none."""
-    return native.server if isinstance(native.server, Server) else Server()
+    return broker.settings if isinstance(broker.settings, Server) else Server()

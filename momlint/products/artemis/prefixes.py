@@ -9,6 +9,7 @@ from typing import Final
 
 from momlint.network.locations import At
 from momlint.network.model import Filter, Route
+from momlint.network.protocols import Syntax
 
 #: Ends a prefix that matches only one name.
 _END: Final = "\0"
@@ -61,16 +62,17 @@ class AddressSet:
                 rules[prefix] = wanted
         return AddressSet(rules)
 
-    def restrict(self, link: Route, at: At) -> Route:
-        """Make a link carry this set, with filters that are located at `at`."""
+    def restrict(self, route: Route, at: At) -> Route:
+        """Return a route that carries this set, with filters that are located at `at`."""
         # Only the Kafka syntax has a wildcard for the rest of a word.
         by_word = all(prefix[-1:] in ("", ".", _END) for prefix in self.rules)
-        link.syntax, link.unfiltered, link.passes = None if by_word else "kafka", self == EVERYTHING, []
-        for prefix in sorted(self.rules, key=lambda one: (-len(one), one)):
+        filters = []
+        for prefix in sorted(self.rules, key=lambda rule: (-len(rule), rule)):
             rest = "*" if not by_word else "*.#" if prefix else "#"
             text = prefix[:-1] if prefix.endswith(_END) else prefix + rest
-            link.passes.append(Filter(text, "", "", at, denied=not self.rules[prefix]))
-        return link
+            filters.append(Filter(text, "", "", at, denied=not self.rules[prefix]))
+        syntax: Syntax | None = None if by_word else "kafka"
+        return route._replace(filters=tuple(filters), syntax=syntax, unfiltered=self == EVERYTHING)
 
 
 def is_exact(pattern: str) -> bool:

@@ -39,10 +39,10 @@ class Properties:
 
     def load(self, file: File) -> None:
         """Apply a file, and add it to the broker's texts."""
-        native = self._config.native
+        broker = self._config.broker
         text, problems, is_text = read_text(file.data, file.name, latin1=True)
-        native.texts.append((file.name, text))
-        native.problems += problems
+        broker.texts.append((file.name, text))
+        broker.problems += problems
         self._config.partial |= not is_text
         try:
             if re.match(r"\s*\{(?![{%#])", text.text):
@@ -50,15 +50,15 @@ class Properties:
                 for path, value in self._flatten(parse_json(whole), ()):
                     self._apply(path, value, "-")
             elif is_text:
-                self._load_lines(len(native.texts) - 1)
+                self._load_lines(len(broker.texts) - 1)
         except Invalid as error:
             self._config.partial = True
-            native.problems.append(error.problem)
+            broker.problems.append(error.problem)
 
     def update(self, values: Mapping[str, Sourced]) -> None:
         """Apply properties from a command line or the environment."""
         for key, value in values.items():
-            at = self._config.native.at(value)
+            at = self._config.broker.at(value)
             self.set(Token(key, at), Token(value.value, at))
 
     def set(self, key: Token, value: Token, quote: str = '"', removal: str = "-") -> None:
@@ -79,7 +79,7 @@ class Properties:
             self._apply(path, value, removal)
 
     def _load_lines(self, number: int) -> None:
-        source, is_partial = mask_template(self._config.native, number)
+        source, is_partial = mask_template(self._config.broker, number)
         self._config.partial |= is_partial
         settings = list(read_properties(Text(source)))
         values = {key.text: value.text for key, value in settings}
@@ -89,7 +89,7 @@ class Properties:
             self.set(name, given, quote, removal)
 
     def _flatten(self, value: Value, path: tuple[Token, ...]) -> Iterator[_Property]:
-        at = self._config.native.at
+        at = self._config.broker.at
         if isinstance(value, Table):
             for key, item in value.items():
                 yield from self._flatten(item, (*path, Token(key.strip('"'), at(value.at[key].sourced()))))
@@ -111,7 +111,7 @@ class Properties:
         """Set the property at `path` below an element. A `value` of None removes it."""
         first, *rest = path
         if unknown_names(first.text):
-            self._config.partial = self._config.native.is_unknown(first.text, first.at, "setting name")
+            self._config.partial = self._config.broker.is_unknown(first.text, first.at, "setting name")
             return
         if element.name == "mirror" and first.text == "type" and value and value.text in ("SENDER", "RECEIVER", "PEER"):
             element.name = value.text.lower()

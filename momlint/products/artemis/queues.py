@@ -4,20 +4,17 @@ from __future__ import annotations
 
 from collections.abc import Collection
 
-from momlint.network.addresses import Address
 from momlint.network.locations import Token
-from momlint.network.model import Route
+from momlint.network.model import End, Route
 from momlint.products.artemis.config import Config
 from momlint.products.artemis.ends import Brokers, filter_for, is_match
-from momlint.products.artemis.model import STOCK_QUEUES, QueuePolicy
+from momlint.products.artemis.model import DIVERTS, STOCK_QUEUES, QueuePolicy
 from momlint.products.artemis.prefixes import NOTHING, AddressSet, is_exact
 from momlint.products.builder import BrokerBuilder
 from momlint.products.xml_syntax import Element
 
 
-def read_queue_policy(
-    config: Config, element: Element, owner: str, addresses: list[Address], *, outward: bool
-) -> QueuePolicy:
+def read_queue_policy(config: Config, element: Element, owner: str, remote: End, *, outward: bool) -> QueuePolicy:
     """Read a queue policy of the connection `owner`. Without an `include`, it matches every queue."""
     config.report_unmodelled(element)
     found: dict[str, list[tuple[str, str]]] = {"include": [], "exclude": []}
@@ -27,11 +24,11 @@ def read_queue_policy(
         if address and queue:
             found[child.name].append((address.text, queue.text))
     name = element.attributes.get("name", Token(element.name, element.at))
-    link = Route(config.unique_id(f"{owner}.{name.text}"), "", outward, name.at, [], addresses)
-    link.unmodelled = "moves queued messages to their consumers"
+    unmodelled = "moves queued messages to their consumers"
+    route = Route(config.unique_id(f"{owner}.{name.text}"), name.at, outward, (), remote, unmodelled=unmodelled)
     is_bridge = element.name.startswith("bridge-")
     chains = config.truth("include-federated", element.attributes.get("include-federated"), default=is_bridge)
-    return QueuePolicy(link, found["include"] if element.child("include") else [("#", "#")], found["exclude"], chains)
+    return QueuePolicy(route, found["include"] if element.child("include") else [("#", "#")], found["exclude"], chains)
 
 
 def matched(policy: QueuePolicy, queues: Collection[tuple[str, str]]) -> AddressSet:
@@ -64,29 +61,29 @@ class QueueNames:
         declared = {address for address, _ in self._queues}
         anycast = {one for _, server in brokers for one in server.anycast}
         multicast = {one for _, server in brokers for one in server.multicast} - declared
-        subscribed = {one for native, _ in brokers for one in brokers.network.subscribed(native, "")}
+        subscribed = {one for broker, _ in brokers for one in brokers.peers.subscribed(broker, "")}
         self._queues |= {(one, one) for one in (subscribed | anycast) - declared if not {"*", "#"} & {*one}}
-        links = [link for native, _ in brokers for link in native.links if link.other != (native.id, "diverts")]
-        self._bridged = {one for one in anycast - STOCK_QUEUES if any(filter_for(link, one) for link in links)}
+        routes = [route for _, route in brokers.routes() if route.remote.key != DIVERTS]
+        self._bridged = {one for one in anycast - STOCK_QUEUES if any(filter_for(route, one) for route in routes)}
         self._topics = AddressSet.named(multicast)
-        for link in links:
-            self._topics |= _enclosing(link)
+        for route in routes:
+            self._topics |= _enclosing(route)
         self._topics -= AddressSet.named(anycast - self._bridged - STOCK_QUEUES)
 
-    def moved_by(self, native: BrokerBuilder, policy: QueuePolicy) -> AddressSet:
+    def moved_by(self, broker: BrokerBuilder, policy: QueuePolicy) -> AddressSet:
         """Return the addresses whose messages a policy moves. Report a queue that another link also consumes."""
         found = matched(policy, self._queues)
         if shared := sorted(one for one in self._bridged if one in found):
             message = f"momlint does not check this policy for `{shared[0][:80]}`, which another link also forwards"
-            native.incomplete(policy.link.at, message, "make sure that the two links do not compete for its messages")
+            broker.incomplete(policy.route.at, message, "make sure that the two links do not compete for its messages")
         return found - self._topics
 
 
-def _enclosing(link: Route) -> AddressSet:
+def _enclosing(route: Route) -> AddressSet:
     found = NOTHING
-    for one in reversed(link.passes):
+    for one in reversed(route.filters):
         if not one.denied:
-            found |= AddressSet.around(one.filter)
-        elif is_exact(one.filter):
-            found -= AddressSet.around(one.filter)
+            found |= AddressSet.around(one.pattern)
+        elif is_exact(one.pattern):
+            found -= AddressSet.around(one.pattern)
     return found

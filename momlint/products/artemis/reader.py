@@ -50,12 +50,12 @@ def read_layers(
 
     If `files` is None, the ``broker.properties`` next to `xml` applies.
     """
-    native = BrokerBuilder("artemis", [], brokers=[Node("", TOP)], id=context.id, ports_known=False)
-    config = Config(native, context)
+    broker = BrokerBuilder("artemis", [], nodes=[Node("", TOP)], id=context.id, ports_known=False)
+    config = Config(broker, context)
     config.lacks_xml = xml is None
     core = Element("core", TOP, {}) if xml is None else _load_core(config, xml)
     if core is None:
-        return native
+        return broker
     remove_misplaced(config, core)
     expand_uris(config, core)
     properties = Properties(config, core)
@@ -64,7 +64,7 @@ def read_layers(
             properties.load(file)
     properties.update(system)
     _read_core(config, core)
-    return native
+    return broker
 
 
 def _load_core(config: Config, file: File) -> Element | None:
@@ -75,17 +75,17 @@ def _load_core(config: Config, file: File) -> Element | None:
     config.fill(root, config.context.variables, _SECTIONS)
     core = next(root.all("core"), None)
     if core is None and not config.partial:
-        config.native.fragment = True
+        config.broker.fragment = True
         message = "this file has no `core` element, so it is only part of a broker's configuration"
         config.incomplete(root.children[0].at, message, "check it together with the `broker.xml` that includes it")
     return core
 
 
 def _read_core(config: Config, core: Element) -> None:
-    broker, name = config.native.brokers[0], core.value("name")
-    broker.at = core.at if name is None else name.at
+    nodes, name = config.broker.nodes, core.value("name")
+    nodes[0] = nodes[0]._replace(at=core.at if name is None else name.at)
     if name is not None and name.text not in _DEFAULT_NAMES and not unknown_names(name.text):
-        config.native.called = name.text
+        config.broker.called = name.text
     read_declarations(config, core)
     read_permissions(config, core)
     check_settings(config, core)

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from momlint.network.gaps import Effect
 from momlint.network.locations import Token
 from momlint.network.model import Route
 from momlint.products.amqp_keys import TooMany, meet, words_of
@@ -30,28 +31,33 @@ def _roles(setting: Element, action: str) -> set[str]:
 
 def report_refusals(brokers: Brokers) -> None:
     """Report MOM816 where the remote broker may refuse a link's messages. Call this before adding cluster links."""
-    for native, server in brokers:
-        for link in native.links:
-            remote = brokers.remote(native, link)
-            for action, match in brokers.server(remote).restricted if remote != native.id else ():
-                if link.outward == (action == "send") and _may_carry(link, match.text):
-                    brokers.network.may_block(link)
-                    brokers.files[remote].incomplete(
+    for broker, server in brokers:
+        for index, route in enumerate(broker.routes):
+            remote = brokers.remote(broker, route)
+            for action, match in brokers.server(remote).restricted if remote != broker.id else ():
+                if route.outward == (action == "send") and _may_carry(route, match.text):
+                    broker.routes[index] = route.may_block()
+                    brokers.by_id[remote].incomplete(
                         match.at,
-                        f"this security setting may deny `{action}` to a link of `{brokers.name(native.id)}`",
+                        f"this security setting may deny `{action}` to a link of `{brokers.name(broker.id)}`",
                         "make sure that the link's user has one of these roles, and then suppress this note",
-                        is_filter=True,
+                        effect=Effect.FILTER,
                     )
-        for link, given in server.routing_types:
-            target, address = brokers.server(brokers.remote(native, link)), link.passes[0].add or link.passes[0].filter
+        resolved = {route.id: route for route in broker.routes}
+        for written, given in server.routing_types:
+            route = resolved.get(written.id, written)
+            target, address = (
+                brokers.server(brokers.remote(broker, route)),
+                route.filters[0].add or route.filters[0].pattern,
+            )
             if given.text == "MULTICAST" and address in target.anycast:
                 message = f"`{address[:80]}` is an anycast address, so its queues may not receive multicast messages"
-                native.incomplete(given.at, message, "set `routing-type` to ANYCAST")
+                broker.incomplete(given.at, message, "set `routing-type` to ANYCAST")
 
 
-def _may_carry(link: Route, pattern: str) -> bool:
-    carried = [one for one in link.passes if not one.denied]
-    names = (one.add + one.filter.removeprefix(one.strip) if link.outward else one.filter for one in carried)
+def _may_carry(route: Route, pattern: str) -> bool:
+    carried = [one for one in route.filters if not one.denied]
+    names = (one.add + one.pattern.removeprefix(one.strip) if route.outward else one.pattern for one in carried)
     try:
         return meet(map(words_of, names), [words_of(pattern)])
     except TooMany:

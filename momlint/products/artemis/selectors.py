@@ -10,6 +10,7 @@ from collections import Counter, defaultdict
 from collections.abc import Iterable, Mapping
 from typing import Final, NamedTuple, TypeAlias
 
+from momlint.network.gaps import Effect
 from momlint.network.locations import At
 from momlint.network.model import Route
 from momlint.products.artemis.config import SELECTOR_NOTE
@@ -33,61 +34,62 @@ class _Edge(NamedTuple):
 
 def settle_selectors(brokers: Brokers) -> None:
     """Report MOM816 for each filter that could matter, and close its link unless unknown filters are widened."""
-    selectors = [(native, one) for native, server in brokers for one in server.selectors]
+    selectors = [(broker, one) for broker, server in brokers for one in server.selectors]
     if not selectors:
         return
     graph = _Graph(brokers)
-    for native, selector in selectors:
-        if brokers.has_declarations or graph.matters(native, selector):
-            native.incomplete(selector.at, *SELECTOR_NOTE, is_filter=True)
-            for link in native.links:
-                if link.at == selector.link and not selector.is_widened:
-                    link.passes = [one for one in link.passes if selector.address not in (None, one.filter)]
+    for broker, selector in selectors:
+        if brokers.has_declarations or graph.matters(broker, selector):
+            broker.incomplete(selector.at, *SELECTOR_NOTE, effect=Effect.FILTER)
+            for index, route in enumerate(broker.routes):
+                if route.at == selector.route and not selector.is_widened:
+                    kept = (entry for entry in route.filters if selector.address not in (None, entry.pattern))
+                    broker.routes[index] = route._replace(filters=tuple(kept))
 
 
 class _Graph:
     """The steps that a message can take between addresses, without hop limits."""
 
     def __init__(self, brokers: Brokers) -> None:
-        links = [(native, link) for native, _ in brokers for link in native.links if not _ends_divert(native, link)]
+        routes = [(broker, route) for broker, route in brokers.routes() if not _ends_divert(broker, route)]
         self._brokers = brokers
         self._clusters = {
-            end: link.connection or end
-            for native, link in links
-            if link.counter == BY_CLUSTER
-            for end in brokers.ends(native, link)
+            end: route.connection or end
+            for broker, route in routes
+            if route.counter == BY_CLUSTER
+            for end in brokers.ends(broker, route)
         }
         self._edges: dict[tuple[str, At], list[_Edge]] = defaultdict(list)
         self._leaving: dict[_Node, dict[_Edge, _Node]] = defaultdict(dict)
         self._entering: dict[_Node, dict[_Edge, _Node]] = defaultdict(dict)
         self._counts: Counter[tuple[str, _Node, _Node]] = Counter()
-        links = [(native, link) for native, link in links if link.counter != BY_CLUSTER]
-        passes = [one for _, link in links for one in link.passes]
-        addresses = {name for one in passes for name in (one.filter, one.add) if name and _is_literal(name)}
-        has_prefixes = any((one.add or one.strip) and one.strip != one.filter for one in passes)
+        routes = [(broker, route) for broker, route in routes if route.counter != BY_CLUSTER]
+        filters = [entry for _, route in routes for entry in route.filters]
+        addresses = {name for entry in filters for name in (entry.pattern, entry.add) if name and _is_literal(name)}
+        has_prefixes = any((entry.add or entry.strip) and entry.strip != entry.pattern for entry in filters)
         self._is_complete = len(addresses) <= MAX_ADDRESSES and not has_prefixes
-        self._wild = {(native.id, link.at) for native, link in links if not all(map(_is_literal, _filters(link)))}
-        for native, link in links if self._is_complete else ():
-            for address in addresses if (native.id, link.at) in self._wild else _filters(link):
-                self._add(native, link, address)
+        self._wild = {(broker.id, route.at) for broker, route in routes if not all(map(_is_literal, _filters(route)))}
+        for broker, route in routes if self._is_complete else ():
+            for address in addresses if (broker.id, route.at) in self._wild else _filters(route):
+                self._add(broker, route, address)
 
-    def _add(self, native: BrokerBuilder, link: Route, address: str) -> None:
-        by = filter_for(link, address)
+    def _add(self, broker: BrokerBuilder, route: Route, address: str) -> None:
+        by = filter_for(route, address)
         if by is None:
             return
-        sender, receiver = self._brokers.ends(native, link)
+        sender, receiver = self._brokers.ends(broker, route)
         group = self._clusters.get(sender, sender)
         tail, head = (group, address), (self._clusters.get(receiver, receiver), by.add or address)
         self._counts[sender, tail, head] += 1
-        edge = _Edge(tail, head, (group if link.connection == group else sender, self._counts[sender, tail, head]))
-        self._edges[native.id, link.at].append(edge)
+        edge = _Edge(tail, head, (group if route.connection == group else sender, self._counts[sender, tail, head]))
+        self._edges[broker.id, route.at].append(edge)
         self._leaving[tail][edge], self._entering[head][edge] = head, tail
 
-    def matters(self, native: BrokerBuilder, selector: Selector) -> bool:
+    def matters(self, broker: BrokerBuilder, selector: Selector) -> bool:
         """Return whether a filter may be on a cycle, or on one of two paths between the same addresses."""
-        if not self._is_complete or (native.id, selector.link) in self._wild:
+        if not self._is_complete or (broker.id, selector.route) in self._wild:
             return True
-        edges = (one for one in self._edges[native.id, selector.link] if selector.address in (None, one.tail[1]))
+        edges = (one for one in self._edges[broker.id, selector.route] if selector.address in (None, one.tail[1]))
         return any(
             _reached([one.head], self._leaving, one)
             & _reached(_reached([one.tail], self._entering, one), self._leaving, one)
@@ -105,13 +107,13 @@ def _reached(starts: Iterable[_Node], steps: Mapping[_Node, Mapping[_Edge, _Node
     return seen
 
 
-def _ends_divert(native: BrokerBuilder, link: Route) -> bool:
+def _ends_divert(broker: BrokerBuilder, route: Route) -> bool:
     """Return whether a link returns diverted messages to their own broker."""
-    return not link.outward and link.other is not None and link.other[0] == native.id
+    return not route.outward and route.remote.broker == broker.id
 
 
-def _filters(link: Route) -> set[str]:
-    return {one.filter for one in link.passes}
+def _filters(route: Route) -> set[str]:
+    return {one.pattern for one in route.filters}
 
 
 def _is_literal(address: str) -> bool:

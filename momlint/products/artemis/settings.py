@@ -24,27 +24,27 @@ def remove_misplaced(config: Config, core: Element) -> None:
         misplaced = known.difference(support.sections[link.name])
         for name, at in {one.name: one.at for one in link.children if one.name in misplaced}.items():
             message = f"the schema does not allow `{name}` in `{link.name}`; the broker refuses this file"
-            config.native.report("MOM813", at, message, "move or remove this element", label="not allowed here")
+            config.broker.report("MOM813", at, message, "move or remove this element", label="not allowed here")
         link.children = [one for one in link.children if one.name not in misplaced]
 
 
 def check_settings(config: Config, core: Element) -> None:
     """Report MOM816 for each unmodelled setting that is in effect, and MOM814 for an unknown section."""
-    support, native = support_of("artemis"), config.native
+    support, broker = support_of("artemis"), config.broker
     for element in core.children:
         if (
             _in_effect(element)
-            and not support.check(native, "core", element.name, element.at)
+            and not support.check(broker, "core", element.name, element.at)
             and _is_section(config, element)
         ):
             config.unknown_setting(element.name, element.at, "`core`")
     for section in core.all("wildcard-addresses"):
         for element in filter(_in_effect, section.children):
-            support.check(native, "wildcard-addresses", element.name, element.at)
+            support.check(broker, "wildcard-addresses", element.name, element.at)
     for queue in core.all("queue"):
         enabled = queue.attributes.get("enabled")
         if enabled is not None and enabled.text.lower() not in config.true:
-            support.check(native, "queue", "enabled", enabled.at)
+            support.check(broker, "queue", "enabled", enabled.at)
 
 
 def _in_effect(element: Element) -> bool:

@@ -8,10 +8,9 @@ from __future__ import annotations
 
 from collections import defaultdict, deque
 from collections.abc import Iterator, Mapping, Sequence
-from dataclasses import replace
 from typing import Final, Literal, NamedTuple, TypeAlias
 
-from momlint.network.model import Route
+from momlint.network.model import End, Route
 from momlint.products.artemis.clusters import Carried
 from momlint.products.artemis.ends import Brokers
 from momlint.products.artemis.model import BY_CLUSTER
@@ -43,15 +42,15 @@ class Hop(NamedTuple):
 def hops_of(brokers: Brokers) -> list[Hop]:
     """Return the hops of all mirrors and queue policies. Call this before the cluster links are added."""
     hops = [
-        Hop("mirror", *brokers.ends(native, link), carries, (native, link))
-        for native, server in brokers
-        for link, carries in server.mirrors
+        Hop("mirror", *brokers.ends(broker, route), carries, (broker, route))
+        for broker, server in brokers
+        for route, carries in server.mirrors
     ]
-    if policies := [(native, one) for native, server in brokers for one in server.queue_policies]:
+    if policies := [(broker, one) for broker, server in brokers for one in server.queue_policies]:
         names = QueueNames(brokers)
-        for native, one in policies:
+        for broker, one in policies:
             kind: _Kind = "chained queue" if one.chains else "queue"
-            hops.append(Hop(kind, *brokers.ends(native, one.link), names.moved_by(native, one), (native, one.link)))
+            hops.append(Hop(kind, *brokers.ends(broker, one.route), names.moved_by(broker, one), (broker, one.route)))
     return hops
 
 
@@ -67,10 +66,13 @@ def link_hops(brokers: Brokers, hops: Sequence[Hop], carried: Carried) -> None:
             if carries - taken:
                 carried[start, last.receiver] = taken | carries
                 _add(brokers, first, last, carries - taken, number)
-    for native, _ in brokers:
-        for link in native.links:
-            if link.counter == BY_CLUSTER and native.id in groups:
-                link.connection, link.global_connection = groups[native.id], True
+    brokers.change(
+        lambda owner, route: (
+            route._replace(connection=groups[owner.id], global_connection=True)
+            if route.counter == BY_CLUSTER and owner.id in groups
+            else route
+        )
+    )
 
 
 def _paths(start: str, leaving: Mapping[str, Sequence[Hop]]) -> Iterator[tuple[Hop, Hop, AddressSet]]:
@@ -90,18 +92,17 @@ def _paths(start: str, leaving: Mapping[str, Sequence[Hop]]) -> Iterator[tuple[H
 def _add(brokers: Brokers, first: Hop, last: Hop, carries: AddressSet, number: int) -> None:
     """Add the link for a path. Only the setting that names an external broker has its address."""
     sender, receiver = first.sender, last.receiver
-    setting = last.setting if sender in brokers.files else first.setting
-    if setting is None or brokers.files.keys().isdisjoint((sender, receiver)):
+    setting = last.setting if sender in brokers.by_id else first.setting
+    if setting is None or brokers.by_id.keys().isdisjoint((sender, receiver)):
         return
-    native, written = setting
-    link = replace(written, counter=BY_CLUSTER)
+    broker, written = setting
+    route = written._replace(counter=BY_CLUSTER)
     if first is not last:
-        link.id = f"{link.id} path {number} from {brokers.name(sender)}"
-        near, far = (sender, receiver) if link.outward else (receiver, sender)
-        link.near = near, ""
-        if far != brokers.remote(native, written):
-            link.other, link.others, link.addresses = (far, ""), [], []
-    native.links.append(carries.restrict(link, link.at))
+        near, far = (sender, receiver) if route.outward else (receiver, sender)
+        route = route._replace(id=f"{route.id} path {number} from {brokers.name(sender)}", local=End(near))
+        if far != brokers.remote(broker, written):
+            route = route._replace(remote=End(far))
+    broker.routes.append(carries.restrict(route, route.at))
 
 
 def _groups(brokers: Brokers, hops: Sequence[Hop], carried: Carried) -> dict[str, str]:
