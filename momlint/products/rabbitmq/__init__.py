@@ -30,7 +30,7 @@ def _detect(data: bytes) -> bool:
     )
 
 
-_FAMILY = Family("amqp", "amqp", {"visited": "broker"}, mqtt_prefix="amq.topic", link=f"{__name__}.links:connect")
+_FAMILY = Family("amqp", "amqp", {"visited": "broker"}, mqtt_prefix="amq.topic", link=f"{__name__}.links:link")
 RABBITMQ = Product(
     "rabbitmq",
     "RabbitMQ",

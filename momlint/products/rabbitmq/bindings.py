@@ -13,7 +13,7 @@ from momlint.network.locations import Token
 from momlint.products.builder import BrokerBuilder
 from momlint.products.rabbitmq.declarations import Vhost
 from momlint.products.rabbitmq.json_objects import JsonObject
-from momlint.products.rabbitmq.model import rabbit, set_severity
+from momlint.products.rabbitmq.model import rabbit
 from momlint.source.template_variables import unknown_names
 from momlint.source.values import Table
 
@@ -21,13 +21,13 @@ from momlint.source.values import Table
 _MAX_COMPARISONS: Final = 10_000
 
 
-def check_bindings(native: BrokerBuilder, vhost: Vhost) -> None:
+def check_bindings(broker: BrokerBuilder, vhost: Vhost) -> None:
     """Check the names and keys in the bindings of a virtual host."""
-    definitions = rabbit(native).definitions
+    definitions = rabbit(broker).definitions
     exchanges = [end for one in vhost.bindings for end in (one.source, one.destination)[: 1 + one.to_exchange]]
-    _check_names(native, exchanges, {name for name, one in vhost.exchanges.items() if one.declared}, "exchange")
+    _check_names(broker, exchanges, {name for name, one in vhost.exchanges.items() if one.declared}, "exchange")
     if definitions.has_queues:
-        _check_names(native, [one.destination for one in vhost.bindings if not one.to_exchange], vhost.queues, "queue")
+        _check_names(broker, [one.destination for one in vhost.bindings if not one.to_exchange], vhost.queues, "queue")
     # Dead-lettering and shovels can publish with a key that only looks like a pattern.
     fixed = {one.dead_key.text for one in vhost.queues.values() if one.dead_key}
     fixed.update(one.value.string("dest-exchange-key") for one in vhost.shovels)
@@ -36,16 +36,16 @@ def check_bindings(native: BrokerBuilder, vhost: Vhost) -> None:
         if source is None or source.assumed:
             continue
         if source.kind == "topic":
-            _check_topic_key(native, binding.key)
+            _check_topic_key(broker, binding.key)
         elif source.kind == "headers" and (header := binding.ignored_header):
             message = f"a headers exchange ignores `{header.text[:80]}`, because its name starts with `x-`"
             help_ = "set `x-match` to `all-with-x` or `any-with-x`, which need RabbitMQ 3.10"
-            native.report("MOM805", header.at, message, help_, label="never used")
+            broker.report("MOM805", header.at, message, help_, label="never used")
         elif source.kind == "direct" and binding.key.text not in fixed:
             policy = vhost.policy(source.name, "exchanges")
             # A federated exchange passes its binding keys to the upstream, which may be a topic exchange.
             if not (policy and policy.federates):
-                check_direct_key(native, binding.key, source.name)
+                check_direct_key(broker, binding.key, source.name)
 
 
 def ignored_header(binding: JsonObject) -> Token | None:
@@ -57,12 +57,16 @@ def ignored_header(binding: JsonObject) -> Token | None:
     return next((arguments.key(key) for key in arguments.table if key.startswith("x-") and key not in own), None)
 
 
-def report_undeclared(native: BrokerBuilder, token: Token, message: str, what: str) -> bool:
+def report_undeclared(
+    broker: BrokerBuilder, token: Token, message: str, what: str, severity: Severity | None = None
+) -> bool:
     """Report a reference to an undeclared object, unless unknown input could declare it. Return whether it did."""
-    if rabbit(native).definitions.partial or unknown_names(token.text):
+    if rabbit(broker).definitions.partial or unknown_names(token.text):
         return False
     help_ = f"correct the name, or declare the {what}"
-    native.report("MOM808", token.at, message, help_, label="not declared", about={"broker": token.text})
+    broker.report(
+        "MOM808", token.at, message, help_, label="not declared", about={"broker": token.text}, severity=severity
+    )
     return True
 
 
@@ -76,43 +80,39 @@ def similar_name(name: str, declared: Collection[str]) -> str | None:
     return next(iter(get_close_matches(name[:255], candidates, cutoff=0.83)), None)
 
 
-def _check_names(native: BrokerBuilder, used: list[Token], declared: Collection[str], what: str) -> None:
+def _check_names(broker: BrokerBuilder, used: list[Token], declared: Collection[str], what: str) -> None:
     """Report undeclared names. If applications may declare them, report only misspellings of an unbound object."""
     missing = [one for one in used if one.text and one.text not in declared and not one.text.startswith("amq.")]
     unbound = set(declared).difference(one.text for one in used)
     for token in missing:
         message = f"the {what} `{token.text}` of this binding is not declared"
-        if not rabbit(native).definitions.open:
-            report_undeclared(native, token, message, what)
-        elif (
-            len(missing) * len(unbound) <= _MAX_COMPARISONS
-            and (similar := similar_name(token.text, unbound))
-            and report_undeclared(native, token, f"{message}, and `{similar}` has no binding", what)
-        ):
-            set_severity(native, Severity.WARNING)
+        if not rabbit(broker).definitions.open:
+            report_undeclared(broker, token, message, what)
+        elif len(missing) * len(unbound) <= _MAX_COMPARISONS and (similar := similar_name(token.text, unbound)):
+            report_undeclared(broker, token, f"{message}, and `{similar}` has no binding", what, Severity.WARNING)
 
 
-def check_direct_key(native: BrokerBuilder, key: Token, exchange: str) -> None:
+def check_direct_key(broker: BrokerBuilder, key: Token, exchange: str) -> None:
     """Report a wildcard in a key that binds to a direct exchange."""
     if not {"*", "#"}.isdisjoint(key.text.split(".")) and not unknown_names(key.text):
         message = f"`{exchange}` is a direct exchange, so `{key.text}` matches only that exact routing key"
-        _report_literal(native, key, message, "bind each routing key separately, or use a topic exchange")
+        _report_literal(broker, key, message, "bind each routing key separately, or use a topic exchange")
 
 
-def _check_topic_key(native: BrokerBuilder, key: Token) -> None:
+def _check_topic_key(broker: BrokerBuilder, key: Token) -> None:
     """Report a binding key that uses MQTT or NATS wildcards."""
     signs = [sign for sign in ("+", ">") if sign in key.text.split(".")]
     if signs:
         message = f"{listed(signs)} in `{key.text}` {'is' if len(signs) == 1 else 'are'} an ordinary character in AMQP"
-        _report_literal(native, key, message, "write `*` for one word and `#` for any number")
+        _report_literal(broker, key, message, "write `*` for one word and `#` for any number")
     elif "/" in key.text and {"+", "#", "*"}.intersection(key.text.split("/")):
         _report_literal(
-            native,
+            broker,
             key,
             f"`/` in `{key.text}` does not separate words in AMQP, so `+`, `*` and `#` next to it are not wildcards",
             "separate words with dots; `*` matches one word and `#` matches any number",
         )
 
 
-def _report_literal(native: BrokerBuilder, key: Token, message: str, help_: str) -> None:
-    native.report("MOM806", key.at, message, help_, label="matched literally", about={"filter": key.text})
+def _report_literal(broker: BrokerBuilder, key: Token, message: str, help_: str) -> None:
+    broker.report("MOM806", key.at, message, help_, label="matched literally", about={"filter": key.text})

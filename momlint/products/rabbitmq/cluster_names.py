@@ -20,8 +20,8 @@ class ClusterNames:
     """Checks the cluster names that federation records in each message."""
 
     def __init__(self, forwarding: Forwarding) -> None:
-        self.pulls = forwarding.peers.pulls
-        self.by_file = forwarding.peers.by_file
+        self.pulls = forwarding.wiring.pulls
+        self.leaders = forwarding.wiring.leaders
         self.entries = forwarding.traffic.entries
 
     def check_names(self) -> None:
@@ -29,25 +29,25 @@ class ClusterNames:
         joined: Groups[VhostId] = Groups()
         taking: set[VhostId] = set()
         for pull in self.pulls:
-            if pull.one.what == "exchange":
+            if pull.federation.what == "exchange":
                 joined.join(pull.source, pull.target)
                 taking |= {pull.source, pull.target}
         first: dict[tuple[str, str, VhostId], BrokerBuilder] = {}
         reported: set[str] = set()
         for spot in sorted(
-            (one for one in taking if one.file is not None), key=lambda one: (one.file or "", one.vhost)
+            (one for one in taking if one.broker is not None), key=lambda one: (one.broker or "", one.vhost)
         ):
-            assert spot.file is not None
-            native = self.by_file[spot.file]
-            cluster = rabbit(native).definitions.cluster
+            assert spot.broker is not None
+            broker = self.leaders[spot.broker]
+            cluster = rabbit(broker).definitions.cluster
             if cluster is None:
                 continue
-            other = first.setdefault((cluster.text, spot.vhost, joined.root(spot)), native)
+            other = first.setdefault((cluster.text, spot.vhost, joined.root(spot)), broker)
             before = rabbit(other).definitions.cluster
-            if other is native or native.id in reported or before is None:
+            if other is broker or broker.id in reported or before is None:
                 continue
-            reported.add(native.id)
-            native.report(
+            reported.add(broker.id)
+            broker.report(
                 "MOM810",
                 cluster.at,
                 f"two clusters are named `{cluster.text}`; federation treats them as one and drops messages",
@@ -64,11 +64,11 @@ class ClusterNames:
         """
         into: dict[VhostId, list[Pull]] = {}
         for pull in self.pulls:
-            if pull.one.what == "exchange":
+            if pull.federation.what == "exchange":
                 into.setdefault(pull.target, []).append(pull)
         direct = {(pull.source, pull.target) for pull in self.pulls}
         for pull in self.pulls:
-            if pull.one.what != "exchange" or pull.one.upstream.hops < 2 or not self._is_old(pull.source):
+            if pull.federation.what != "exchange" or pull.federation.upstream.hops < 2 or not self._is_old(pull.source):
                 continue
             for path in self._paths(pull, into):
                 start = path[0].source
@@ -83,11 +83,11 @@ class ClusterNames:
         for looked, path in enumerate(waiting):
             if looked > _MAX_PATHS:
                 return
-            if len(path) > 1 and all(pull.one.upstream.hops >= hop for hop, pull in enumerate(path, 1)):
+            if len(path) > 1 and all(pull.federation.upstream.hops >= hop for hop, pull in enumerate(path, 1)):
                 yield path
-            if len(path) >= min(_MAX_DEPTH, last.one.upstream.hops):
+            if len(path) >= min(_MAX_DEPTH, last.federation.upstream.hops):
                 continue
-            taken = {remote for _, remote in path[0].one.pairs}
+            taken = {remote for _, remote in path[0].pairs}
             for before in into.get(path[0].source, ()):
                 if before in path or not self._feeds(before, path[0].source, taken):
                     continue
@@ -95,7 +95,7 @@ class ClusterNames:
 
     def _feeds(self, before: Pull, spot: VhostId, taken: set[str]) -> bool:
         """Return whether messages from the link `before` reach one of the exchanges in `taken`."""
-        lands = {local for local, _ in before.one.pairs}
+        lands = {local for local, _ in before.pairs}
         return any(
             kind == "exchange" and name in lands
             for remote in sorted(taken)
@@ -103,29 +103,29 @@ class ClusterNames:
         )
 
     def _is_old(self, spot: VhostId) -> bool:
-        if spot.file is None:
+        if spot.broker is None:
             return False
-        return not rabbit(self.by_file[spot.file]).definitions.version.at_least(*_VHOSTS_COUNT)
+        return not rabbit(self.leaders[spot.broker]).definitions.version.at_least(*_VHOSTS_COUNT)
 
     def _same_cluster(self, one: VhostId, other: VhostId) -> bool:
         """Return whether two virtual hosts belong to the same cluster."""
-        if one.file is None or other.file is None:
+        if one.broker is None or other.broker is None:
             return False
-        return one.file == other.file
+        return one.broker == other.broker
 
     def _report_blocked(self, pull: Pull, path: tuple[Pull, ...]) -> None:
         names = [pull.source.vhost for pull in path] + [path[-1].target.vhost]
-        version = ".".join(map(str, rabbit(pull.native).definitions.version.numbers))
-        pull.native.report(
+        version = ".".join(map(str, rabbit(pull.broker).definitions.version.numbers))
+        pull.broker.report(
             "MOM803",
-            pull.one.link.at,
+            pull.route.at,
             f"`{names[-1]}` does not receive messages that reach `{names[-2]}` from `{names[0]}`: loop prevention in "
             f"RabbitMQ {version} treats the virtual hosts of a cluster as one",
             "upgrade to 3.8.9 or later, or federate directly from the publishing virtual host",
             label="nothing crosses here as a second hop",
             related=tuple(
-                one.native.related(one.one.link.at, f"this link forwards them to `{one.target.vhost}`")
-                for one in path[:-1]
+                hop.broker.related(hop.route.at, f"this link forwards them to `{hop.target.vhost}`")
+                for hop in path[:-1]
             ),
             about={"broker": names[-1], "source": names[0]},
         )

@@ -3,13 +3,14 @@
 from __future__ import annotations
 
 import re
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from functools import cached_property
 from typing import Final, NamedTuple
 
 from momlint.base.versions import CURRENT, Version
 from momlint.network.locations import At, Token
-from momlint.products.rabbitmq.json_objects import JsonObject
+from momlint.products.builder import BrokerBuilder
+from momlint.products.rabbitmq.json_objects import Document, JsonObject
 
 #: The source of a version that the definitions state themselves.
 EXPORT: Final = "the export"
@@ -40,8 +41,7 @@ class Exchange:
     assumed: bool = False
 
 
-@dataclass(slots=True)
-class Queue:
+class Queue(NamedTuple):
     """A queue. `dead` and `dead_key` are its dead-letter exchange and routing key.
 
     `expires` says whether a TTL or length limit removes messages. `kind` is the ``apply-to`` value for its queue type.
@@ -130,6 +130,10 @@ class Shovel(NamedTuple):
     at: At
     declares: dict[str, Vhost] | None = None
 
+    def within(self, document: Document) -> Shovel:
+        """Return the shovel with settings that report to `document`."""
+        return self._replace(value=self.value.within(document))
+
 
 @dataclass(slots=True)
 class Vhost:
@@ -150,6 +154,25 @@ class Vhost:
     def __post_init__(self) -> None:
         for name, kind in BUILT_IN.items():
             self.exchanges.setdefault(name, Exchange(name, kind, self.at, declared=False))
+
+    def copy(self, document: Document) -> Vhost:
+        """Return a virtual host that can get more objects, and whose JSON values report to `document`."""
+
+        def rebound(policies: list[Policy]) -> list[Policy]:
+            return [replace(policy, definition=policy.definition.within(document)) for policy in policies]
+
+        return Vhost(
+            self.name,
+            self.at,
+            {**self.exchanges},
+            {**self.queues},
+            [*self.bindings],
+            rebound(self.policies),
+            rebound(self.operator_policies),
+            self.upstreams,
+            self.sets,
+            [shovel.within(document) for shovel in self.shovels],
+        )
 
     def policy(self, name: str, kind: str) -> Policy | None:
         """Return the matching policy with the highest priority, or None if there is none or it is unknown."""
@@ -185,6 +208,7 @@ class Definitions:
     full export: applications may declare more exchanges, queues and bindings.
     """
 
+    document: Document
     vhosts: dict[str, Vhost] = field(default_factory=dict)
     static_shovels: list[Shovel] = field(default_factory=list)
     cluster: Token | None = None
@@ -196,3 +220,10 @@ class Definitions:
     has_bindings: bool = False
     #: The location of a permission that does not allow everything, by user and virtual host.
     restrictions: dict[tuple[str, str], At] = field(default_factory=dict)
+
+    def copy(self, broker: BrokerBuilder) -> Definitions:
+        """Return definitions that linking can extend, and that report unknown values to `broker`."""
+        document = self.document.copy(broker)
+        vhosts = {name: vhost.copy(document) for name, vhost in self.vhosts.items()}
+        static_shovels = [shovel.within(document) for shovel in self.static_shovels]
+        return replace(self, document=document, vhosts=vhosts, static_shovels=static_shovels)

@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import Final
 
 from momlint.base.versions import parse_version
+from momlint.network.gaps import Effect
 from momlint.network.locations import At, Token
 from momlint.products.builder import BrokerBuilder
 from momlint.products.context import Context
@@ -38,9 +39,9 @@ _KINDS: Final = {
 }
 
 
-def read_definitions(native: BrokerBuilder, inputs: Inputs) -> Definitions:
+def read_definitions(broker: BrokerBuilder, inputs: Inputs) -> Definitions:
     """Import the files, apply the requests, and return the resulting declarations. Report invalid ones."""
-    document = Document(native, inputs.context.variables)
+    document = Document(broker, inputs.context.variables)
     store = Store(document)
     for file in inputs.definitions:
         root = parse_file(file, document)
@@ -62,9 +63,9 @@ def read_definitions(native: BrokerBuilder, inputs: Inputs) -> Definitions:
 class _Definitions:
     def __init__(self, store: Store, context: Context, queue_type: str) -> None:
         self.store = store
-        self.native = store.document.native
-        self.found = Definitions(version=context.version, open=store.has_calls or not store.imports)
-        self.checks = SettingChecks(self.native, self.found)
+        self.broker = store.document.broker
+        self.found = Definitions(store.document, version=context.version, open=store.has_calls or not store.imports)
+        self.checks = SettingChecks(self.broker, self.found)
         self.widen = context.widen
         # A wider binding takes messages away from an alternate exchange, so widening would not cover every case.
         self.can_widen = True
@@ -148,7 +149,8 @@ class _Definitions:
 
     def binding(self, vhost: Vhost, one: JsonObject) -> None:
         source, destination, key = one.any_text("source"), one.text("destination"), one.unchecked("routing_key")
-        if one.document.is_unknown(key, "routing_key", is_filter=self.can_widen) and not self.widen:
+        effect = Effect.FILTER if self.can_widen else Effect.ROUTE
+        if one.document.is_unknown(key, "routing_key", effect=effect) and not self.widen:
             return
         if source is None or destination is None:
             return
@@ -178,23 +180,23 @@ class _Definitions:
             return None
         if pattern is None or definition is None:
             missing = "pattern" if pattern is None else "definition"
-            refuse(self.native, one.at, f"the policy `{name.text}` has no {missing}", f"give it a `{missing}`")
+            refuse(self.broker, one.at, f"the policy `{name.text}` has no {missing}", f"give it a `{missing}`")
             return None
         kinds = one.text("apply-to") or Token("all", name.at)
         if kinds.text not in _KINDS:
             what = f"`{kinds.text}` is not a valid `apply-to` value"
-            refuse(self.native, kinds.at, what, "write exchanges, queues or all")
+            refuse(self.broker, kinds.at, what, "write exchanges, queues or all")
             return None
         if not self.checks.policy(definition):
             return None
-        compiled = compile_pattern(self.native, pattern)
+        compiled = compile_pattern(self.broker, pattern)
         one.document.partial |= compiled is None
         return Policy(name.text, compiled, _KINDS[kinds.text], one.number("priority") or 0, definition, name.at)
 
     def parameter(self, vhost: Vhost, one: JsonObject) -> None:
         component, name = one.text("component"), one.text("name")
         if component is None or name is None:
-            self.native.incomplete(one.at, "this parameter lacks a `component` or a `name`", "add the missing key")
+            self.broker.incomplete(one.at, "this parameter lacks a `component` or a `name`", "add the missing key")
             return
         self.checks.name(component, "parameter components")
         match component.text:
@@ -211,16 +213,16 @@ class _Definitions:
                 vhost.shovels.append(Shovel(name.text, value, name.at))
             case "federation-upstream" | "shovel" if not one.is_unknown("value"):
                 what = f"the parameter `{name.text}` has no `value` object"
-                refuse(self.native, name.at, what, 'put its settings inside `"value": {...}`')
+                refuse(self.broker, name.at, what, 'put its settings inside `"value": {...}`')
             case "operator_policy" if (value := one.child("value")) and value.child("definition"):
                 self.operator_policy(vhost, one)
 
     def upstream(self, vhost: Vhost, name: Token, value: JsonObject) -> None:
         uris = tuple(value.uris("uri"))
         if not uris:
-            refuse(self.native, name.at, f"the upstream `{name.text}` has no uri", 'add `"uri": "amqp://<host>"`')
+            refuse(self.broker, name.at, f"the upstream `{name.text}` has no uri", 'add `"uri": "amqp://<host>"`')
             return
-        hops, where = limit_of(self.native, value, 1, uris[0].at)
+        hops, where = limit_of(self.broker, value, 1, uris[0].at)
         vhost.upstreams[name.text] = Upstream(
             name.text, uris, value.text("exchange"), value.text("queue"), hops, where, value.unchecked("ack-mode")
         )
@@ -230,12 +232,11 @@ def queue_of(name: Token, arguments: JsonObject | None, default_type: str) -> Qu
     """Return the queue that a declaration creates."""
     queue, kind = Queue(name.text, name.at), None
     if arguments is not None:
-        queue.dead = arguments.any_text("x-dead-letter-exchange")
-        queue.dead_key = arguments.any_text("x-dead-letter-routing-key")
-        queue.expires = _expires(arguments, "x-")
+        dead, dead_key = arguments.any_text("x-dead-letter-exchange"), arguments.any_text("x-dead-letter-routing-key")
+        queue = Queue(name.text, name.at, dead, dead_key, _expires(arguments, "x-"))
         kind = arguments.text("x-queue-type")
-    queue.kind = {"quorum": "quorum_queues", "stream": "streams"}.get(kind.text if kind else default_type, queue.kind)
-    return queue
+    kinds = {"quorum": "quorum_queues", "stream": "streams"}
+    return queue._replace(kind=kinds.get(kind.text if kind else default_type, queue.kind))
 
 
 def assume_bound_exchanges(vhost: Vhost) -> None:
@@ -254,23 +255,25 @@ def _apply_policies(vhost: Vhost) -> None:
         policy = vhost.policy(exchange.name, "exchanges")
         if policy is not None and exchange.alternate is None:
             exchange.alternate = policy.definition.text("alternate-exchange")
-    for queue in vhost.queues.values():
-        apply_queue_policies(vhost, queue)
+    vhost.queues = {name: with_policies(vhost, queue) for name, queue in vhost.queues.items()}
 
 
-def apply_queue_policies(vhost: Vhost, queue: Queue) -> None:
-    """Copy the dead-letter and expiry settings of a queue's policies to it."""
+def with_policies(vhost: Vhost, queue: Queue) -> Queue:
+    """Return a queue with the dead-letter and expiry settings of its policies."""
     if queue.kind == "streams":
-        return  # A stream never dead-letters.
+        return queue  # A stream never dead-letters.
     if policy := vhost.policy(queue.name, queue.kind):
-        queue.dead = queue.dead or policy.definition.any_text("dead-letter-exchange")
-        queue.dead_key = queue.dead_key or policy.definition.any_text("dead-letter-routing-key")
-        queue.expires = queue.expires or _expires(policy.definition, "")
+        queue = queue._replace(
+            dead=queue.dead or policy.definition.any_text("dead-letter-exchange"),
+            dead_key=queue.dead_key or policy.definition.any_text("dead-letter-routing-key"),
+            expires=queue.expires or _expires(policy.definition, ""),
+        )
     if by_operator := vhost.operator_policy(queue):
-        queue.expires = queue.expires or _expires(by_operator.definition, "")
+        queue = queue._replace(expires=queue.expires or _expires(by_operator.definition, ""))
+    return queue
 
 
-def limit_of(native: BrokerBuilder, value: JsonObject, default: int, where: At) -> tuple[int, At]:
+def limit_of(broker: BrokerBuilder, value: JsonObject, default: int, where: At) -> tuple[int, At]:
     """Return an upstream's ``max-hops`` and its location, or `default` and `where` if it is not set."""
     if "max-hops" not in value:
         return default, where
@@ -280,7 +283,7 @@ def limit_of(native: BrokerBuilder, value: JsonObject, default: int, where: At) 
     number = value.number("max-hops")
     if number is None or number < 0:
         help_ = "write 1, or more to also receive messages that the upstream federates"
-        refuse(native, at, "`max-hops` must be a whole number of 0 or more", help_)
+        refuse(broker, at, "`max-hops` must be a whole number of 0 or more", help_)
         return default, at
     return min(number, 1_000_000), at
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from momlint.network.model import Route
+from momlint.network.model import End, Route
 from momlint.products.builder import BrokerBuilder
 from momlint.products.rabbitmq.declarations import Policy, Upstream, Vhost
 from momlint.products.rabbitmq.definitions import limit_of
@@ -16,13 +16,13 @@ from momlint.products.rabbitmq.uris import check_vhost_path, first_address
 from momlint.source.template_variables import unknown_names
 
 
-def federate(native: BrokerBuilder, vhost: Vhost) -> None:
+def federate(broker: BrokerBuilder, vhost: Vhost) -> None:
     """Add one link for the exchanges and one for the queues that each upstream feeds."""
     objects = federable_objects(vhost)
     for policy in vhost.policies:
-        policy.upstreams = list(_upstreams(native, vhost, policy))
+        policy.upstreams = list(_upstreams(broker, vhost, policy))
         if policy.upstreams and not any(policy.may_match(*one) for one in objects):
-            policy.assumed = _run_time_objects(vhost, policy, is_open=rabbit(native).definitions.open)
+            policy.assumed = _run_time_objects(vhost, policy, is_open=rabbit(broker).definitions.open)
     links: dict[tuple[What, Upstream], Federation | None] = {}
     for policy, what, names in _federated(vhost, objects):
         for upstream in policy.upstreams:
@@ -30,13 +30,16 @@ def federate(native: BrokerBuilder, vhost: Vhost) -> None:
             if renamed and unknown_names(renamed.text) and names != [renamed.text]:
                 continue
             if (what, upstream) not in links:
-                links[what, upstream] = _link(native, vhost, what, upstream)
+                links[what, upstream] = _link(broker, vhost, what, upstream)
             if federation := links[what, upstream]:
-                federation.pairs += [(name, renamed.text if renamed else name) for name in names]
+                links[what, upstream] = federation._replace(pairs=(*federation.pairs, *map(federation.pair, names)))
+    federations = [*filter(None, links.values())]
+    rabbit(broker).federations += federations
+    broker.routes += [federation.route for federation in federations]
     used = {upstream.name for _, upstream in links}
     for name, upstream in vhost.upstreams.items():
-        if name not in used and rabbit(native).definitions.open:
-            first_address(native, upstream.uris)  # Another node of the cluster may have the policy.
+        if name not in used and rabbit(broker).definitions.open:
+            first_address(broker, upstream.uris)  # Another node of the cluster may have the policy.
 
 
 def federable_objects(vhost: Vhost) -> list[tuple[str, str]]:
@@ -76,30 +79,29 @@ def _named_by_policy(vhost: Vhost, built_in: str) -> bool:
     return policy is not None and policy.pattern is not None and "amq" in policy.pattern.pattern
 
 
-def _link(native: BrokerBuilder, vhost: Vhost, what: What, upstream: Upstream) -> Federation | None:
-    server, address = rabbit(native), first_address(native, upstream.uris)
+def _link(broker: BrokerBuilder, vhost: Vhost, what: What, upstream: Upstream) -> Federation | None:
+    server, address = rabbit(broker), first_address(broker, upstream.uris)
     if address is None:
         return None
-    check_vhost_path(native, address)
-    link = Route(
-        server.unique_id(vhost.name, f"{upstream.name}.queues" if what == "queue" else upstream.name),
-        server.keys[vhost.name],
-        False,
-        upstream.at,
-        [],
-        [address] if address.host else [],
-        max_hops=upstream.hops if what == "exchange" else None,
-        guarantees=link_guarantees(upstream.ack_mode, upstream.uris),
-    )
+    check_vhost_path(broker, address)
+    guarantees = link_guarantees(upstream.ack_mode, upstream.uris)
     for policy in vhost.policies:
         if policy.pattern is not None and upstream in policy.upstreams:
-            link.guarantees |= policy_guarantees(policy.pattern.pattern)
-    native.links.append(link)
-    server.federations.append(Federation(vhost.name, what, upstream, address, link))
-    return server.federations[-1]
+            guarantees |= policy_guarantees(policy.pattern.pattern)
+    route = Route(
+        server.unique_id(vhost.name, f"{upstream.name}.queues" if what == "queue" else upstream.name),
+        upstream.at,
+        outward=False,
+        filters=(),
+        remote=End(addresses=(address,) if address.host else ()),
+        local=End(key=server.keys[vhost.name]),
+        max_hops=upstream.hops if what == "exchange" else None,
+        guarantees=guarantees,
+    )
+    return Federation(vhost.name, what, upstream, address, route)
 
 
-def _upstreams(native: BrokerBuilder, vhost: Vhost, policy: Policy) -> Iterator[Upstream]:
+def _upstreams(broker: BrokerBuilder, vhost: Vhost, policy: Policy) -> Iterator[Upstream]:
     """Yield the declared upstreams that a policy selects."""
     single = policy.definition.text("federation-upstream")
     several = policy.definition.text("federation-upstream-set")
@@ -111,16 +113,16 @@ def _upstreams(native: BrokerBuilder, vhost: Vhost, policy: Policy) -> Iterator[
     elif several is not None:
         for member in vhost.sets.get(several.text, ()):
             if upstream := vhost.upstreams.get(member.upstream.text):
-                yield _overridden(native, upstream, member.value)
+                yield _overridden(broker, upstream, member.value)
     elif pattern is not None:
-        compiled = compile_pattern(native, pattern)
+        compiled = compile_pattern(broker, pattern)
         policy.definition.document.partial |= compiled is None
         yield from (one for name, one in vhost.upstreams.items() if compiled and compiled.search(name[:255]))
 
 
-def _overridden(native: BrokerBuilder, upstream: Upstream, value: JsonObject) -> Upstream:
+def _overridden(broker: BrokerBuilder, upstream: Upstream, value: JsonObject) -> Upstream:
     """Return an upstream with the overrides of an upstream set member applied."""
-    hops, at = limit_of(native, value, upstream.hops, upstream.at)
+    hops, at = limit_of(broker, value, upstream.hops, upstream.at)
     return upstream._replace(
         uris=tuple(value.uris("uri")) or upstream.uris,
         exchange=value.text("exchange") or upstream.exchange,

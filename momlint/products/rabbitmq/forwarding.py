@@ -3,20 +3,21 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from dataclasses import replace
+from itertools import product
 from typing import NamedTuple
 
+from momlint.network.gaps import gap
 from momlint.network.locations import TOP, At
-from momlint.network.model import Client, Filter, Node
+from momlint.network.model import Client, End, Filter, Node, Route
 from momlint.network.peers import MqttBridge
 from momlint.products.amqp_keys import Words, covered, normal, quoted, words_of
 from momlint.products.builder import BrokerBuilder
 from momlint.products.rabbitmq.mixed_types import crossing
 from momlint.products.rabbitmq.model import DECLARE_LINKS, ShovelLink, rabbit
-from momlint.products.rabbitmq.peers import Peers, Pull, VhostId
+from momlint.products.rabbitmq.peers import Move, Pull, VhostId, Wiring
 from momlint.products.rabbitmq.routing import QUEUES, Entry, binding_words, takes
 from momlint.products.rabbitmq.topics import passes, topic_filter
-from momlint.products.rabbitmq.traffic import Route, Traffic
+from momlint.products.rabbitmq.traffic import Feed, Traffic
 
 
 class Step(NamedTuple):
@@ -34,63 +35,68 @@ class Step(NamedTuple):
 class Forwarding:
     """Fills in the filters of resolved federation links, shovels and MQTT bridges."""
 
-    def __init__(self, peers: Peers, bridges: Sequence[MqttBridge]) -> None:
-        self.peers = peers
-        self.bridges = bridges
-        self.traffic = Traffic(peers)
+    def __init__(self, wiring: Wiring) -> None:
+        self.wiring = wiring
+        self.linker = wiring.linker
+        self.traffic = Traffic(wiring)
         self.labels = self.traffic.labels
-        self.pulls = [(pull, self.pull_routes(pull)) for pull in self.peers.pulls]
-        self.shovels = [(one, self.shovel_route(one[1], one[2])) for one in self.peers.shovels]
+        self.pulls = [(pull, self.pull_feeds(pull)) for pull in wiring.pulls]
+        self.shovels = [(move, self.shovel_feed(move.shovel, move.source)) for move in wiring.shovels]
         #: The exchanges and queues that links publish to, each with the location of one such link.
         self.arrivals: dict[VhostId, dict[Entry, tuple[BrokerBuilder, At]]] = {}
 
     def run(self) -> None:
-        """Set the filters of every link, add the subscriptions, and report approximations."""
+        """Give the brokers their routes and subscriptions, and report approximations."""
         self.note_bridges()
         self.traffic.gather(
-            [(route, pull.target) for pull, routes in self.pulls for route in routes]
-            + [(route, target) for (_, _, _, target), route in self.shovels]
+            [(feed, pull.target) for pull, feeds in self.pulls for feed in feeds]
+            + [(feed, move.target) for move, feed in self.shovels]
         )
-        for pull, routes in self.pulls:
-            self.fill_pull(pull, routes)
-        for (native, shovel, _, target), route in self.shovels:
-            self.fill_shovel(native, shovel, route, target)
-        for bridge in self.bridges:
-            if not bridge.link.outward:
-                self.fill_bridge(bridge)
+        routes = {(pull.broker.id, pull.route.id): self.pull_routes(pull, feeds) for pull, feeds in self.pulls}
+        returns: dict[str, list[Route]] = {}
+        for move, feed in self.shovels:
+            route, *back = self.shovel_routes(move, feed)
+            routes[move.broker.id, route.id] = [route]
+            returns.setdefault(move.broker.id, []).extend(back)
+        for broker in self.wiring.brokers:
+            broker.routes = [part for route in broker.routes for part in routes.get((broker.id, route.id), ())]
+            broker.routes += returns.get(broker.id, ())
+        self.linker.mqtt_bridges = [
+            bridge if bridge.route.outward else self.inbound_bridge(bridge) for bridge in self.linker.mqtt_bridges
+        ]
         for spot, entries in self.arrivals.items():
             self.add_subscriptions(spot, entries)
         self.traffic.report_approximations()
 
     def note_bridges(self) -> None:
         """Record the exchanges that MQTT bridges consume from and publish to."""
-        for bridge in self.bridges:
-            if not bridge.link.outward:
-                self.traffic.tapped.setdefault(self.peers.mqtt_vhost(bridge), set()).add(bridge.prefix)
-            else:
-                entry = ("exchange", bridge.prefix, None)
-                vhost = self.peers.vhost(self.peers.mqtt_vhost(bridge))
+        for bridge in self.linker.mqtt_bridges:
+            spot = self.wiring.mqtt_vhost(bridge)
+            if bridge.route.outward:
+                vhost = self.wiring.vhost(spot)
                 at = TOP if vhost is None else vhost.at
-                self.arrivals.setdefault(self.peers.mqtt_vhost(bridge), {}).setdefault(entry, (bridge.target, at))
+                self.arrive(self.wiring.leaders[bridge.target.id], at, spot, [("exchange", bridge.prefix, None)])
+            else:
+                self.traffic.tapped.setdefault(spot, set()).add(bridge.prefix)
 
     def steps(self) -> list[Step]:
         """Return every way in which a message can cross a link."""
-        links = [(one.native, one.one.link, one.target, route, True) for one, some in self.pulls for route in some]
-        links += [(native, one.link, target, route, False) for (native, one, _, target), route in self.shovels]
+        links = [(pull.broker, pull.route, pull.target, feed, True) for pull, feeds in self.pulls for feed in feeds]
+        links += [(move.broker, move.shovel.route, move.target, feed, False) for move, feed in self.shovels]
         return [
-            Step(route.source, entry, target, arrival, federated and route.what == "queue", native.id, link.at)
-            for native, link, target, route, federated in links
-            for entry, arrival in self.traffic.of(route).steps
+            Step(feed.source, entry, target, arrival, federated and feed.what == "queue", broker.id, route.at)
+            for broker, route, target, feed, federated in links
+            for entry, arrival in self.traffic.of(feed).steps
         ]
 
-    def pull_routes(self, pull: Pull) -> list[Route]:
-        """Return a route for each exchange or queue of a federation link."""
-        what, keys = pull.one.what, crossing(self.peers, pull)
-        return [Route(pull.source, what, remote, keys.get(local), (what, local)) for local, remote in pull.one.pairs]
+    def pull_feeds(self, pull: Pull) -> list[Feed]:
+        """Return a feed for each exchange or queue of a federation link."""
+        what, keys = pull.federation.what, crossing(self.wiring, pull)
+        return [Feed(pull.source, what, remote, keys.get(local), (what, local)) for local, remote in pull.pairs]
 
-    def shovel_route(self, shovel: ShovelLink, source: VhostId) -> Route:
-        """Return a shovel's route. Without a binding key, RabbitMQ binds the shovel with a generated name."""
-        end, target, vhost = shovel.source, shovel.target, self.peers.known_objects(source)
+    def shovel_feed(self, shovel: ShovelLink, source: VhostId) -> Feed:
+        """Return a shovel's feed. Without a binding key, RabbitMQ binds the shovel with a generated name."""
+        end, target, vhost = shovel.source, shovel.target, self.wiring.known_objects(source)
         exchange = None if vhost is None else vhost.exchanges.get(end.name.text)
         key = "" if end.key is None else end.key.text
         keys: tuple[Words, ...] | None
@@ -101,83 +107,85 @@ class Forwarding:
         else:
             keys = (binding_words(exchange.kind, key),) if key or exchange.kind not in ("topic", "direct") else ()
         publish_to = None if shovel.republishes else (target.what, target.name.text)
-        return Route(source, end.what, end.name.text, keys, publish_to, target.key.text if target.key else None)
+        return Feed(source, end.what, end.name.text, keys, publish_to, target.key.text if target.key else None)
 
-    def fill_pull(self, pull: Pull, routes: Sequence[Route]) -> None:
-        """Set the filters of a federation link.
+    def pull_routes(self, pull: Pull, feeds: Sequence[Feed]) -> list[Route]:
+        """Return the routes of a federation link.
 
-        Each federated exchange forwards its own copy, but a link forwards only one. If a message can reach several of
-        the exchanges, the link is therefore split into several.
+        Each federated exchange forwards its own copy, but a route forwards only one. If a message can reach several of
+        the exchanges, the link therefore has several routes.
         """
-        links = [pull.one.link]
-        taken: list[set[Entry]] = [set()]
-        messages = [self.traffic.of(route) for route in routes]
-        if pull.one.what == "exchange":
-            self.arrive(pull.native, links[0].at, pull.target, [entry for one in messages for entry in one.arrivals])
-        for entries, _, filters, _ in messages:
-            number = 0
-            while number < len(links) and not entries.isdisjoint(taken[number]):
-                number += 1
-            if number == len(links):
-                links.append(replace(links[0], id=f"{links[0].id}, copy {number + 1}", passes=[]))
-                taken.append(set())
-            taken[number].update(entries)
-            links[number].passes += filters
-        for link in links:
-            link.passes = _located(link.passes, link.at)
-        place = next(n for n, one in enumerate(pull.native.links) if one is links[0])
-        pull.native.links[place + 1 : place + 1] = links[1:]
+        route = pull.route
+        copies: list[tuple[set[Entry], list[Filter]]] = [(set(), [])]
+        for entries, arrivals, filters, _ in map(self.traffic.of, feeds):
+            if pull.federation.what == "exchange":
+                self.arrive(pull.broker, route.at, pull.target, arrivals)
+            copy = next((copy for copy in copies if entries.isdisjoint(copy[0])), None)
+            if copy is None:
+                copies.append(copy := (set(), []))
+            copy[0].update(entries)
+            copy[1].extend(filters)
+        return [
+            route._replace(
+                id=f"{route.id}, copy {number}" if number > 1 else route.id, filters=_located(filters, route.at)
+            )
+            for number, (_, filters) in enumerate(copies, 1)
+        ]
 
-    def fill_shovel(self, native: BrokerBuilder, shovel: ShovelLink, route: Route, target: VhostId) -> None:
-        """Set the filters of a shovel's link.
+    def shovel_routes(self, move: Move, feed: Feed) -> list[Route]:
+        """Return the routes of a shovel.
 
-        A link needs two different ends, so a shovel within one virtual host becomes a node with a link in and out.
+        A route needs two different ends, so a shovel within one virtual host becomes a node with a route in and out.
         """
-        link = shovel.link
-        _, arrivals, filters, _ = self.traffic.of(route)
-        link.passes = _located(filters, link.at)
-        self.arrive(native, link.at, target, arrivals)
-        if route.source == target:
-            node = (native.id, f"shovel:{link.id}")
-            native.brokers.append(Node(node[1], link.at))
-            back = [Filter(f"{self.labels.of(one)}.#", "", "", link.at) for one in arrivals]
-            native.links.append(replace(link, id=f"{link.id}.out", near=node, passes=back))
-            link.other = node
+        route = self.wiring.route_of(move)
+        _, arrivals, filters, _ = self.traffic.of(feed)
+        route = route._replace(filters=_located(filters, route.at))
+        self.arrive(move.broker, route.at, move.target, arrivals)
+        if move.source != move.target:
+            return [route]
+        node = End(move.broker.id, f"shovel:{route.id}")
+        move.broker.nodes.append(Node(node.key, route.at))
+        back = tuple(Filter(f"{self.labels.of(entry)}.#", "", "", route.at) for entry in arrivals)
+        return [
+            route._replace(remote=node._replace(addresses=route.remote.addresses)),
+            route._replace(id=f"{route.id}.out", local=node, filters=back, bridge=route.id),
+        ]
 
-    def arrive(self, native: BrokerBuilder, at: At, target: VhostId, arrivals: Sequence[Entry]) -> None:
+    def arrive(self, broker: BrokerBuilder, at: At, target: VhostId, arrivals: Sequence[Entry]) -> None:
         """Record that the link at `at` publishes to these exchanges and queues."""
         known = self.arrivals.setdefault(target, {})
         for entry in arrivals:
-            known.setdefault(entry, (native, at))
+            known.setdefault(entry, (broker, at))
 
-    def fill_bridge(self, bridge: MqttBridge) -> None:
-        """Set the filters of an inbound MQTT bridge, which receives the messages that reach the MQTT exchange."""
-        link = bridge.link
-        spot = self.peers.mqtt_vhost(bridge)
+    def inbound_bridge(self, bridge: MqttBridge) -> MqttBridge:
+        """Return an inbound MQTT bridge with filters for the messages that reach the MQTT exchange."""
+        route, spot = bridge.route, self.wiring.mqtt_vhost(bridge)
         entries = self.traffic.entries(spot, "exchange", bridge.prefix)
         followed = [(entry, flows) for entry, flows in entries.items() if entry[0] == "exchange" and entry[2] is None]
         if len(followed) < len(entries):
-            bridge.native.incomplete(
-                link.at,
-                f"momlint does not check messages that reach `{bridge.prefix}` with a replaced routing key",
-                DECLARE_LINKS,
+            message = f"momlint does not check messages that reach `{bridge.prefix}` with a replaced routing key"
+            bridge = bridge._replace(
+                gaps=(gap(route.at.span, message, DECLARE_LINKS, file=bridge.owner.file_of(route.at)),)
             )
-        given, link.passes, link.syntax = link.passes, [], "amqp"
-        for one in given:
-            strip, add = one.strip.replace("/", "."), one.add.replace("/", ".")
-            bare = one.strip.rstrip("/")
-            patterns = [(_words_of_mqtt(one.filter), strip)]
-            if one.strip and one.filter == f"{bare}/#":
+        filters = []
+        for given in route.filters:
+            strip, add = given.strip.replace("/", "."), given.add.replace("/", ".")
+            bare = given.strip.rstrip("/")
+            patterns = [(_words_of_mqtt(given.pattern), strip)]
+            if given.strip and given.pattern == f"{bare}/#":
                 # `prefix/#` also matches the bare prefix, from which the bridge strips nothing.
                 patterns.insert(0, (_words_of_mqtt(bare), ""))
-            for pattern, cut in patterns:
-                for entry, flows in followed:
-                    label = self.labels.of(entry)
-                    for passed in passes(
-                        label, [(flow, label) for flow in self.traffic.narrowed(spot, flows, pattern)], one.at
-                    ):
-                        kept = passed if passed.denied else passed._replace(strip=f"{label}.{cut}", add=add)
-                        link.passes.append(kept._replace(denied=passed.denied or one.denied))
+            for (pattern, cut), (entry, flows) in product(patterns, followed):
+                label = self.labels.of(entry)
+                narrowed = [(flow, label) for flow in self.traffic.narrowed(spot, flows, pattern)]
+                for passed in passes(label, narrowed, given.at):
+                    if passed.denied:
+                        filters.append(passed)
+                    elif given.to:
+                        filters.append(given._replace(pattern=passed.pattern, to_syntax=given.to_syntax or "mqtt"))
+                    else:
+                        filters.append(given._replace(pattern=passed.pattern, strip=f"{label}.{cut}", add=add))
+        return bridge._replace(route=route._replace(filters=tuple(filters), syntax="amqp"))
 
     def add_subscriptions(self, spot: VhostId, entries: dict[Entry, tuple[BrokerBuilder, At]]) -> None:
         """Add a subscription for each key pattern that routes incoming messages to a queue.
@@ -185,14 +193,14 @@ class Forwarding:
         If an exchange has no bound queue, clients are assumed to bind one at run time, for all keys.
         """
         routing = self.traffic.routing(spot)
-        if routing is None or spot.file is None:
+        if routing is None or spot.broker is None:
             return
-        native = self.peers.by_file[spot.file]
-        key = rabbit(native).keys[spot.vhost]
+        broker = self.wiring.leaders[spot.broker]
+        key = rabbit(broker).keys[spot.vhost]
         to_queues = routing.flows(QUEUES)
         for entry in sorted(entries, key=lambda one: tuple(map(str, one))):
             owner, link_at = entries[entry]
-            at = link_at if owner is native else routing.vhost.at
+            at = link_at if owner is broker else routing.vhost.at
             kind, name, constant = entry
             label = self.labels.of(entry)
             flows = to_queues.get((kind, name), []) if kind == "exchange" else []
@@ -204,11 +212,11 @@ class Forwarding:
             for flow in flows:
                 if not covered(flow.pattern, done):
                     done.append(flow.pattern)
-                    native.subscriptions.append(Client(key, topic_filter(label, flow.pattern), flow.at or at))
+                    broker.clients.append(Client(key, topic_filter(label, flow.pattern), flow.at or at))
             if not flows:
                 exchange = routing.vhost.exchanges.get(name) if kind == "exchange" else None
                 where = exchange.at if exchange is not None and exchange.declared else routing.vhost.at
-                native.subscriptions.append(Client(key, f"{label}.#", where))
+                broker.clients.append(Client(key, f"{label}.#", where))
 
 
 def _words_of_mqtt(filter_: str) -> Words:
@@ -222,5 +230,5 @@ def _words_of_mqtt(filter_: str) -> Words:
     return normal([*found, "#"] if rest else found)
 
 
-def _located(filters: Sequence[Filter], at: At) -> list[Filter]:
-    return [Filter(filter_, strip, add, at, denied) for filter_, strip, add, _, denied in filters]
+def _located(filters: Sequence[Filter], at: At) -> tuple[Filter, ...]:
+    return tuple(Filter(pattern, strip, add, at, denied) for pattern, strip, add, _, denied, _, _ in filters)

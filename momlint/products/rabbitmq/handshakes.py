@@ -15,7 +15,7 @@ from momlint.source.origin import Sourced
 
 
 def read_listeners(
-    native: BrokerBuilder, container: Container, settings: Mapping[str, Sourced]
+    broker: BrokerBuilder, container: Container, settings: Mapping[str, Sourced]
 ) -> dict[int | None, bool]:
     """Return whether each AMQP port uses TLS. The result is empty if anything else may change the listeners."""
     is_official = re.fullmatch(r"(?:docker\.io/)?(?:library/)?rabbitmq", container.repository)
@@ -31,21 +31,21 @@ def read_listeners(
     for key, value in settings.items():
         if key.startswith(("listeners.tcp.", "listeners.ssl.")):
             port, is_tls = read_port(value.value.rpartition(":")[2]), key.startswith("listeners.ssl.")
-            if listeners.setdefault(port, is_tls) != is_tls or not is_literal(native, native.at(value)):
+            if listeners.setdefault(port, is_tls) != is_tls or not is_literal(broker, broker.at(value)):
                 return {}
     return listeners
 
 
-def check_schemes(native: BrokerBuilder, network: Linker) -> None:
+def check_schemes(broker: BrokerBuilder, linker: Linker) -> None:
     """Report ``amqp://`` to a TLS listener and ``amqps://`` to a plain one."""
-    for address in dict.fromkeys(native.peers):
+    for address in dict.fromkeys(broker.peers):
         scheme, separator, _ = address.text.partition("://")
-        peer = direct_peer(native, address, network) if separator else None
+        peer = direct_peer(broker, address, linker) if separator else None
         node = rabbit(peer).node if peer else None
         if peer is None or node is None:
             continue
-        expects = node.listeners.get(network.port_at(native, address))
+        expects = node.listeners.get(linker.peers.port_at(broker, address))
         fault = tls_fault(address, uses=scheme.lower() == "amqps", expects=expects)
-        if fault and is_literal(native, address.at, scheme):
+        if fault and is_literal(broker, address.at, scheme):
             help_ = "use `amqps://` with a port from that broker's `listeners.ssl`"
-            report_refused(native, address.at, f"`{network.name_of(peer)}` {fault}", help_)
+            report_refused(broker, address.at, f"`{linker.peers.name_of(peer)}` {fault}", help_)

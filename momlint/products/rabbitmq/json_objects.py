@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 from collections.abc import Iterator, Mapping
 
+from momlint.network.gaps import Effect
 from momlint.network.locations import At, Token
 from momlint.products.builder import BrokerBuilder
 from momlint.source.json_values import JsonTable
@@ -15,8 +16,8 @@ from momlint.source.values import Scalar, Table, Value
 class Document:
     """All JSON input of a broker. `partial` says whether some of the content that was asked for is unknown."""
 
-    def __init__(self, native: BrokerBuilder, variables: Mapping[str, str]) -> None:
-        self.native = native
+    def __init__(self, broker: BrokerBuilder, variables: Mapping[str, str]) -> None:
+        self.broker = broker
         self.variables = variables
         self.partial = False
         #: The placeholders outside strings, by file and offset. The parser sees zeros in their place.
@@ -26,11 +27,17 @@ class Document:
         self._expanded: dict[str, str] = {}
         self._known: set[str] = set()
 
+    def copy(self, broker: BrokerBuilder) -> Document:
+        """Return a document that reports to `broker` the placeholders that this one has not reported."""
+        copy = Document(broker, self.variables)
+        copy.partial, copy.unquoted, copy._reported = self.partial, self.unquoted, {*self._reported}
+        return copy
+
     def at(self, scalar: Scalar) -> At:
         """Return the location of a value, and add its file to the broker's texts."""
         file, text, _ = scalar.source
         if file not in self._numbers:
-            self._numbers[file] = self.native.at(scalar.sourced()).text
+            self._numbers[file] = self.broker.at(scalar.sourced()).text
         (line, column), (end_line, end_column) = text.place(scalar.start), text.place(scalar.end)
         return At(line, column, end_line, end_column, self._numbers[file])
 
@@ -52,7 +59,7 @@ class Document:
         # A value that is a list or an object is not parsed, so it counts as unknown.
         return Token(value.value if text.startswith(("[", "{")) else text.strip('"'), self.at(value))
 
-    def is_unknown(self, token: Token | None, key: str, *, is_filter: bool = False) -> bool:
+    def is_unknown(self, token: Token | None, key: str, *, effect: Effect = Effect.ROUTE) -> bool:
         """Return whether a value has a placeholder. Report MOM816 once for each file, key and placeholder."""
         if token is None or token.text in self._known:
             return False
@@ -62,7 +69,7 @@ class Document:
         elif (token.at.text, key, names[0]) not in self._reported:
             self._reported.add((token.at.text, key, names[0]))
             self.partial = True
-            self.native.is_unknown(token.text, token.at, f"value of `{key}`", is_filter=is_filter)
+            self.broker.is_unknown(token.text, token.at, f"value of `{key}`", effect=effect)
         return bool(names)
 
 
@@ -76,6 +83,10 @@ class JsonObject:
         self.table = table
         self.document = document
         self._whole = table.whole if isinstance(table, JsonTable) else owner
+
+    def within(self, document: Document) -> JsonObject:
+        """Return the same object as a part of `document`."""
+        return JsonObject(self.table, document, self._whole)
 
     def __contains__(self, key: str) -> bool:
         return self.table.get(key) is not None

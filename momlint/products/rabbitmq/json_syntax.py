@@ -26,27 +26,27 @@ _STRING_OR_PLACEHOLDER: Final = re.compile(r'"(?:[^"\\\n]++|\\.)*"?|' + PLACEHOL
 
 def parse_file(file: File, document: Document) -> JsonObject | None:
     """Add a file to the broker and return its root object. Report the reason and return None if there is none."""
-    native = document.native
+    broker = document.broker
     text, problems, is_text = read_text(file.data, file.name)
     number = document.at(Scalar("", Source(file.name, text, ""))).text
-    native.problems += problems
+    broker.problems += problems
     if not is_text:
         return None
-    masked, has_statements = mask_template(native, number)
+    masked, has_statements = mask_template(broker, number)
     document.partial |= has_statements
     content = _hide_placeholders(masked, file.name, document)
-    if not _is_json(content, native, number, is_template=has_statements or content != masked):
+    if not _is_json(content, broker, number, is_template=has_statements or content != masked):
         return None
     source = Source(file.name, text if content == text.text else Text(content), folder_of(file.name))
     try:
         root = parse_json(Scalar(content, source, 0, len(content), content), _MAX_VALUES)
     except Invalid as error:
-        native.problems.append(error.problem)
+        broker.problems.append(error.problem)
         return None
     if isinstance(root, Table):
         return JsonObject(root, document, Scalar("", source))
     help_ = "export the definitions with `rabbitmqctl export_definitions`"
-    native.incomplete(At(0, 0, 0, 1, number), "this file does not contain a definitions object", help_)
+    broker.incomplete(At(0, 0, 0, 1, number), "this file does not contain a definitions object", help_)
     return None
 
 
@@ -62,9 +62,9 @@ def _hide_placeholders(content: str, file: str, document: Document) -> str:
     return _STRING_OR_PLACEHOLDER.sub(hide, content) if PLACEHOLDER.search(content) else content
 
 
-def _is_json(content: str, native: BrokerBuilder, number: int, *, is_template: bool) -> bool:
+def _is_json(content: str, broker: BrokerBuilder, number: int, *, is_template: bool) -> bool:
     """Check the syntax with Python's strict parser, and report errors and repeated keys."""
-    file, text = native.texts[number]
+    file, text = broker.texts[number]
     repeats: set[bool] = set()
     try:
         json.loads(content, parse_int=len, object_pairs_hook=lambda pairs: repeats.add(len(dict(pairs)) < len(pairs)))
@@ -72,17 +72,17 @@ def _is_json(content: str, native: BrokerBuilder, number: int, *, is_template: b
         line, column = text.place(error.pos)
         at = At(line, column, line, column + 1, number)
         if is_template:
-            native.incomplete(at, "this JSON template cannot be read until it is rendered", RENDER)
+            broker.incomplete(at, "this JSON template cannot be read until it is rendered", RENDER)
         else:
             message = f"invalid JSON: {error.msg[:1].lower()}{error.msg[1:]}"
-            native.report("MOM101", at, message, "fix this error; the file is not checked until then")
+            broker.report("MOM101", at, message, "fix this error; the file is not checked until then")
         return False
     except RecursionError:
         help_ = "check that this is a RabbitMQ definitions file"
-        native.report("MOM101", At(0, 0, 0, 1, number), "this JSON is nested too deeply", help_)
+        broker.report("MOM101", At(0, 0, 0, 1, number), "this JSON is nested too deeply", help_)
         return False
     if True in repeats:
         # JSON is a subset of YAML, whose reader locates both occurrences.
         problems = read_source(content.replace("\t", " ").encode(), file).problems
-        native.problems += [replace(one, file=file) for one in problems if one.code == "MOM103"]
+        broker.problems += [replace(one, file=file) for one in problems if one.code == "MOM103"]
     return True

@@ -9,11 +9,13 @@ from typing import Final
 
 from momlint.formats.containers import Container
 from momlint.network.addresses import read_address, read_port
+from momlint.network.gaps import gap
+from momlint.network.model import Listener
 from momlint.products.builder import BrokerBuilder
 from momlint.products.context import Context
 from momlint.products.rabbitmq import RABBITMQ
 from momlint.products.rabbitmq.handshakes import read_listeners
-from momlint.products.rabbitmq.model import Inputs, NodeSettings, rabbit
+from momlint.products.rabbitmq.model import AMQP, MQTT, Inputs, NodeSettings, rabbit
 from momlint.products.rabbitmq.reader import load_inputs
 from momlint.products.script_launch import ScriptLaunch, Signature
 from momlint.products.support import support_of
@@ -30,12 +32,13 @@ _SIGNATURE: Final = Signature(
     folder=r"(?:/opt/bitnami/rabbitmq)?/etc/rabbitmq(?:/conf\.d)?|/bitnami/rabbitmq/conf",
 )
 _SETTING: Final = re.compile(r"(?m)^[ \t]*([\w.-]+)[ \t]*=[ \t]*([^\r\n]*?)(?:[ \t]+#[^\r\n]*|[ \t]*)\r?$")
+_LISTENER_KEY: Final = r"listeners\.(?:tcp|ssl)\.|web_mqtt.*port$"
 _DEFINITIONS_KEYS: Final = ("definitions.local.path", "load_definitions", "management.load_definitions")
 #: Variables that name a node to join, in the Bitnami image and in common start-up scripts.
 _JOIN_VARIABLES: Final = ("RABBITMQ_CLUSTER_NODE_NAME", "CLUSTER_WITH", "JOIN_CLUSTER_HOST")
 _COOKIE_VARIABLES: Final = ("RABBITMQ_ERLANG_COOKIE", "RABBITMQ_ERL_COOKIE", "ERLANG_COOKIE")
 #: The default ports of AMQP, MQTT and MQTT over WebSocket, each with and without TLS.
-_PORTS: Final = (5672, 5671, 1883, 8883, 15675, 15676)
+_PORTS: Final = {5672: AMQP, 5671: AMQP, 1883: MQTT, 8883: MQTT, 15675: MQTT, 15676: MQTT}
 _EXPORT: Final = "export the broker's definitions to the repository, and load them with `load_definitions`"
 
 
@@ -55,33 +58,33 @@ def launch(container: Container, context: Context) -> BrokerBuilder | None:
     erlang = [_erlang_text(file) for path, file in configs if path.endswith(".config")]
     erlang += [value for name, value in container.environment.items() if re.fullmatch("RABBITMQ_SERVER_.*ARGS", name)]
     files = _definitions_files(startup, settings, erlang)
-    native = BrokerBuilder("rabbitmq", [], id=context.id)
+    broker = BrokerBuilder("rabbitmq", [], id=context.id)
     if not files:
-        native.at(container.service)  # The first text is the broker's main file.
+        broker.at(container.service)  # The first text is the broker's main file.
     queue_type = settings["default_queue_type"].value if "default_queue_type" in settings else ""
     default = startup.variable("RABBITMQ_DEFAULT_VHOST", "RABBITMQ_VHOST") or settings.get("default_vhost")
     vhost = container.service._replace(value=default.value if default else "/")
     static = [file for path, file in configs if path.endswith(".config")]
     load_inputs(
-        native, Inputs(context, files, static, container.requests, queue_type, vhost, settings.get("cluster_name"))
+        broker, Inputs(context, files, static, container.requests, queue_type, vhost, settings.get("cluster_name"))
     )
-    definitions = rabbit(native).definitions
+    definitions = rabbit(broker).definitions
     for key, value in settings.items():
         if key != "definitions.https.url" and (key, value.value) != ("shovel.operating_mode", "standard"):
-            support_of("rabbitmq").check(native, "rabbitmq.conf", key, native.at(value))
+            support_of("rabbitmq").check(broker, "rabbitmq.conf", key, broker.at(value))
     for value in erlang:
-        native.at(value)  # Lists the configuration files among the broker's inputs.
-    _add_ports(native, startup, settings, erlang)
-    rabbit(native).node = node = _node(native, startup, settings, erlang, tuple(file.name for file in files))
-    node.listeners = read_listeners(native, container, settings)
+        broker.at(value)  # Lists the configuration files among the broker's inputs.
+    _add_listeners(broker, startup, settings, erlang)
+    rabbit(broker).node = node = _node(broker, startup, settings, erlang, tuple(file.name for file in files))
+    node.listeners = read_listeners(broker, container, settings)
     is_configured = bool(files or definitions.static_shovels) or definitions.has_routing
     if command := startup.search(r"(?:set_parameter|declare parameter|api/parameters)[^\n;]*(?:shovel|federation)"):
         startup.gap(command, "the start-up command declares shovels or federation upstreams", _EXPORT)
     elif not is_configured and (plugin := _link_plugin(startup)):
         message = "the shovel or federation plugin is enabled, but no definitions are loaded"
-        native.incomplete(native.at(plugin), message, _EXPORT)
-        node.plugin_note = native.problems[-1]
-    return startup.finish(native, has_config=is_configured, has_gap=node.plugin_note is not None)
+        node.plugin_gap = gap(broker.at(plugin).span, message, _EXPORT, file=plugin.file)
+        broker.problems.append(node.plugin_gap)
+    return startup.finish(broker, has_config=is_configured, has_gap=node.plugin_gap is not None)
 
 
 def _config_files(startup: ScriptLaunch) -> list[tuple[str, File]]:
@@ -147,20 +150,26 @@ def _definitions_files(startup: ScriptLaunch, settings: Mapping[str, Sourced], e
     return [] if file is None else [file]
 
 
-def _add_ports(
-    native: BrokerBuilder, startup: ScriptLaunch, settings: Mapping[str, Sourced], erlang: list[Sourced]
+def _add_listeners(
+    broker: BrokerBuilder, startup: ScriptLaunch, settings: Mapping[str, Sourced], erlang: list[Sourced]
 ) -> None:
-    """Give each virtual host the default ports and those of the configured listeners."""
-    values = [value for key, value in settings.items() if re.search(r"listeners\.(?:tcp|ssl)\.|web_mqtt.*port$", key)]
-    values += [value for name, value in startup.container.environment.items() if re.match("RABBITMQ_NODE_.*PORT", name)]
-    ports = [read_port(value.value.rpartition(":")[2]) for value in values]
-    native.ports_known = None not in ports and not any("listeners" in one.value for one in erlang)
-    for broker in native.brokers:
-        broker.ports.update(_PORTS, filter(None, ports))
+    """Add the default listeners and the configured ones."""
+    values = {key: value for key, value in settings.items() if re.search(_LISTENER_KEY, key)}
+    environment = startup.container.environment
+    values.update({name: value for name, value in environment.items() if re.match("RABBITMQ_NODE_.*PORT", name)})
+    broker.ports_known = not any("listeners" in text.value for text in erlang)
+    broker.listeners += [Listener(port, broker.nodes[0].at, protocols) for port, protocols in _PORTS.items()]
+    for key, value in values.items():
+        port = read_port(value.value.rpartition(":")[2])
+        broker.ports_known &= port is not None
+        if port:
+            protocols = AMQP if key.startswith(("listeners.", "RABBITMQ_")) else MQTT if "mqtt" in key else frozenset()
+            at = broker.at(value) if key in settings else broker.nodes[0].at
+            broker.listeners.append(Listener(port, at, protocols))
 
 
 def _node(
-    native: BrokerBuilder,
+    broker: BrokerBuilder,
     startup: ScriptLaunch,
     settings: Mapping[str, Sourced],
     erlang: list[Sourced],
@@ -182,9 +191,9 @@ def _node(
         # A script that all nodes share leaves its variable unset on the first node.
         if name is joins and unknown_names(name.value):
             continue
-        if not native.is_unknown(name.value, native.at(name), "cluster node name"):
-            node.members.append(read_address(name.value.rpartition("@")[2], native.at(name)))
-    native.peers += node.members
+        if not broker.is_unknown(name.value, broker.at(name), "cluster node name"):
+            node.members.append(read_address(name.value.rpartition("@")[2], broker.at(name)))
+    broker.peers += node.members
     discovery = [
         key for key in formation if re.search(r"\.(?:dns\.hostname|host|svc|endpoints\.\d+|cluster_name)$", key)
     ]
@@ -193,7 +202,7 @@ def _node(
     node.has_cookie = has_cookie_file or startup.variable(*_COOKIE_VARIABLES) is not None
     for key, default in (("mqtt.exchange", "amq.topic"), ("mqtt.vhost", "/")):
         if key in settings and settings[key].value != default:
-            node.mqtt_override = native.at(settings[key])
+            node.mqtt_override = broker.at(settings[key])
     return node
 
 

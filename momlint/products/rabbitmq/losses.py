@@ -20,22 +20,22 @@ from momlint.products.rabbitmq.model import rabbit
 from momlint.products.rabbitmq.routing import QUEUES, Routing, binding_words
 
 
-def find_losses(native: BrokerBuilder, vhost: Vhost, tapped: Iterable[str]) -> None:
+def find_losses(broker: BrokerBuilder, vhost: Vhost, tapped: Iterable[str]) -> None:
     """Report the message losses in a virtual host. `tapped` lists the exchanges that links consume from."""
     dead = [queue for queue in vhost.queues.values() if queue.dead is not None]
     alternate = [exchange for exchange in vhost.exchanges.values() if exchange.alternate is not None]
     if dead or alternate:
-        _Losses(native, vhost, set(tapped)).run(dead, alternate)
+        _Losses(broker, vhost, set(tapped)).run(dead, alternate)
 
 
 class _Losses:
-    def __init__(self, native: BrokerBuilder, vhost: Vhost, tapped: set[str]) -> None:
-        self.native = native
+    def __init__(self, broker: BrokerBuilder, vhost: Vhost, tapped: set[str]) -> None:
+        self.broker = broker
         self.vhost = vhost
         self.routing = Routing(vhost, tapped)
         self.to_queues = self.routing.flows(QUEUES)
         self.tapped = tapped | self._federated()
-        definitions = rabbit(native).definitions
+        definitions = rabbit(broker).definitions
         self.has_bindings = definitions.has_bindings
         self.lists_exchanges = not definitions.open or any(one.declared for one in vhost.exchanges.values())
         self.without_dead = Routing(vhost, self.tapped, dead_letters=False)
@@ -65,10 +65,10 @@ class _Losses:
             self._report_cycle([self.vhost.queues[name] for name in cycle])
         if self.routing.cut or search.cut:
             message = f"`{self.vhost.name}` has too many bindings to check every dead-letter and alternate exchange"
-            self.native.incomplete(self.vhost.at, message, "check an export that omits per-client queues")
+            self.broker.incomplete(self.vhost.at, message, "check an export that omits per-client queues")
 
     def report(self, token: Token, message: str, help_: str, label: str, related: tuple[Related, ...] = ()) -> None:
-        self.native.report(
+        self.broker.report(
             "MOM811", token.at, message, help_, label=label, related=related, about={"broker": token.text}
         )
 
@@ -119,7 +119,7 @@ class _Losses:
                 f"`{exchange.name}` cannot route, such as `{'.'.join(key)}`, are lost",
                 f"make `{target.name}` a fanout exchange, because messages keep their original routing keys",
                 "routes only some keys",
-                related=tuple(self.native.related(one.at, "this alternate exchange leads back") for one in others),
+                related=tuple(self.broker.related(one.at, "this alternate exchange leads back") for one in others),
             )
 
     def _ring(self, exchange: Exchange) -> list[Token]:
@@ -207,7 +207,7 @@ class _Losses:
                     f"dead-lettered messages with a key such as `{'.'.join(key)}` are lost",
                     f"bind a queue to `{token.text}` with that key, or set `x-dead-letter-routing-key`",
                     "routes only some keys",
-                    related=(self.native.related(binding.at, "this binding accepts the key"),),
+                    related=(self.broker.related(binding.at, "this binding accepts the key"),),
                 )
                 return
 
@@ -216,7 +216,7 @@ class _Losses:
         key = queue.dead_key
         if key is None or not key.text or key.text in self.vhost.queues:
             return False
-        if rabbit(self.native).definitions.open and not similar_name(key.text, self.vhost.queues):
+        if rabbit(self.broker).definitions.open and not similar_name(key.text, self.vhost.queues):
             return False
         self.report(
             key,
@@ -245,7 +245,7 @@ class _Losses:
         names = [f"`{queue.name}`" for queue in cycle]
         path = " to ".join([*names, names[0]])
         related = tuple(
-            self.native.related(queue.dead.at, f"`{queue.name}` dead-letters its messages here")
+            self.broker.related(queue.dead.at, f"`{queue.name}` dead-letters its messages here")
             for queue in cycle
             if queue is not last and queue.dead is not None
         )

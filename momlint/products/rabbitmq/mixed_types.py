@@ -5,11 +5,11 @@ from __future__ import annotations
 from momlint.products.amqp_keys import Words
 from momlint.products.rabbitmq.declarations import Exchange
 from momlint.products.rabbitmq.model import rabbit
-from momlint.products.rabbitmq.peers import Peers, Pull
+from momlint.products.rabbitmq.peers import Pull, Wiring
 from momlint.products.rabbitmq.routing import binding_words
 
 
-def _binding_keys(peers: Peers, first: Pull, exchange: str) -> set[str]:
+def _binding_keys(wiring: Wiring, first: Pull, exchange: str) -> set[str]:
     """Return the binding keys with which a federation link binds to its upstream exchange.
 
     These are the local exchange's binding keys, and those that downstream links propagate. The k-th link downstream
@@ -18,32 +18,32 @@ def _binding_keys(peers: Peers, first: Pull, exchange: str) -> set[str]:
     found: set[str] = set()
     waiting, seen = [(first.target, exchange, 1)], {(first.target, exchange)}
     for at, name, depth in waiting:
-        vhost = peers.vhost(at)
+        vhost = wiring.vhost(at)
         found.update(one.key.text for one in (() if vhost is None else vhost.bindings) if one.source.text == name)
-        for _, shovel, source, _ in peers.shovels:
+        for _, shovel, source, _ in wiring.shovels:
             if source == at and shovel.source.what == "exchange" and shovel.source.name.text == name:
                 found.add("" if shovel.source.key is None else shovel.source.key.text)
-        for pull in peers.pulls:
-            far_enough = pull.one.what == "exchange" and pull.one.upstream.hops > depth
+        for pull in wiring.pulls:
+            far_enough = pull.federation.what == "exchange" and pull.federation.upstream.hops > depth
             if pull.source != at or not far_enough or pull.target in (first.source, first.target):
                 continue
-            for local, remote in pull.one.pairs:
+            for local, remote in pull.pairs:
                 if remote == name and (pull.target, local) not in seen:
                     seen.add((pull.target, local))
                     waiting.append((pull.target, local, depth + 1))
     return found
 
 
-def crossing(peers: Peers, pull: Pull) -> dict[str, tuple[Words, ...] | None]:
+def crossing(wiring: Wiring, pull: Pull) -> dict[str, tuple[Words, ...] | None]:
     """Return the key patterns that cross to each local exchange whose upstream has another type. None means all keys.
 
     The upstream exchange interprets the local binding keys according to its own type.
     """
-    here, there = peers.vhost(pull.target), peers.vhost(pull.source)
-    if pull.one.what == "queue" or here is None or there is None:
+    here, there = wiring.vhost(pull.target), wiring.vhost(pull.source)
+    if pull.federation.what == "queue" or here is None or there is None:
         return {}
     found = {}
-    for local, remote in pull.one.pairs:
+    for local, remote in pull.pairs:
         near, far = here.exchanges.get(local), there.exchanges.get(remote)
         if (
             near
@@ -52,27 +52,27 @@ def crossing(peers: Peers, pull: Pull) -> dict[str, tuple[Words, ...] | None]:
             and far.kind in ("topic", "direct")
             and not (far.assumed or near.assumed)
         ):
-            found[local] = _patterns(peers, pull, near, far)
+            found[local] = _patterns(wiring, pull, near, far)
     return found
 
 
-def _patterns(peers: Peers, pull: Pull, near: Exchange, far: Exchange) -> tuple[Words, ...] | None:
+def _patterns(wiring: Wiring, pull: Pull, near: Exchange, far: Exchange) -> tuple[Words, ...] | None:
     local, remote = near.name, far.name
-    binding_keys = _binding_keys(peers, pull, local)
+    binding_keys = _binding_keys(wiring, pull, local)
     types = f"the upstream `{remote}` is a {far.kind} exchange and the local `{local}` is a {near.kind} exchange"
     if not binding_keys:
-        pull.native.incomplete(
-            pull.one.link.at,
+        pull.broker.incomplete(
+            pull.route.at,
             f"{types}; `{local}` has no bindings, so momlint assumes that all keys cross",
             "add the bindings to the definitions",
         )
         return None
-    if not rabbit(pull.native).definitions.partial and all(_takes_nothing(far.kind, key) for key in binding_keys):
+    if not rabbit(pull.broker).definitions.partial and all(_takes_nothing(far.kind, key) for key in binding_keys):
         shown = ", ".join(f"`{key}`" for key in sorted(binding_keys)[:3])
         every = "#" if far.kind == "topic" else "<key>"
-        pull.native.report(
+        pull.broker.report(
             "MOM805",
-            pull.one.link.at,
+            pull.route.at,
             f"{types}, so nothing crosses: no message at `{remote}` has the key {shown}",
             f"also bind `{local}` with `{every}`, or federate exchanges of the same type",
             label="nothing crosses",

@@ -6,11 +6,13 @@ from collections.abc import Sequence
 from dataclasses import dataclass, field, replace
 from typing import Final, Literal, NamedTuple, TypeAlias
 
-from momlint.findings import Problem, Severity
+from momlint.findings import Problem
 from momlint.formats.containers import Request
 from momlint.network.addresses import Address
+from momlint.network.broker import BrokerView, Settings
 from momlint.network.locations import At, Token
 from momlint.network.model import Route
+from momlint.network.protocols import Protocol
 from momlint.products.builder import BrokerBuilder
 from momlint.products.context import Context
 from momlint.products.rabbitmq.declarations import Definitions, Upstream, Vhost
@@ -19,11 +21,14 @@ from momlint.source.origin import Sourced
 
 What: TypeAlias = Literal["exchange", "queue"]
 
+#: The protocols of the two kinds of listener.
+AMQP: Final[frozenset[Protocol]] = frozenset({"amqp091", "amqp10"})
+MQTT: Final[frozenset[Protocol]] = frozenset({"mqtt"})
+
 DECLARE_LINKS: Final = "to check the messages that it forwards, declare equivalent `links` in a manifest"
 
 
-@dataclass(slots=True)
-class Federation:
+class Federation(NamedTuple):
     """The exchanges or queues that a virtual host federates from one upstream.
 
     `pairs` holds (local name, upstream name). `address` is None for the local broker.
@@ -33,8 +38,8 @@ class Federation:
     what: What
     upstream: Upstream
     address: Address | None
-    link: Route
-    pairs: list[tuple[str, str]] = field(default_factory=list)
+    route: Route
+    pairs: tuple[tuple[str, str], ...] = ()
 
     @property
     def renamed(self) -> Token | None:
@@ -47,8 +52,7 @@ class Federation:
         return local, renamed.text if renamed else local
 
 
-@dataclass(slots=True)
-class End:
+class ShovelEnd(NamedTuple):
     """A shovel's source or destination: a queue, or an exchange with an optional routing key."""
 
     what: What
@@ -59,14 +63,18 @@ class End:
     #: The objects that a static shovel declares at this end.
     declares: Vhost | None = None
 
+    @property
+    def addresses(self) -> tuple[Address, ...]:
+        """Return the address, or nothing if the end is at the shovel's own broker."""
+        return () if self.address is None else (self.address,)
 
-@dataclass(slots=True)
-class ShovelLink:
-    """A shovel and its link. `republishes` says that it sends each message to the message's original exchange."""
 
-    source: End
-    target: End
-    link: Route
+class ShovelLink(NamedTuple):
+    """A shovel and its route. `republishes` says that it sends each message to the message's original exchange."""
+
+    source: ShovelEnd
+    target: ShovelEnd
+    route: Route
     republishes: bool = False
 
 
@@ -99,8 +107,8 @@ class NodeSettings:
     has_cookie: bool = False
     #: The location of a setting that changes the exchange or virtual host of MQTT clients.
     mqtt_override: At | None = None
-    #: The note that a link plugin is enabled without definitions. A link to or from the node withdraws it.
-    plugin_note: Problem | None = None
+    #: The gap for a link plugin that is enabled without definitions. A link to or from the node withdraws it.
+    plugin_gap: Problem | None = None
     #: Whether the repository holds the command that starts the node.
     has_start_command: bool = False
     #: The text of ``enabled_plugins``, or None if other plugins may be enabled.
@@ -110,8 +118,8 @@ class NodeSettings:
 
 
 @dataclass(slots=True)
-class Rabbit:
-    """A broker's definitions and links. `keys` maps each virtual host to its `Broker.key`."""
+class Rabbit(Settings):
+    """A broker's definitions and links. `keys` maps each virtual host to its `Node.key`."""
 
     definitions: Definitions
     keys: dict[str, str]
@@ -126,8 +134,12 @@ class Rabbit:
     causes: dict[str, str] = field(default_factory=dict)
     node: NodeSettings | None = None
     link_ids: set[str] = field(default_factory=set)
-    #: The number of problems after reading. Later ones come from the packaging.
-    own_problems: int = 0
+    #: The problems in `inputs`. The broker's other problems come from its packaging.
+    input_problems: frozenset[Problem] = frozenset()
+
+    def copy(self, broker: BrokerBuilder) -> Rabbit:
+        """Return the settings for `broker`, a working copy. Linking adds virtual hosts and objects to them."""
+        return replace(self, definitions=self.definitions.copy(broker), keys={**self.keys})
 
     def unique_id(self, vhost: str, name: str) -> str:
         """Return an unused link id for an upstream or shovel of a virtual host."""
@@ -139,10 +151,14 @@ class Rabbit:
         return found
 
 
-def rabbit(native: BrokerBuilder) -> Rabbit:
+def rabbit(broker: BrokerView) -> Rabbit:
     """Return the RabbitMQ-specific part of a broker."""
-    assert isinstance(native.server, Rabbit)
-    return native.server
+    return broker.settings_as(Rabbit)
+
+
+def packaging_problems(broker: BrokerView) -> list[Problem]:
+    """Return the problems of a broker that are not in its definitions, Erlang configuration or API calls."""
+    return [problem for problem in broker.problems if problem not in rabbit(broker).input_problems]
 
 
 def at_self(address: Address | None) -> bool:
@@ -153,8 +169,3 @@ def at_self(address: Address | None) -> bool:
 def upstream_vhost(federation: Federation) -> str:
     """Return the virtual host of an upstream. It defaults to the name of the downstream virtual host."""
     return federation.address.path if federation.address is not None and federation.address.path else federation.vhost
-
-
-def set_severity(native: BrokerBuilder, severity: Severity) -> None:
-    """Override the severity of the problem that was reported last."""
-    native.problems[-1] = replace(native.problems[-1], severity=severity)

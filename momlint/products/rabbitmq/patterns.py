@@ -20,19 +20,19 @@ _CHARACTERS: Final = f"x1{string.ascii_letters}{string.digits}._-/:{string.punct
 _MAX_EXAMPLES: Final = 8
 
 
-def compile_pattern(native: BrokerBuilder, pattern: Token) -> re.Pattern[str] | None:
+def compile_pattern(broker: BrokerBuilder, pattern: Token) -> re.Pattern[str] | None:
     """Compile a policy's regular expression. Return None if it is unknown, unsupported or could be very slow."""
     text = pattern.text
     if unknown_names(text):
         return None  # Reading the value has reported it.
     if text.startswith(("*", "+", "?")):
         message = f"`{text[:80]}` is not a regular expression; the broker refuses it"
-        native.report("MOM813", pattern.at, message, "write `.*` to match any text")
+        broker.report("MOM813", pattern.at, message, "write `.*` to match any text")
         return None
     is_fast = len(text) <= 1_000 and not _SLOW.search(text) and _repetitions(text) <= 3
     compiled = _compile(text) if is_fast else None
     if compiled is None:
-        native.incomplete(
+        broker.incomplete(
             pattern.at,
             f"momlint does not support the pattern `{text[:80]}`, so this policy is not checked",
             "use at most three repetitions, and no nested repetitions, back references or POSIX classes",

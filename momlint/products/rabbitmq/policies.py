@@ -9,20 +9,20 @@ from momlint.products.builder import BrokerBuilder
 from momlint.products.rabbitmq.bindings import report_undeclared
 from momlint.products.rabbitmq.declarations import Policy, Vhost
 from momlint.products.rabbitmq.federation import federable_objects
-from momlint.products.rabbitmq.model import rabbit, set_severity
+from momlint.products.rabbitmq.model import rabbit
 from momlint.products.rabbitmq.patterns import example_names
 
 
-def check_policies(native: BrokerBuilder, vhost: Vhost, *, has_links: bool) -> None:
+def check_policies(broker: BrokerBuilder, vhost: Vhost, *, has_links: bool) -> None:
     """Check the references of each policy, the objects that it applies to, and that each upstream is used.
 
     `has_links` says whether the deployment has any link.
     """
-    definitions, has_bad_reference = rabbit(native).definitions, False
+    definitions, has_bad_reference = rabbit(broker).definitions, False
     if not definitions.open or any(one.upstreams for one in definitions.vhosts.values()):
-        has_bad_reference = _check_references(native, vhost)
+        has_bad_reference = _check_references(broker, vhost)
     elif not definitions.partial:
-        _report_no_upstreams(native, vhost, has_links=has_links)
+        _report_no_upstreams(broker, vhost, has_links=has_links)
     is_partial = definitions.partial or any(one.definition.document.partial for one in vhost.policies)
     objects = federable_objects(vhost)
     tied: set[Policy] = set()
@@ -32,43 +32,43 @@ def check_policies(native: BrokerBuilder, vhost: Vhost, *, has_links: bool) -> N
         matched = [one for one in objects if policy.may_match(*one)] + policy.assumed
         if policy.federates and not matched:
             message = f"the federation policy `{policy.name}` matches no declared exchange or queue"
-            native.incomplete(policy.at, message, "if clients declare them at run time, add them to the definitions")
+            broker.incomplete(policy.at, message, "if clients declare them at run time, add them to the definitions")
         elif not is_partial:
             # Applications may declare objects to which a general policy still applies.
             names = [] if policy.federates else example_names(policy.pattern)
             matched += [(name, kind) for name in names for kind in sorted(policy.kinds - {"streams"})]
             matched = [one for one in matched if policy.affects(one[1])]
-            _check_tie(native, vhost, policy, matched, tied)
-            _check_override(native, vhost, policy, matched)
+            _check_tie(broker, vhost, policy, matched, tied)
+            _check_override(broker, vhost, policy, matched)
     if not has_bad_reference:
-        _check_unused(native, vhost, is_partial=is_partial)
+        _check_unused(broker, vhost, is_partial=is_partial)
 
 
-def _report_no_upstreams(native: BrokerBuilder, vhost: Vhost, *, has_links: bool) -> None:
+def _report_no_upstreams(broker: BrokerBuilder, vhost: Vhost, *, has_links: bool) -> None:
     """Report the federation policies of a broker whose set-up commands declare no upstream.
 
     The set `all` may be empty. That is assumed only if the broker's start-up is known and no proof depends on it.
     """
-    node = rabbit(native).node
+    node = rabbit(broker).node
     help_ = "declare the upstreams in the same place as the policy"
     for policy in vhost.policies:
         uses_all = policy.definition.string("federation-upstream-set") == "all"
         if uses_all and node and node.has_start_command and not has_links:
             message = f"the federation policy `{policy.name}` starts no link, because no upstream is declared"
-            native.report("MOM805", policy.at, message, help_, label="no upstream", about={"filter": ""})
-            set_severity(native, Severity.NOTE)
+            broker.report(
+                "MOM805", policy.at, message, help_, label="no upstream", about={"filter": ""}, severity=Severity.NOTE
+            )
         elif policy.federates:
-            native.incomplete(
+            broker.incomplete(
                 policy.at, f"the upstreams of the federation policy `{policy.name}` were not found", help_
             )
 
 
-def _check_references(native: BrokerBuilder, vhost: Vhost) -> bool:
+def _check_references(broker: BrokerBuilder, vhost: Vhost) -> bool:
     """Report and return whether a policy or set names an upstream or set that is not declared."""
-    before = len(native.problems)
     names = [member.upstream for members in vhost.sets.values() for member in members]
     names += filter(None, (policy.definition.text("federation-upstream") for policy in vhost.policies))
-    where = f" in the virtual host `{vhost.name}`" if len(rabbit(native).definitions.vhosts) > 1 else ""
+    where = f" in the virtual host `{vhost.name}`" if len(rabbit(broker).definitions.vhosts) > 1 else ""
     missing = [
         (name, f"the upstream `{name.text}` is not declared{where}, so no link starts", "upstream")
         for name in names
@@ -79,29 +79,28 @@ def _check_references(native: BrokerBuilder, vhost: Vhost) -> bool:
         if name and name.text != "all" and name.text not in vhost.sets:
             message = f"the upstream set `{name.text}` is not declared, so the policy `{policy.name}` starts no link"
             missing.append((name, message, "set"))
-    for reference in missing:
-        report_undeclared(native, *reference)
-    return len(native.problems) > before
+    reported = [reference for reference in missing if report_undeclared(broker, *reference)]
+    return bool(reported)
 
 
-def _check_unused(native: BrokerBuilder, vhost: Vhost, *, is_partial: bool) -> None:
-    definitions = rabbit(native).definitions
+def _check_unused(broker: BrokerBuilder, vhost: Vhost, *, is_partial: bool) -> None:
+    definitions = rabbit(broker).definitions
     used = {upstream.name for policy in vhost.policies for upstream in policy.upstreams}
     has_policy = any(policy.federates for one in definitions.vhosts.values() for policy in one.policies)
     for name, upstream in vhost.upstreams.items():
         if name in used:
             continue
         at, message = upstream.uris[0].at, f"no policy in the definitions uses the upstream `{name}`"
-        is_refused = any(one.code == "MOM813" for one in native.problems)
+        is_refused = any(one.code == "MOM813" for one in broker.problems)
         if is_partial or is_refused or (definitions.open and not has_policy):
-            native.incomplete(at, message, "if a policy is set at run time, add it to the definitions")
+            broker.incomplete(at, message, "if a policy is set at run time, add it to the definitions")
         else:
             help_ = "an upstream starts no link by itself: add a federation policy to the same virtual host"
-            native.report("MOM805", at, message, help_, label="unused", about={"filter": ""})
+            broker.report("MOM805", at, message, help_, label="unused", about={"filter": ""})
 
 
 def _check_tie(
-    native: BrokerBuilder, vhost: Vhost, policy: Policy, matched: Sequence[tuple[str, str]], tied: set[Policy]
+    broker: BrokerBuilder, vhost: Vhost, policy: Policy, matched: Sequence[tuple[str, str]], tied: set[Policy]
 ) -> None:
     """Report a policy that shares the highest priority for an object with a different policy (MOM817)."""
     for name, kind in () if policy in tied else matched:
@@ -109,30 +108,30 @@ def _check_tie(
         other = next((one for one in best if one.settings != policy.settings), None) if policy in best else None
         if other is not None:
             tied.add(other)
-            native.report(
+            broker.report(
                 "MOM817",
                 policy.at,
                 f"the policies `{policy.name}` and `{other.name}` have equal priority, so either may apply",
                 "only one policy applies to an exchange or queue: give one a higher priority and all the keys it needs",
                 label=f"both match `{name}`",
-                related=(native.related(other.at, "the other policy"),),
+                related=(broker.related(other.at, "the other policy"),),
             )
             return
 
 
-def _check_override(native: BrokerBuilder, vhost: Vhost, policy: Policy, matched: Sequence[tuple[str, str]]) -> None:
+def _check_override(broker: BrokerBuilder, vhost: Vhost, policy: Policy, matched: Sequence[tuple[str, str]]) -> None:
     """Report a policy that always loses to policies that lack its keys (MOM805)."""
     winners = [vhost.policy(*one) or policy for one in matched]
     if not winners or any(one.priority == policy.priority or _replaces(one, policy) for one in winners):
         return
     what = "federation policy" if policy.federates else "policy"
-    native.report(
+    broker.report(
         "MOM805",
         policy.at,
         f"the {what} `{policy.name}` never applies, because `{winners[0].name}` has a higher priority",
         "only one policy applies to an exchange or queue: combine both definitions in one with a higher priority",
         label="overridden",
-        related=(native.related(winners[0].at, "this policy applies instead"),),
+        related=(broker.related(winners[0].at, "this policy applies instead"),),
         about={"filter": ""},
     )
 

@@ -15,13 +15,13 @@ from momlint.products.rabbitmq.routing import Entry
 
 def check_queue_delivery(forwarding: Forwarding) -> None:
     """Report the first producer and consumer of each declared queue that no links connect."""
-    peers = forwarding.peers
-    for queue, spots in peers.declared_queues():
-        peers.network.checked_queues.add(queue)
-        if any(map(has_unread_routes, peers.files)):
+    wiring = forwarding.wiring
+    for queue, spots in wiring.declared_queues():
+        wiring.linker.checked_queues.add(queue)
+        if any(map(has_unread_routes, wiring.brokers)):
             continue
         steps = forwarding.steps()
-        consumed = {(spots[name], queue.name) for name in queue.consumers} | peers.shovelled_queues()
+        consumed = {(spots[name], queue.name) for name in queue.consumers} | wiring.shovelled_queues()
         idle = {one for one in steps if one.on_demand and (one.target, one.arrival[1]) not in consumed}
         active = [one for one in steps if one not in idle]
         for producer in queue.producers:
@@ -29,16 +29,16 @@ def check_queue_delivery(forwarding: Forwarding) -> None:
             consumer = next((name for name in queue.consumers if spots[name] not in reached), None)
             if consumer is None:
                 continue
-            native = peers.by_file[spots[consumer].file or ""]
-            at, help_ = native.brokers[0].at, f"federate the queue at `{consumer}` from `{producer}`, or shovel it"
+            broker = wiring.leaders[spots[consumer].broker or ""]
+            at, help_ = broker.nodes[0].at, f"federate the queue at `{consumer}` from `{producer}`, or shovel it"
             path = _paths(forwarding, steps, spots[producer], queue.name).get(spots[consumer], ())
             if stop := next((one for one in path if one in idle), None):
-                native, at = peers.by_file[stop.owner], stop.at
+                broker, at = wiring.leaders[stop.owner], stop.at
                 help_ = f"this link pulls messages only for a local consumer; {help_}"
             message = (
                 f"messages sent to the queue `{queue.name}` at `{producer}` never reach its consumer at `{consumer}`"
             )
-            native.report("MOM803", at, message, help_, label="the queue stops here", about={"queue": queue.name})
+            broker.report("MOM803", at, message, help_, label="the queue stops here", about={"queue": queue.name})
             break
 
 

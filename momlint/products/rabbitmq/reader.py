@@ -7,14 +7,14 @@ the topics that cross each link once all brokers are known. The model follows te
 from __future__ import annotations
 
 from momlint.network.locations import TOP, Token
-from momlint.network.model import Node
+from momlint.network.model import Listener, Node
 from momlint.products.builder import BrokerBuilder
 from momlint.products.context import Context
 from momlint.products.rabbitmq.declarations import Vhost
 from momlint.products.rabbitmq.definitions import read_definitions
 from momlint.products.rabbitmq.federation import federate
 from momlint.products.rabbitmq.loose_files import broker_files
-from momlint.products.rabbitmq.model import Inputs, Rabbit
+from momlint.products.rabbitmq.model import AMQP, Inputs, Rabbit
 from momlint.products.rabbitmq.shovels import read_shovel
 from momlint.products.rabbitmq.static_shovels import read_static_shovels
 from momlint.products.text import read_text
@@ -24,36 +24,37 @@ from momlint.source.template_variables import unknown_names
 
 def read(file: File, context: Context) -> BrokerBuilder:
     """Read a definitions file or an Erlang configuration. Bad content becomes a problem, never an exception."""
-    native = BrokerBuilder("rabbitmq", [], id=context.id, ports_known=False)
+    broker = BrokerBuilder("rabbitmq", [], id=context.id, ports_known=False)
     imported, erlang = broker_files(file, context.files)
     if imported[:1] != [file]:
-        native.texts.append((file.name, read_text(file.data, file.name, latin1=file in erlang)[0]))
-    load_inputs(native, Inputs(context, imported, erlang))
-    return native
+        broker.texts.append((file.name, read_text(file.data, file.name, latin1=file in erlang)[0]))
+    load_inputs(broker, Inputs(context, imported, erlang))
+    broker.listeners += [Listener(port, broker.nodes[0].at, AMQP) for port in (5672, 5671)]
+    return broker
 
 
-def load_inputs(native: BrokerBuilder, inputs: Inputs) -> None:
+def load_inputs(broker: BrokerBuilder, inputs: Inputs) -> None:
     """Add the virtual hosts, federation links and shovels that `inputs` declare to a broker."""
-    definitions = read_definitions(native, inputs)
+    definitions = read_definitions(broker, inputs)
     for file in inputs.erlang:
-        read_static_shovels(native, file, inputs.context, definitions)
+        read_static_shovels(broker, file, inputs.context, definitions)
     if inputs.cluster and not definitions.cluster and not unknown_names(inputs.cluster.value):
-        definitions.cluster = Token(inputs.cluster.value, native.at(inputs.cluster))
+        definitions.cluster = Token(inputs.cluster.value, broker.at(inputs.cluster))
     if not definitions.vhosts:
-        default = Vhost(inputs.vhost.value, native.at(inputs.vhost)) if inputs.vhost else Vhost("/", TOP)
+        default = Vhost(inputs.vhost.value, broker.at(inputs.vhost)) if inputs.vhost else Vhost("/", TOP)
         definitions.vhosts[default.name] = default
     keys = {name: "" if name == "/" or len(definitions.vhosts) == 1 else name for name in definitions.vhosts}
-    native.server = server = Rabbit(definitions, keys, inputs)
+    broker.settings = server = Rabbit(definitions, keys, inputs)
     server.causes = dict(cause for request in inputs.requests for cause in request.causes)
-    hosts: set[str] = set()
+    hosts: frozenset[str] = frozenset()
     if definitions.cluster is not None:
-        native.called = definitions.cluster.text
-        hosts = {native.called.rpartition("@")[2].lower()}
+        broker.called = definitions.cluster.text
+        hosts = frozenset({broker.called.rpartition("@")[2].lower()})
     for name, vhost in definitions.vhosts.items():
-        native.brokers.append(Node(keys[name], vhost.at, hosts, {5671, 5672}))
-        federate(native, vhost)
+        broker.nodes.append(Node(keys[name], vhost.at, hosts))
+        federate(broker, vhost)
         for shovel in vhost.shovels:
-            read_shovel(native, vhost, shovel)
+            read_shovel(broker, vhost, shovel)
     for shovel in definitions.static_shovels:
-        read_shovel(native, next(iter(definitions.vhosts.values())), shovel)
-    server.own_problems = len(native.problems)
+        read_shovel(broker, next(iter(definitions.vhosts.values())), shovel)
+    server.input_problems = frozenset(broker.problems)

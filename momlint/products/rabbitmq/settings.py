@@ -11,7 +11,6 @@ from momlint.network.locations import At, Token
 from momlint.products.builder import BrokerBuilder
 from momlint.products.rabbitmq.declarations import FEDERATION_KEYS, Definitions
 from momlint.products.rabbitmq.json_objects import JsonObject
-from momlint.products.rabbitmq.model import set_severity
 from momlint.products.support import support_of
 from momlint.source.template_variables import unknown_names
 
@@ -23,8 +22,8 @@ _COMMENTS: Final = ("_", "//", "#", "comment", "description", "note")
 class SettingChecks:
     """Checks keys against the sections of ``support/rabbitmq.toml``."""
 
-    def __init__(self, native: BrokerBuilder, definitions: Definitions) -> None:
-        self._native = native
+    def __init__(self, broker: BrokerBuilder, definitions: Definitions) -> None:
+        self._broker = broker
         self._definitions = definitions
         self._support = support_of("rabbitmq")
         self._seen: set[tuple[str, str]] = set()
@@ -41,12 +40,12 @@ class SettingChecks:
         """Report a name that is unknown or not modelled in a section."""
         name, is_new = key.text, (section, key.text) not in self._seen
         self._seen.add((section, name))
-        if not is_new or self._support.check(self._native, section, name, key.at) or unknown_names(name):
+        if not is_new or self._support.check(self._broker, section, name, key.at) or unknown_names(name):
             return
         if name not in self._unknown and len(self._unknown) < _MAX_UNKNOWN_KEYS and self._matters(section, name):
             self._unknown.add(name)
             message = f"unknown key `{name[:80]}` in {section}"
-            self._native.report("MOM814", key.at, message, "check the spelling; momlint ignores this key")
+            self._broker.report("MOM814", key.at, message, "check the spelling; momlint ignores this key")
 
     def _matters(self, section: str, name: str) -> bool:
         """Return False for a comment, and for an application's own argument that resembles no routing argument."""
@@ -60,12 +59,12 @@ class SettingChecks:
         selectors = [key for key in definition.table if key in FEDERATION_KEYS]
         if len(selectors) > 1:
             what = f"this policy combines {listed(selectors)}"
-            refuse(self._native, definition.key(selectors[1]).at, what, "keep only one of them")
+            refuse(self._broker, definition.key(selectors[1]).at, what, "keep only one of them")
             return False
         for key in definition.table:
             if key.startswith("x-") and self._support.find("policy definitions", key[2:]):
                 what = f"`{key}` is a queue argument and not a policy key"
-                refuse(self._native, definition.key(key).at, what, f"write `{key[2:]}`")
+                refuse(self._broker, definition.key(key).at, what, f"write `{key[2:]}`")
                 return False
         self.keys(definition, "policy definitions")
         mirroring = next((key for key in definition.table if key.startswith("ha-")), None)
@@ -75,10 +74,12 @@ class SettingChecks:
 
     def _mirroring(self, at: At, key: str) -> None:
         message = f"the broker refuses a policy with `{key}`, which 4.0 removed; {assumption(self._definitions)}"
-        self._native.report("MOM813", at, message, "replicate with quorum queues, and then remove the `ha-` keys")
+        severity = None
         if not self._definitions.version.numbers:
             # The setting itself suggests an older broker. A failed call matters less than a failed import at boot.
-            set_severity(self._native, Severity.NOTE if self._definitions.open else Severity.WARNING)
+            severity = Severity.NOTE if self._definitions.open else Severity.WARNING
+        help_ = "replicate with quorum queues, and then remove the `ha-` keys"
+        self._broker.report("MOM813", at, message, help_, severity=severity)
 
 
 def assumption(definitions: Definitions) -> str:
@@ -86,6 +87,6 @@ def assumption(definitions: Definitions) -> str:
     return definitions.version.assumed("RabbitMQ", support_of("rabbitmq").current)
 
 
-def refuse(native: BrokerBuilder, at: At, what: str, help_: str) -> None:
+def refuse(broker: BrokerBuilder, at: At, what: str, help_: str) -> None:
     """Report a declaration that the broker refuses (MOM813)."""
-    native.report("MOM813", at, f"{what}; the broker refuses it", help_)
+    broker.report("MOM813", at, f"{what}; the broker refuses it", help_)

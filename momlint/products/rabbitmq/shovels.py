@@ -8,12 +8,12 @@ from urllib.parse import unquote
 
 from momlint.network.addresses import Address
 from momlint.network.locations import Token
-from momlint.network.model import Route
+from momlint.network.model import End, Route
 from momlint.products.builder import BrokerBuilder
 from momlint.products.rabbitmq.declarations import EXPORT, Shovel, Vhost
 from momlint.products.rabbitmq.definitions import queue_of
 from momlint.products.rabbitmq.guarantees import link_guarantees
-from momlint.products.rabbitmq.model import DECLARE_LINKS, End, ShovelLink, rabbit
+from momlint.products.rabbitmq.model import DECLARE_LINKS, ShovelEnd, ShovelLink, rabbit
 from momlint.products.rabbitmq.settings import assumption
 from momlint.products.rabbitmq.uris import check_vhost_path, first_address
 
@@ -21,32 +21,40 @@ from momlint.products.rabbitmq.uris import check_vhost_path, first_address
 _ADDRESS: Final = re.compile(r"/(queue|amq/queue|exchange|topic)s?/([^/]*)(?:/(.*))?")
 
 
-def read_shovel(native: BrokerBuilder, vhost: Vhost, shovel: Shovel) -> None:
+def read_shovel(broker: BrokerBuilder, vhost: Vhost, shovel: Shovel) -> None:
     """Add the link for a shovel, or report why it has none."""
-    value, server = shovel.value, rabbit(native)
+    value, server = shovel.value, rabbit(broker)
     for key in ("src-delete-after", "delete-after", "src-delete-after-duration"):
         limit = value.any_text(key)
         if key in value and (limit is None or limit.text != "never"):
             message = f"the shovel `{shovel.name}` deletes itself when it is done; momlint checks only permanent links"
-            native.incomplete(shovel.at, message, "remove it from the definitions once it has run")
+            broker.incomplete(shovel.at, message, "remove it from the definitions once it has run")
             return
-    source = _end(native, shovel, "src", None)
-    target = _end(native, shovel, "dest", source)
+    source = _end(broker, shovel, "src", None)
+    target = _end(broker, shovel, "dest", source)
     if source is None or target is None:
         return
+    republishes = target.name is source.name
     if shovel.declares:
-        source.declares, target.declares = shovel.declares["src"], shovel.declares["dest"]
+        source, target = (
+            source._replace(declares=shovel.declares["src"]),
+            target._replace(declares=shovel.declares["dest"]),
+        )
     elif any(_dead_letters(shovel, side) for side in ("src", "dest")):
-        _declare_queue(shovel, "src", source)
-        _declare_queue(shovel, "dest", target)
-    at = value.uris("dest-uri")[0].at
-    link = Route(server.unique_id(vhost.name, shovel.name), server.keys[vhost.name], True, at, [], unguarded=True)
-    link.addresses = [end.address for end in (source, target) if end.address is not None]
-    link.guarantees = link_guarantees(value.unchecked("ack-mode"), value.uris("src-uri"), value.uris("dest-uri"))
-    if source.what == "queue":
-        link.unmodelled = f"consumes the queue `{source.name.text}`, which could fill up"
-    server.shovels.append(ShovelLink(source, target, link, republishes=target.name is source.name))
-    native.links.append(link)
+        source, target = _with_queue(shovel, "src", source), _with_queue(shovel, "dest", target)
+    route = Route(
+        server.unique_id(vhost.name, shovel.name),
+        value.uris("dest-uri")[0].at,
+        outward=True,
+        filters=(),
+        remote=End(addresses=target.addresses),
+        local=End(key=server.keys[vhost.name], addresses=source.addresses),
+        unguarded=True,
+        guarantees=link_guarantees(value.unchecked("ack-mode"), value.uris("src-uri"), value.uris("dest-uri")),
+        unmodelled=f"consumes the queue `{source.name.text}`, which could fill up" if source.what == "queue" else "",
+    )
+    server.shovels.append(ShovelLink(source, target, route, republishes))
+    broker.routes.append(route)
 
 
 def _dead_letters(shovel: Shovel, side: str) -> bool:
@@ -55,76 +63,80 @@ def _dead_letters(shovel: Shovel, side: str) -> bool:
     return queue.dead is not None or queue.expires
 
 
-def _declare_queue(shovel: Shovel, side: str, end: End) -> None:
-    if end.what == "queue" and not shovel.value.true(f"{side}-predeclared"):
-        end.declares = Vhost(end.vhost, end.name.at)
-        end.declares.queues[end.name.text] = queue_of(end.name, shovel.value.child(f"{side}-queue-args"), "")
+def _with_queue(shovel: Shovel, side: str, end: ShovelEnd) -> ShovelEnd:
+    """Return the end of a dynamic shovel with the queue that it declares."""
+    if end.what != "queue" or shovel.value.true(f"{side}-predeclared"):
+        return end
+    queue = queue_of(end.name, shovel.value.child(f"{side}-queue-args"), "")
+    return end._replace(declares=Vhost(end.vhost, end.name.at, queues={queue.name: queue}))
 
 
-def _end(native: BrokerBuilder, shovel: Shovel, side: str, source: End | None) -> End | None:
+def _end(broker: BrokerBuilder, shovel: Shovel, side: str, source: ShovelEnd | None) -> ShovelEnd | None:
     """Return the ``src`` or ``dest`` end of a shovel. A destination without a name has the name of `source`."""
     value = shovel.value
     uris = value.uris(f"{side}-uri")
     if not uris:
-        _refuse(native, shovel, f"has no `{side}-uri`", f'add `"{side}-uri": "amqp://<host>"`')
+        _refuse(broker, shovel, f"has no `{side}-uri`", f'add `"{side}-uri": "amqp://<host>"`')
         return None
-    first = first_address(native, uris)
+    first = first_address(broker, uris)
     keys = ("protocol", "address", "queue", "exchange", "exchange-key")
     if first is None or any(value.is_unknown(f"{side}-{key}") for key in keys):
         return None
     address, vhost = first if first.host else None, first.path or "/"
     protocol = value.text(f"{side}-protocol")
     if protocol is not None and protocol.text == "amqp10":
-        return _amqp10_end(native, shovel, side, address, vhost)
+        return _amqp10_end(broker, shovel, side, address, vhost)
     if protocol is not None and protocol.text not in ("amqp091", "local"):
-        native.incomplete(protocol.at, f"momlint does not check shovels over `{protocol.text}`", DECLARE_LINKS)
+        broker.incomplete(protocol.at, f"momlint does not check shovels over `{protocol.text}`", DECLARE_LINKS)
         return None
-    check_vhost_path(native, first)
-    definitions = rabbit(native).definitions
+    check_vhost_path(broker, first)
+    definitions = rabbit(broker).definitions
     # A newer broker can import an old export.
     is_old = definitions.version.source != EXPORT and not definitions.version.at_least(4, 2)
     if protocol is not None and protocol.text == "local" and is_old:
         message = f"the broker refuses the shovel protocol `local`, which 4.2 added; {assumption(definitions)}"
-        native.report("MOM813", protocol.at, message, "write `amqp091`")
+        broker.report("MOM813", protocol.at, message, "write `amqp091`")
         return None
     queue, exchange = value.text(f"{side}-queue"), value.any_text(f"{side}-exchange")
     routing_key = value.any_text(f"{side}-exchange-key")
     if queue is not None and exchange is not None and exchange.text:
-        _refuse(native, shovel, f"has both `{side}-queue` and `{side}-exchange`", "remove one of them")
+        _refuse(broker, shovel, f"has both `{side}-queue` and `{side}-exchange`", "remove one of them")
     elif queue is not None:
-        return End("queue", queue, None, address, vhost)
+        return ShovelEnd("queue", queue, None, address, vhost)
     elif exchange is not None and exchange.text:
-        return End("exchange", exchange, routing_key, address, vhost)
+        return ShovelEnd("exchange", exchange, routing_key, address, vhost)
     elif side == "src":
-        _refuse(native, shovel, "has no source", "add `src-queue` or `src-exchange`")
+        _refuse(broker, shovel, "has no source", "add `src-queue` or `src-exchange`")
     elif exchange is not None and routing_key is not None:
-        return End("queue", routing_key, None, address, vhost)  # The default exchange routes by queue name.
+        return ShovelEnd("queue", routing_key, None, address, vhost)  # The default exchange routes by queue name.
     elif exchange is None and source is not None:
-        return End(source.what, source.name, routing_key, address, vhost)
+        return ShovelEnd(source.what, source.name, routing_key, address, vhost)
     elif source is not None:
         message = f"the shovel `{shovel.name}` sets neither `dest-queue` nor `dest-exchange`, so it is not checked"
-        native.incomplete(shovel.at, message, DECLARE_LINKS)
+        broker.incomplete(shovel.at, message, DECLARE_LINKS)
     return None
 
 
-def _amqp10_end(native: BrokerBuilder, shovel: Shovel, side: str, address: Address | None, vhost: str) -> End | None:
+def _amqp10_end(
+    broker: BrokerBuilder, shovel: Shovel, side: str, address: Address | None, vhost: str
+) -> ShovelEnd | None:
     """Return an end that uses an AMQP 1.0 address. A bare name is a queue."""
     token = shovel.value.text(f"{side}-address")
     if token is None:
-        _refuse(native, shovel, f"has no `{side}-address`", f'add `"{side}-address": "<queue>"`')
+        _refuse(broker, shovel, f"has no `{side}-address`", f'add `"{side}-address": "<queue>"`')
         return None
     found = _ADDRESS.fullmatch(token.text)
     kind, name, key = (unquote(part or "") for part in found.groups()) if found else ("queue", token.text, "")
     if kind.endswith("queue"):
-        return End("queue", Token(name, token.at), None, address, vhost)
+        return ShovelEnd("queue", Token(name, token.at), None, address, vhost)
     if kind == "topic":
         name, key = "amq.topic", name
     if not key and side == "dest":
         message = f"the destination of the shovel `{shovel.name}` has no routing key, so it is not checked"
-        native.incomplete(token.at, message, "if all messages use one key, write `/exchange/<name>/<key>`")
+        broker.incomplete(token.at, message, "if all messages use one key, write `/exchange/<name>/<key>`")
         return None
-    return End("exchange", Token(name, token.at), Token(key, token.at) if key else None, address, vhost)
+    return ShovelEnd("exchange", Token(name, token.at), Token(key, token.at) if key else None, address, vhost)
 
 
-def _refuse(native: BrokerBuilder, shovel: Shovel, fault: str, help_: str) -> None:
-    native.report("MOM813", shovel.at, f"the shovel `{shovel.name}` {fault}; the broker refuses it", help_)
+def _refuse(broker: BrokerBuilder, shovel: Shovel, fault: str, help_: str) -> None:
+    broker.report("MOM813", shovel.at, f"the shovel `{shovel.name}` {fault}; the broker refuses it", help_)

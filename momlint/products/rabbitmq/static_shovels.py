@@ -19,24 +19,24 @@ from momlint.source.files import File
 from momlint.source.values import Invalid, Scalar, Source, Table, Value, folder_of
 
 
-def read_static_shovels(native: BrokerBuilder, file: File, context: Context, definitions: Definitions) -> None:
+def read_static_shovels(broker: BrokerBuilder, file: File, context: Context, definitions: Definitions) -> None:
     """Add the shovels in `file` to `definitions`, in the form of dynamic shovels."""
     text = read_text(file.data, file.name, latin1=True)[0]
     if not has_static_shovels(text.text.encode()):
         return
     whole = Scalar(text.text, Source(file.name, text, folder_of(file.name)), 0, len(text.text))
-    document = Document(native, context.variables)
+    document = Document(broker, context.variables)
     document.at(whole)
     try:
         plugin = properties(properties(parse_term(whole)).get("rabbitmq_shovel"))
         if "shovels" not in plugin:
             raise Invalid(whole._replace(end=0), "`shovels` is not a setting of `rabbitmq_shovel` here")
     except Invalid as error:
-        native.problems.append(replace(error.problem, help="correct the file; its static shovels are not checked"))
+        broker.problems.append(replace(error.problem, help="correct the file; its static shovels are not checked"))
         definitions.partial = True
         return
     document.is_unknown(document.token(plugin["shovels"]), "shovels")
-    checks = SettingChecks(native, definitions)
+    checks = SettingChecks(broker, definitions)
     for name, term in tagged(plugin["shovels"]):
         if not document.is_unknown(document.token(term or name), "shovels"):
             definitions.static_shovels.append(_shovel(name, properties(term), document, checks))
@@ -54,8 +54,8 @@ def declare_at(vhost: Vhost, declared: Vhost, *, is_local: bool) -> None:
             alternate = exchange.alternate and moved(exchange.alternate)
             vhost.exchanges[name] = replace(exchange, at=exchange.at if is_local else vhost.at, alternate=alternate)
     for name, queue in declared.queues.items():
-        dead, key = (one and moved(one) for one in (queue.dead, queue.dead_key))
-        vhost.queues.setdefault(name, replace(queue, at=queue.at if is_local else vhost.at, dead=dead, dead_key=key))
+        dead, key = (token and moved(token) for token in (queue.dead, queue.dead_key))
+        vhost.queues.setdefault(name, queue._replace(at=queue.at if is_local else vhost.at, dead=dead, dead_key=key))
     for one in declared.bindings:
         key = moved(one.key)
         vhost.bindings.append(Binding(moved(one.source), moved(one.destination), one.to_exchange, key, key.at))
@@ -127,7 +127,7 @@ class _Declarations:
                 self._binding(fields, to_exchange=method.value == "exchange.bind")
             elif method.value not in ("queue.purge", "basic.qos"):
                 message = f"momlint does not model the declaration `{method.value[:80]}`"
-                document.native.incomplete(fields.at, message, "review its effect on routing")
+                document.broker.incomplete(fields.at, message, "review its effect on routing")
 
     def _exchange(self, fields: JsonObject, arguments: JsonObject) -> None:
         name, kind = fields.text("exchange"), fields.text("type")

@@ -156,7 +156,7 @@ class Store:
 
     def _gap(self, at: Scalar, message: str, help_: str) -> None:
         self.document.partial = True
-        self.document.native.incomplete(self.document.at(at), message, help_)
+        self.document.broker.incomplete(self.document.at(at), message, help_)
 
 
 def _key(section: str, vhost: str, one: JsonObject) -> tuple[str, ...]:

@@ -9,12 +9,12 @@ from momlint.network.locations import TOP
 from momlint.network.model import Filter
 from momlint.products.amqp_keys import EVERYTHING, Words, literal
 from momlint.products.rabbitmq.model import rabbit
-from momlint.products.rabbitmq.peers import Peers, VhostId
+from momlint.products.rabbitmq.peers import VhostId, Wiring
 from momlint.products.rabbitmq.routing import Entry, Flow, Routing
 from momlint.products.rabbitmq.topics import Labels, passes
 
 
-class Route(NamedTuple):
+class Feed(NamedTuple):
     """One stream of messages over a link, from the exchange or queue `name` to a publishing target.
 
     `keys` are the patterns that the link binds with, or None for all keys. Without `publish_to`, each message goes to
@@ -30,7 +30,7 @@ class Route(NamedTuple):
 
 
 class Messages(NamedTuple):
-    """The messages of a route: where they are published, where they arrive, and their filters without locations."""
+    """The messages of a feed: where they are published, where they arrive, and their filters without locations."""
 
     entries: frozenset[Entry]
     arrivals: tuple[Entry, ...]
@@ -40,57 +40,57 @@ class Messages(NamedTuple):
 
 
 class Traffic:
-    """The routing graphs of all virtual hosts, and the messages on the routes between them."""
+    """The routing graphs of all virtual hosts, and the messages on the feeds between them."""
 
-    def __init__(self, peers: Peers) -> None:
-        self.peers = peers
+    def __init__(self, wiring: Wiring) -> None:
+        self.wiring = wiring
         #: The sources that one message can reach twice, with different routing keys or exchanges.
         self.forked: dict[VhostId, str] = {}
         #: The exchanges whose bindings were assumed to match every message.
         self.approximated: set[tuple[VhostId, str]] = set()
-        self.labels = _labels(peers)
+        self.labels = _labels(wiring)
         self.routings: dict[VhostId, Routing] = {}
         self.tapped: dict[VhostId, set[str]] = {}
         self.constants: dict[VhostId, set[tuple[str, str]]] = {}
         #: The queues that links and declared producers publish to. The routing key is then the queue's name.
-        self.fed = {(spots[one], queue.name) for queue, spots in peers.declared_queues() for one in queue.producers}
-        self._messages: dict[Route, Messages] = {}
+        self.fed = {(spots[one], queue.name) for queue, spots in wiring.declared_queues() for one in queue.producers}
+        self._messages: dict[Feed, Messages] = {}
 
-    def gather(self, routes: Sequence[tuple[Route, VhostId]]) -> None:
-        """Record what the routes consume from, and the fixed routing keys that reach each virtual host."""
-        for route, target in routes:
-            if route.what == "exchange":
-                self.tapped.setdefault(route.source, set()).add(route.name)
-            if route.publish_to and route.publish_to[0] == "queue":
-                self.fed.add((target, route.publish_to[1]))
-        changed = {route.source for route, _ in routes}
+    def gather(self, feeds: Sequence[tuple[Feed, VhostId]]) -> None:
+        """Record what the feeds consume from, and the fixed routing keys that reach each virtual host."""
+        for feed, target in feeds:
+            if feed.what == "exchange":
+                self.tapped.setdefault(feed.source, set()).add(feed.name)
+            if feed.publish_to and feed.publish_to[0] == "queue":
+                self.fed.add((target, feed.publish_to[1]))
+        changed = {feed.source for feed, _ in feeds}
         while changed:
-            self._messages = {route: one for route, one in self._messages.items() if route.source not in changed}
-            waiting, changed = [one for one in routes if one[0].source in changed], set()
-            for route, target in waiting:
-                for _, name, key in self.of(route).arrivals:
+            self._messages = {feed: one for feed, one in self._messages.items() if feed.source not in changed}
+            waiting, changed = [one for one in feeds if one[0].source in changed], set()
+            for feed, target in waiting:
+                for _, name, key in self.of(feed).arrivals:
                     if key is not None and (name, key) not in self.constants.setdefault(target, set()):
                         self.constants[target].add((name, key))
                         changed.add(target)
 
-    def of(self, route: Route) -> Messages:
-        """Return the messages that take a route. Links from one upstream share the result."""
-        if route not in self._messages:
-            entries = self.entries(route.source, route.what, route.name)
+    def of(self, feed: Feed) -> Messages:
+        """Return the messages that take a feed. Links from one upstream share the result."""
+        if feed not in self._messages:
+            entries = self.entries(feed.source, feed.what, feed.name)
             steps: list[tuple[Entry, Entry]] = []
             filters: list[Filter] = []
             for entry, flows in entries.items():
                 taken = flows
-                if route.keys is not None:
-                    taken = [flow for words in route.keys for flow in self.narrowed(route.source, flows, words)]
-                targets = [(flow, self.arrival(route, entry, flow)) for flow in taken]
-                if len(targets) > 1 and self._forks(route.source, targets):
-                    self.forked.setdefault(route.source, route.name)
+                if feed.keys is not None:
+                    taken = [flow for words in feed.keys for flow in self.narrowed(feed.source, flows, words)]
+                targets = [(flow, self.arrival(feed, entry, flow)) for flow in taken]
+                if len(targets) > 1 and self._forks(feed.source, targets):
+                    self.forked.setdefault(feed.source, feed.name)
                 steps += [(entry, target) for _, target in targets]
                 filters += passes(self.labels.of(entry), [(flow, self.labels.of(one)) for flow, one in targets], TOP)
             arrivals = tuple(dict.fromkeys(target for _, target in steps))
-            self._messages[route] = Messages(frozenset(entries), arrivals, filters, steps)
-        return self._messages[route]
+            self._messages[feed] = Messages(frozenset(entries), arrivals, filters, steps)
+        return self._messages[feed]
 
     def _forks(self, spot: VhostId, targets: Sequence[tuple[Flow, Entry]]) -> bool:
         """Return whether dead-lettering gives one message two targets. A link's filters can express only one."""
@@ -103,14 +103,14 @@ class Traffic:
             for other, second in targets
         )
 
-    def arrival(self, route: Route, entry: Entry, flow: Flow) -> Entry:
-        """Return the target that a route publishes a message to, given where it entered the source."""
+    def arrival(self, feed: Feed, entry: Entry, flow: Flow) -> Entry:
+        """Return the target that a feed publishes a message to, given where it entered the source."""
         kind, name, _ = entry
-        key = flow.key if route.key is None else route.key
-        if key is None and kind == "queue" and (route.source, name) in self.fed:
+        key = flow.key if feed.key is None else feed.key
+        if key is None and kind == "queue" and (feed.source, name) in self.fed:
             key = name
-        if route.publish_to is not None:
-            kind, name = route.publish_to
+        if feed.publish_to is not None:
+            kind, name = feed.publish_to
         elif flow.exchange:
             kind, name = "exchange", flow.exchange
         elif flow.exchange is not None or kind == "queue":
@@ -121,7 +121,7 @@ class Traffic:
         """Return the routing graph of a virtual host, or None if nothing is known about it."""
         found = self.routings.get(spot)
         if found is None:
-            vhost = self.peers.known_objects(spot)
+            vhost = self.wiring.known_objects(spot)
             if vhost is None:
                 return None
             found = self.routings[spot] = Routing(vhost, self.tapped.get(spot, ()))
@@ -149,30 +149,29 @@ class Traffic:
     def report_approximations(self) -> None:
         """Report the exchanges and size limits that make the result inexact."""
         for spot, routing in self.routings.items():
-            native = self.peers.external[spot][0] if spot.file is None else self.peers.by_file[spot.file]
+            broker = self.wiring.external[spot][0] if spot.broker is None else self.wiring.leaders[spot.broker]
             if spot in self.forked:
                 message = f"a message can reach `{self.forked[spot]}` again by dead-lettering; only one copy is checked"
-                native.incomplete(routing.vhost.at, message, "make sure that the dead-lettered copy cannot loop")
+                broker.incomplete(routing.vhost.at, message, "make sure that the dead-lettered copy cannot loop")
             if routing.cut:
                 message = f"the bindings in `{spot.vhost}` have too many key patterns, so some paths are not checked"
-                native.incomplete(routing.vhost.at, message, "check an export that omits per-client bindings")
+                broker.incomplete(routing.vhost.at, message, "check an export that omits per-client bindings")
             for name, exchange in routing.vhost.exchanges.items():
                 if (spot, name) in self.approximated:
                     message = f"momlint assumes that every binding of the {exchange.kind} exchange `{name}` matches"
-                    native.incomplete(exchange.at, message, "check the exchange's binding arguments yourself")
+                    broker.incomplete(exchange.at, message, "check the exchange's binding arguments yourself")
 
 
-def _labels(peers: Peers) -> Labels:
-    files = peers.files
-    vhosts = [vhost for native in files for vhost in rabbit(native).definitions.vhosts.values()]
-    vhosts += [vhost for _, vhost in peers.external.values()]
+def _labels(wiring: Wiring) -> Labels:
+    vhosts = [vhost for broker in wiring.brokers for vhost in rabbit(broker).definitions.vhosts.values()]
+    vhosts += [vhost for _, vhost in wiring.external.values()]
     exchanges = [name for vhost in vhosts for name in vhost.exchanges]
     queues = [name for vhost in vhosts for name in vhost.queues]
-    for native in files:
-        for federation in rabbit(native).federations:
-            names = (name for pair in federation.pairs for name in pair)
-            (exchanges if federation.what == "exchange" else queues).extend(names)
-        for shovel in rabbit(native).shovels:
+    federated = [(link.what, link.pairs) for broker in wiring.brokers for link in rabbit(broker).federations]
+    for what, pairs in (*federated, *((pull.federation.what, pull.pairs) for pull in wiring.pulls)):
+        (exchanges if what == "exchange" else queues).extend(name for pair in pairs for name in pair)
+    for broker in wiring.brokers:
+        for shovel in rabbit(broker).shovels:
             for end in (shovel.source, shovel.target):
                 (exchanges if end.what == "exchange" else queues).append(end.name.text)
     return Labels(exchanges, queues)

@@ -19,54 +19,54 @@ _PORTS: Final = {"amqp": 5672, "amqps": 5671}
 _VHOST_QUERY: Final = re.compile(r"[?&]hostname=vhost(?::|%3[Aa])([^&]+)")
 
 
-def first_address(native: BrokerBuilder, uris: Sequence[Token]) -> Address | None:
+def first_address(broker: BrokerBuilder, uris: Sequence[Token]) -> Address | None:
     """Return the first of alternative URIs as an address, or None if it is invalid or has an unknown path.
 
-    An address without a host means the local broker. The addresses are added to `native.peers`.
+    An address without a host means the local broker. The addresses are added to `broker.peers`.
     """
-    addresses = [_address(native, uri) for uri in uris]
+    addresses = [_address(broker, uri) for uri in uris]
     remote = [one for one in addresses if one is not None and one.host]
     if addresses[0] is not None:
-        native.peers += remote
+        broker.peers += remote
         if len(remote) > 1:
-            rabbit(native).alternatives.append(remote)
+            rabbit(broker).alternatives.append(remote)
     return addresses[0]
 
 
-def check_vhost_path(native: BrokerBuilder, address: Address) -> None:
+def check_vhost_path(broker: BrokerBuilder, address: Address) -> None:
     """Report an AMQP 0-9-1 URI with a stray slash. A path of one slash names the empty virtual host, not ``/``."""
     if address.host and not address.path and address.text.endswith("/"):
         message = f"`{address.text}` ends with a slash, so it names an empty virtual host and the link cannot connect"
-        report_refused(native, address.at, message, "add the virtual host after the slash; write `%2f` for `/`")
+        report_refused(broker, address.at, message, "add the virtual host after the slash; write `%2f` for `/`")
     elif address.text.count("/") > 3 and not address.unknown:
         message = "the virtual host in this URI has an unescaped slash; the broker refuses it"
-        native.report("MOM813", address.at, message, "write each slash in its name as `%2f`")
+        broker.report("MOM813", address.at, message, "write each slash in its name as `%2f`")
 
 
-def _address(native: BrokerBuilder, uri: Token) -> Address | None:
+def _address(broker: BrokerBuilder, uri: Token) -> Address | None:
     found = read_address(uri.text, uri.at)
     login = re.search(r"://([^:@/]*)[^@]*@", uri.text)
-    rabbit(native).users[uri.at] = unquote(login[1]) if login else "guest"
+    rabbit(broker).users[uri.at] = unquote(login[1]) if login else "guest"
     query = _VHOST_QUERY.search(uri.text)
     if query is not None:
         found = found._replace(path=unquote(query[1]))
     scheme, separator, _ = uri.text.partition("://")
     # The path is checked in its decoded form, because percent escapes can look like a placeholder.
     origin = "/".join(found.text.split("/")[:3]) if separator else uri.text
-    if _report_cause(native, uri) or native.is_unknown(f"{origin} {found.path}", uri.at, "URI"):
+    if _report_cause(broker, uri) or broker.is_unknown(f"{origin} {found.path}", uri.at, "URI"):
         return found if found.unknown and found.host else None
     port = _PORTS.get(scheme.lower())
     if not separator or port is None:
-        if uri.text.strip() or not rabbit(native).definitions.partial:
+        if uri.text.strip() or not rabbit(broker).definitions.partial:
             message = "this is not an AMQP URI; the broker refuses it"
-            native.report("MOM813", uri.at, message, 'write `"uri": "amqp://<host>:5672"`')
+            broker.report("MOM813", uri.at, message, 'write `"uri": "amqp://<host>:5672"`')
         return None
     return found._replace(port=(found.port or port) if found.host else None)
 
 
-def _report_cause(native: BrokerBuilder, uri: Token) -> bool:
+def _report_cause(broker: BrokerBuilder, uri: Token) -> bool:
     """Report why a URI is unknown, if the packaging gives a reason. Return whether it does."""
-    if cause := rabbit(native).causes.get(uri.text):
+    if cause := rabbit(broker).causes.get(uri.text):
         help_ = f"pass the URI with `--var {unknown_names(uri.text)[0]}=VALUE`"
-        native.incomplete(uri.at, f"the URI is unknown, because {cause}", help_)
+        broker.incomplete(uri.at, f"the URI is unknown, because {cause}", help_)
     return bool(cause)
