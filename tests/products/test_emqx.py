@@ -8,9 +8,9 @@ from pathlib import Path
 from typing import NamedTuple
 
 import pytest
-from momlint.products.form import Kind
 
 from momlint.lint import Options, lint_files
+from momlint.network.broker import Broker, BrokerView
 from momlint.products.builder import BrokerBuilder
 from momlint.products.config_tree import Items, Map, Scalar, Value
 from momlint.products.mqtt.hocon_syntax import read_hocon
@@ -22,7 +22,7 @@ from tests.products.memory_files import read_bytes
 from tests.products.told import codes, verdict
 
 
-def read(text: str, kind: Kind = "nanomq") -> BrokerBuilder:
+def read(text: str, kind: str = "nanomq") -> Broker:
     return read_bytes(kind, text.encode(), "a.conf")
 
 
@@ -34,12 +34,12 @@ def plain(value: Value) -> object:
 
 
 def hocon(text: str) -> object:
-    native = BrokerBuilder("emqx", [("a.conf", read_text(text.encode(), "a.conf")[0])])
-    return plain(read_hocon(native, None))
+    broker = BrokerBuilder("emqx", [("a.conf", read_text(text.encode(), "a.conf")[0])])
+    return plain(read_hocon(broker, None))
 
 
-def passes(native: BrokerBuilder) -> list[tuple[str, list[tuple[str, str, str]]]]:
-    return [(link.id, [one[:3] for one in link.passes]) for link in native.links]
+def passes(broker: BrokerView) -> list[tuple[str, list[tuple[str, str, str]]]]:
+    return [(link.id, [one[:3] for one in link.filters]) for link in broker.routes]
 
 
 # -- the HOCON specification -------------------------------------------------------------------------------------------
@@ -84,14 +84,14 @@ def test_hocon(text: str, expected: object) -> None:
     ],
 )
 def test_syntax_errors_have_locations(text: str, place: tuple[int, int], kept: object) -> None:
-    native = BrokerBuilder("emqx", [("a.conf", read_text(text.encode(), "a.conf")[0])])
-    assert plain(read_hocon(native, None)) == kept
-    assert codes(native) == [("MOM101", *place)]
+    broker = BrokerBuilder("emqx", [("a.conf", read_text(text.encode(), "a.conf")[0])])
+    assert plain(read_hocon(broker, None)) == kept
+    assert codes(broker) == [("MOM101", *place)]
 
 
 def test_values_have_locations() -> None:
-    native = BrokerBuilder("emqx", [("a.conf", read_text('ü { b = [ x,\r\n  "yz" ] }'.encode(), "a.conf")[0])])
-    root = read_hocon(native, None)
+    broker = BrokerBuilder("emqx", [("a.conf", read_text('ü { b = [ x,\r\n  "yz" ] }'.encode(), "a.conf")[0])])
+    root = read_hocon(broker, None)
     outer = root.entries[0].value
     assert isinstance(outer, Map)
     items = outer.entries[0].value
@@ -115,21 +115,23 @@ bridges.mqtt.up {
 
 
 def test_forwards_send_and_subscriptions_receive() -> None:
-    native = read(NANO)
-    assert passes(native) == [
+    broker = read(NANO)
+    assert passes(broker) == [
         ("up.out", [("a/#", "", ""), ("b/1", "b/1", "x/1"), ("c/#", "", "p/")]),
         ("up.in", [("d/+", "", ""), ("e/#", "", "")]),
     ]
-    assert [(one.addresses[0].host, one.addresses[0].port) for one in native.links] == [("hub.example", 1883)] * 2
-    assert native.links[0].passes[0].at[:4] == (3, 14, 3, 19)
-    assert native.links[1].at.line == 5
-    assert native.problems == []
+    assert [(one.remote.addresses[0].host, one.remote.addresses[0].port) for one in broker.routes] == [
+        ("hub.example", 1883)
+    ] * 2
+    assert broker.routes[0].filters[0].at[:4] == (3, 14, 3, 19)
+    assert broker.routes[1].at.line == 5
+    assert broker.problems == ()
 
 
 def test_only_version_5_does_not_send_back() -> None:
-    assert [one.connection for one in read(NANO).links] == ["up out", "up in"]
-    assert [one.connection for one in read(NANO.replace("= 4", "= 5")).links] == ["up", "up"]
-    assert [one.connection for one in read(NANO.replace("= 4", "= 5"), "emqx").links] == ["up out", "up in"]
+    assert [one.connection for one in read(NANO).routes] == ["up out", "up in"]
+    assert [one.connection for one in read(NANO.replace("= 4", "= 5")).routes] == ["up", "up"]
+    assert [one.connection for one in read(NANO.replace("= 4", "= 5"), "emqx").routes] == ["up out", "up in"]
 
 
 def test_bridges_of_emqx() -> None:
@@ -171,15 +173,15 @@ def test_files_of_older_versions() -> None:
         "bridge.mqtt.up.forward_mountpoint = edge/\nbridge.mqtt.up.subscription.1.topic = c/#\n"
         "bridge.mqtt.up.subscription.1.qos = 1\nbridge.mqtt.off.address = x\nbridge.mqtt.off.bridge_mode = false\n"
     )
-    native = read(text, "emqx")
-    assert passes(native) == [("up.out", [("a/#", "", "edge/"), ("b/+", "", "edge/")]), ("up.in", [("c/#", "", "")])]
-    assert [one.at[:4] for one in native.links[0].passes] == [(3, 26, 3, 29), (3, 31, 3, 34)]
-    assert native.brokers[0].ports == {1884}
-    assert native.brokers[0].hosts == {"edge.example"}
+    broker = read(text, "emqx")
+    assert passes(broker) == [("up.out", [("a/#", "", "edge/"), ("b/+", "", "edge/")]), ("up.in", [("c/#", "", "")])]
+    assert [one.at[:4] for one in broker.routes[0].filters] == [(3, 26, 3, 29), (3, 31, 3, 34)]
+    assert broker.ports == {1884}
+    assert broker.nodes[0].hosts == {"edge.example"}
 
 
 def test_a_disabled_bridge_has_no_links() -> None:
-    assert read(NANO.replace("proto_ver", "enable = false, proto_ver")).links == []
+    assert read(NANO.replace("proto_ver", "enable = false, proto_ver")).routes == ()
 
 
 @pytest.mark.parametrize(
@@ -194,15 +196,15 @@ def test_a_disabled_bridge_has_no_links() -> None:
     ],
 )
 def test_problems_have_locations(old: str, new: str, expected: list[tuple[str, int, int]]) -> None:
-    native = read(NANO.replace(old, new))
-    assert codes(native) == expected
+    broker = read(NANO.replace(old, new))
+    assert codes(broker) == expected
     # The rest of the file is still read.
-    assert native.links or expected[0][:2] == ("MOM813", 1)
+    assert broker.routes or expected[0][:2] == ("MOM813", 1)
 
 
 def test_a_connector_must_exist() -> None:
-    native = read('actions.mqtt.a { connector = gone, parameters { topic = "x" } }\n', "emqx")
-    assert codes(native) == [("MOM808", 1, 30)]
+    broker = read('actions.mqtt.a { connector = gone, parameters { topic = "x" } }\n', "emqx")
+    assert codes(broker) == [("MOM808", 1, 30)]
 
 
 # -- whole topologies --------------------------------------------------------------------------------------------------

@@ -6,8 +6,8 @@ from pathlib import Path
 
 import pytest
 
+from momlint.network.broker import Broker, BrokerView
 from momlint.network.model import Filter
-from momlint.products.builder import BrokerBuilder
 from momlint.products.context import Context
 from momlint.products.reading import read_config
 from momlint.source.files import File
@@ -15,48 +15,48 @@ from tests.brokers.processes import free_ports, program, refusal
 from tests.products.memory_files import MemoryFiles, read_bytes
 
 
-def read(text: str) -> BrokerBuilder:
+def read(text: str) -> Broker:
     return read_bytes("mosquitto", text.encode(), "edge/mosquitto.conf")
 
 
-def passes(native: BrokerBuilder) -> list[tuple[str, list[tuple[str, str, str]]]]:
-    return [(link.id, [one[:3] for one in link.passes]) for link in native.links]
+def passes(broker: BrokerView) -> list[tuple[str, list[tuple[str, str, str]]]]:
+    return [(link.id, [one[:3] for one in link.filters]) for link in broker.routes]
 
 
-def codes(native: BrokerBuilder) -> list[tuple[str, int, int]]:
-    return [(one.code, one.span.start.line, one.span.start.column) for one in native.problems]
+def codes(broker: BrokerView) -> list[tuple[str, int, int]]:
+    return [(one.code, one.span.start.line, one.span.start.column) for one in broker.problems]
 
 
 def test_direction_both_gives_two_links() -> None:
-    native = read("connection up\naddress hub.example\ntopic sensors/# both 1 local/ remote/\n")
-    assert passes(native) == [
+    broker = read("connection up\naddress hub.example\ntopic sensors/# both 1 local/ remote/\n")
+    assert passes(broker) == [
         ("up.out", [("local/sensors/#", "local/", "remote/")]),
         ("up.in", [("remote/sensors/#", "remote/", "local/")]),
     ]
-    assert {(link.addresses[0].host, link.addresses[0].port, link.connection) for link in native.links} == {
-        ("hub.example", 1883, "up")
-    }
-    assert native.problems == []
+    assert {
+        (link.remote.addresses[0].host, link.remote.addresses[0].port, link.connection) for link in broker.routes
+    } == {("hub.example", 1883, "up")}
+    assert broker.problems == ()
 
 
 def test_default_direction_is_out_and_two_quotes_are_empty() -> None:
-    native = read('connection up\naddress hub.example\ntopic a/b\ntopic "" out 0 here there\ntopic c out 0 "" p/\n')
-    assert passes(native) == [("up.out", [("here", "here", "there"), ("c", "", "p/"), ("a/b", "", "")])]
+    broker = read('connection up\naddress hub.example\ntopic a/b\ntopic "" out 0 here there\ntopic c out 0 "" p/\n')
+    assert passes(broker) == [("up.out", [("here", "here", "there"), ("c", "", "p/"), ("a/b", "", "")])]
 
 
 def test_lines_that_rename_go_first_and_keep_their_order() -> None:
-    native = read("connection up\naddress h\ntopic # out\ntopic a/# out 0 p/ q/\ntopic a/b out 0 r/ s/\n")
-    assert [one[0] for one in passes(native)[0][1]] == ["p/a/#", "r/a/b", "#"]
-    assert isinstance(native.links[0].passes[0], Filter)
+    broker = read("connection up\naddress h\ntopic # out\ntopic a/# out 0 p/ q/\ntopic a/b out 0 r/ s/\n")
+    assert [one[0] for one in passes(broker)[0][1]] == ["p/a/#", "r/a/b", "#"]
+    assert isinstance(broker.routes[0].filters[0], Filter)
     # The link is located at its first line in the file.
-    assert native.links[0].at.span.start.line == 3
+    assert broker.routes[0].at.span.start.line == 3
 
 
 def test_columns_count_characters() -> None:
-    native = read("# grüße\r\nconnection bäh\r\n  address hub.example:1883\r\n  topic ü/# in 2 # comment\r\n")
-    link = native.links[0]
+    broker = read("# grüße\r\nconnection bäh\r\n  address hub.example:1883\r\n  topic ü/# in 2 # comment\r\n")
+    link = broker.routes[0]
     assert (link.at.line, link.at.column, link.at.end_column) == (3, 2, 16)
-    assert (link.addresses[0].at.line, link.addresses[0].at.column) == (2, 10)
+    assert (link.remote.addresses[0].at.line, link.remote.addresses[0].at.column) == (2, 10)
 
 
 @pytest.mark.parametrize(
@@ -110,23 +110,23 @@ def test_refusals_match_mosquitto(lines: str, expected: list[tuple[str, int, int
 
 
 def test_one_fault_leaves_the_other_bridges() -> None:
-    native = read("connection a\naddress x\ntopic # out 9\ntopic b out\nconnection c\naddress y\ntopic # in\n")
-    assert codes(native) == [("MOM813", 3, 13)]
-    assert passes(native) == [("a.out", [("b", "", "")]), ("c.in", [("#", "", "")])]
+    broker = read("connection a\naddress x\ntopic # out 9\ntopic b out\nconnection c\naddress y\ntopic # in\n")
+    assert codes(broker) == [("MOM813", 3, 13)]
+    assert passes(broker) == [("a.out", [("b", "", "")]), ("c.in", [("#", "", "")])]
 
 
 def test_a_port_after_a_space_is_a_host() -> None:
-    native = read("connection up\naddress hub.example 1883\ntopic # out\n")
-    assert codes(native) == [("MOM808", 2, 21)]
-    assert [address.host for address in native.links[0].addresses] == ["hub.example"]
+    broker = read("connection up\naddress hub.example 1883\ntopic # out\n")
+    assert codes(broker) == [("MOM808", 2, 21)]
+    assert [address.host for address in broker.routes[0].remote.addresses] == ["hub.example"]
 
 
 def test_included_folder_is_part_of_the_broker() -> None:
     files = MemoryFiles({"/etc/conf.d/up.conf": "connection up\naddress hub\ntopic # out\n"})
     main = File("m.conf", b"listener 1884 10.0.0.7\ninclude_dir /etc/conf.d\n")
-    native = read_config("mosquitto", main, Context("m.conf", files, {}))
-    assert [(link.id, link.at.text, link.at.line) for link in native.links] == [("up.out", 1, 2)]
-    assert (native.brokers[0].ports, native.brokers[0].hosts) == ({1884}, {"10.0.0.7"})
+    broker = read_config("mosquitto", main, Context("m.conf", files, {}))
+    assert [(link.id, link.at.text, link.at.line) for link in broker.routes] == [("up.out", 1, 2)]
+    assert (broker.ports, broker.nodes[0].hosts) == ({1884}, {"10.0.0.7"})
 
 
 @pytest.mark.parametrize(
@@ -145,5 +145,5 @@ def test_included_folder_is_part_of_the_broker() -> None:
 )
 @pytest.mark.slow
 def test_nothing_raises(data: bytes) -> None:
-    native = read_bytes("mosquitto", data, "x.conf")
-    assert all(one.code in ("MOM101", "MOM808", "MOM813", "MOM814") for one in native.problems)
+    broker = read_bytes("mosquitto", data, "x.conf")
+    assert all(one.code in ("MOM101", "MOM808", "MOM813", "MOM814") for one in broker.problems)

@@ -48,7 +48,7 @@ def test_an_address_placeholder_is_reported_or_filled(kind, text, value):
     text = text.replace("hub", value)
     unknown, filled = read(kind, text), read(kind, text, HUB="core")
     assert [(one.code, one.help) for one in unknown.problems] == [("MOM816", "set it with `--var HUB=VALUE`")]
-    assert filled.problems == []
+    assert filled.problems == ()
     assert {(one.host, one.at) for one in filled.addresses()} == {("core", one.at) for one in unknown.addresses()}
 
 
@@ -90,7 +90,7 @@ def test_template_blocks_cause_no_errors(kind, text, branch, expected, start, ot
     ],
 )
 def test_unknown_values_without_effect_on_routing_are_ignored(kind, text):
-    assert read(kind, text).problems == []
+    assert read(kind, text).problems == ()
 
 
 @pytest.mark.parametrize(
@@ -119,15 +119,15 @@ def test_unread_routing_settings_are_reported(kind, text):
 
 def test_an_unknown_filter_passes_a_sample_or_everything_below_its_known_levels():
     text = BRIDGE.replace("a/#", "a/${SITE}/b")
-    assert [one.filter for one in read("mosquitto", text).links[0].passes] == ["a/<SITE>/b"]
+    assert [one.pattern for one in read("mosquitto", text).routes[0].filters] == ["a/<SITE>/b"]
     wide = read("mosquitto", text, widen=True)
-    assert [one.filter for one in wide.links[0].passes] == ["a/#"]
-    assert wide.unknown_filters == wide.problems
+    assert [one.pattern for one in wide.routes[0].filters] == ["a/#"]
+    assert [has_effect(problem, Effect.FILTER) for problem in wide.problems] == [True]
 
 
 def test_a_nats_variable_may_hold_a_list_and_the_file_wins():
-    native = read("nats", "N: own\nserver_name: $N\ncluster { routes: $R }", N="other", R="[nats://a, nats://b]")
-    assert (native.called, [one.host for one in native.peers]) == ("own", ["a", "b"])
+    broker = read("nats", "N: own\nserver_name: $N\ncluster { routes: $R }", N="other", R="[nats://a, nats://b]")
+    assert (broker.called, [one.host for one in broker.peers]) == ("own", ["a", "b"])
 
 
 def test_hocon_substitutions_are_limited():
@@ -137,7 +137,7 @@ def test_hocon_substitutions_are_limited():
 
 @pytest.mark.parametrize("kind", ["mosquitto", "nats"])
 def test_latin_1_comments_are_accepted(kind):
-    assert read_bytes(kind, b"# Z\xfcrich\nport 1883\n", "a.conf").problems == []
+    assert read_bytes(kind, b"# Z\xfcrich\nport 1883\n", "a.conf").problems == ()
 
 
 def test_a_mistyped_setting_is_reported_without_its_value():
@@ -236,6 +236,6 @@ def test_a_malformed_password_does_not_hide_a_leaf_node_loop(password, tmp_path)
 
 @pytest.mark.parametrize("url", ['"nats://u:planted"b@hub:7422"', "nats://u:planted,b@hub:7422"])
 def test_a_url_that_ends_inside_its_password_is_reported(url):
-    native = read("nats", f"leafnodes {{ remotes: [{{url: {url}}}] }}")
-    assert [one.code for one in native.problems] == ["MOM816"]
-    assert "planted" not in str((native.problems, native.peers))
+    broker = read("nats", f"leafnodes {{ remotes: [{{url: {url}}}] }}")
+    assert [one.code for one in broker.problems] == ["MOM816"]
+    assert "planted" not in str((broker.problems, broker.peers))
