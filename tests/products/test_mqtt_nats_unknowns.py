@@ -5,6 +5,7 @@ from itertools import product
 import pytest
 
 from momlint.network.addresses import read_address
+from momlint.network.gaps import Effect, has_effect
 from momlint.network.locations import TOP
 from momlint.products.context import Context
 from momlint.products.mqtt.filters import covers, is_filter, overlap
