@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from momlint.products import unknown_topics
+from momlint.products.mqtt import unknown_topics
 from tests.budget import ALL
 from tests.inputs.support import check, codes, mosquitto, run, verdict, write
 
