@@ -17,6 +17,7 @@ from momlint.inputs.example_values import with_examples
 from momlint.inputs.kinds import FORMATS
 from momlint.inputs.model import Workspace
 from momlint.network.broker import Broker
+from momlint.network.gaps import classified
 from momlint.products.context import Context
 from momlint.products.reading import read_config, read_container
 from momlint.source.files import File, RecordingFiles, RepositoryFiles
@@ -89,7 +90,7 @@ def read_service(project: Project, service: Service, workspace: Workspace, *, wi
     broker = replace(
         broker,
         consulted=tuple(name for name in files.names if name not in project.origins),
-        problems=(*broker.problems, *service.problems),
+        problems=(*broker.problems, *map(classified, service.problems)),
         has_config=all(broker.file not in names for names in (project.texts, project.origins, broker.origins)),
         ports_known=broker.ports_known and not service.unmanaged,
         has_own_network=not (service.shares_network or service.unmanaged or service.container.config),

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import enum
+from dataclasses import fields
 
 from momlint.base.records import dataclass
 from momlint.findings import Data, Problem, Related, Severity, Span
@@ -45,6 +46,13 @@ def gap(
     """Create a gap. An uncertain address is reported as MOM815, and any other gap as MOM816."""
     code = "MOM815" if Effect.ADDRESS in effect else "MOM816"
     return Gap(code, span, message, help_, related, file, label, data or {}, severity, effect=effect)
+
+
+def classified(problem: Problem) -> Problem:
+    """Return a problem from a packaging file as a gap if it is about unread input. Formats do not know effects."""
+    if problem.code != "MOM816" or isinstance(problem, Gap):
+        return problem
+    return Gap(**{field.name: getattr(problem, field.name) for field in fields(problem)})
 
 
 def has_effect(problem: Problem, effect: Effect) -> bool:
