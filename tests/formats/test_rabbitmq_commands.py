@@ -27,9 +27,9 @@ def translate(line):
 def broker(*lines):
     requests = [request for line in lines for request in translate(line).requests]
     container = Container(whole("bus").sourced(), "rabbitmq", (), (), {}, (), (), "rabbitmq", requests)
-    native = read_container(container, Context("bus", MemoryFiles({}), {}))
-    assert native.problems == []
-    return rabbit(native)
+    broker = read_container(container, Context("bus", MemoryFiles({}), {}))
+    assert broker.problems == ()
+    return rabbit(broker)
 
 
 @pytest.mark.parametrize(
@@ -42,7 +42,7 @@ def broker(*lines):
 )
 def test_a_policy_federates_exchanges_that_are_not_declared(upstream):
     (link,) = broker(POLICY, upstream).federations
-    assert (link.address.host, link.upstream.hops, link.pairs) == ("hub.example", 2, [("fed.x", "fed.x")])
+    assert (link.address.host, link.upstream.hops, link.pairs) == ("hub.example", 2, (("fed.x", "fed.x"),))
 
 
 @pytest.mark.parametrize(

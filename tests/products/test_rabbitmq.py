@@ -163,12 +163,12 @@ def test_names_and_limits_of_sets(tmp_path: Path) -> None:
         {"component": "federation-upstream-set", "vhost": "/", "name": "some", "value": members},
         policies=[ALL, policy({"federation-upstream-set": "some"}, priority=7), policy({}, "^x", priority=9)],
     )
-    server = read_bytes("rabbitmq", text.encode(), "a.json").server
+    server = read_bytes("rabbitmq", text.encode(), "a.json").settings
     assert isinstance(server, Rabbit)
     pulls = [(one.upstream.name, one.pairs, one.upstream.hops, one.address) for one in server.federations]
     assert [(name, pairs, hops) for name, pairs, hops, _ in pulls] == [
-        ("b", [("evt", "evt")], 1),
-        ("c", [("evt", "other")], 1),
+        ("b", (("evt", "evt"),), 1),
+        ("c", (("evt", "other"),), 1),
     ]
     assert [one[3] and one[3].host for one in pulls] == ["b.example", "c.example"]
 
@@ -574,17 +574,17 @@ def test_a_policy_names_a_missing_alternate_exchange(tmp_path: Path) -> None:
     ],
 )
 def test_nothing_raises(data: bytes) -> None:
-    native = read_bytes("rabbitmq", data, "d.json")
-    assert isinstance(native.server, Rabbit)
-    assert all(one.code in ("MOM101", "MOM106", "MOM107", "MOM813", "MOM814", "MOM816") for one in native.problems)
+    broker = read_bytes("rabbitmq", data, "d.json")
+    assert isinstance(broker.settings, Rabbit)
+    assert all(one.code in ("MOM101", "MOM106", "MOM107", "MOM813", "MOM814", "MOM816") for one in broker.problems)
 
 
 def test_surrogate_pairs_keep_columns() -> None:
     data = b'{"exchanges": [{"name": "\\ud83d\\ude00", "odd": 1, "vhost": "/", "type": "topic"}]}'
-    native = read_bytes("rabbitmq", data, "d.json")
-    assert isinstance(native.server, Rabbit)
-    assert "\N{GRINNING FACE}" in native.server.definitions.vhosts["/"].exchanges
-    (note,) = native.problems
+    broker = read_bytes("rabbitmq", data, "d.json")
+    assert isinstance(broker.settings, Rabbit)
+    assert "\N{GRINNING FACE}" in broker.settings.definitions.vhosts["/"].exchanges
+    (note,) = broker.problems
     assert (note.code, note.span.start.column) == ("MOM814", data.decode().index('"odd"') + 1)
 
 

@@ -140,8 +140,8 @@ def test_erlang_limits(monkeypatch):
 
 def test_truncated_erlang_is_reported():
     for end in random.Random(1).sample(range(60, len(STATIC) - 2), 50):
-        native = read_bytes("rabbitmq", STATIC[:end].encode(), "advanced.config")
-        assert [one.code for one in native.problems] == ["MOM816"]
+        broker = read_bytes("rabbitmq", STATIC[:end].encode(), "advanced.config")
+        assert [one.code for one in broker.problems] == ["MOM816"]
 
 
 @pytest.mark.parametrize(

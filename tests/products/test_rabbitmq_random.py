@@ -9,7 +9,6 @@ import random
 from collections import Counter
 
 import pytest
-from momlint.products.joining import join
 
 from momlint.analysers.bridged.classes import Classes
 from momlint.analysers.bridged.form import relay_of
@@ -18,7 +17,7 @@ from momlint.analysers.routed.recovery.quoting import yaml_name
 from momlint.network.export import topology_lines
 from tests.bridged import brute
 from tests.budget import ALL
-from tests.products.loading import load_files, read_files
+from tests.products.loading import join_brokers, load_files, read_files
 from tests.products.rabbit_model import KEYS, Clusters, definitions, published, random_clusters
 
 A_BLOCK = 20
@@ -38,7 +37,7 @@ class Judged:
         self.relay = relay_of(loaded.topology)
         self.classes = Classes(self.relay)
         self.by_origin = [list(self.classes.of(origin)) for origin in range(len(self.relay.names))]
-        self.imported = "".join(topology_lines(join(read_files(named, "rabbitmq")), "amqp", yaml_name))
+        self.imported = "".join(topology_lines(join_brokers(read_files(named, "rabbitmq")), "amqp", yaml_name))
 
     def copies(self, publisher: str, topic: str) -> Counter[tuple[str, str]] | None:
         """Return the number of copies by broker and topic, or None for a loop."""
