@@ -20,16 +20,16 @@ def networks(routers: Sequence[Broker], peers: Mapping[PeerKey, Resolution]) -> 
     """
     by_id = {one.id: one for one in routers}
     links, clients = [], []
-    for native in routers:
-        for connector in router_of(native).connectors:
+    for broker in routers:
+        for connector in router_of(broker).connectors:
             address = connector.address
-            kind, targets, _ = peers.get((native.id, address.host, address.port), EXTERNAL)
-            for target in (by_id[one] for one in targets if one in by_id and one != native.id):
+            kind, targets, _ = peers.get((broker.id, address.host, address.port), EXTERNAL)
+            for target in (by_id[one] for one in targets if one in by_id and one != broker.id):
                 roles = {one.role for one in router_of(target).listeners if one.port == address.port}
                 if not {connector.role, *roles}.isdisjoint(ROUTER_ROLES):
-                    links.append((native.id, target.id))
+                    links.append((broker.id, target.id))
                 elif kind == "found" and connector.role != "normal":
-                    clients.append(native)
+                    clients.append(broker)
     meshes: dict[str, str] = {}
     links += [(one.id, meshes.setdefault(mesh.text, one.id)) for one in routers if (mesh := router_of(one).mesh)]
     members = [frozenset(by_id[one].called or one for one in part) for part in connected(by_id, links)]
@@ -39,20 +39,20 @@ def networks(routers: Sequence[Broker], peers: Mapping[PeerKey, Resolution]) -> 
         yield [one for one in routers if one.id in part]
 
 
-def _is_own_mesh(native: Broker) -> bool:
+def _is_own_mesh(broker: Broker) -> bool:
     """Return whether a router links only to its own replicas, which is why it is in interior mode."""
-    router = router_of(native)
+    router = router_of(broker)
     return router.mesh is not None and all(one.role not in ROUTER_ROLES for one in router.connectors)
 
 
-def takes_part(native: Broker) -> bool:
+def takes_part(broker: Broker) -> bool:
     """Return whether a router may be meant to link to other routers."""
-    return router_of(native).mode != "standalone"
+    return router_of(broker).mode != "standalone"
 
 
-def router_peers(native: Broker, peers: Mapping[PeerKey, Resolution]) -> dict[PeerKey, Resolution]:
+def router_peers(broker: Broker, peers: Mapping[PeerKey, Resolution]) -> dict[PeerKey, Resolution]:
     """Keep the addresses that are evidence of a shared network. A shared broker or external host is not."""
-    linking = {(one.address.host, one.address.port) for one in router_of(native).connectors if one.role in ROUTER_ROLES}
+    linking = {(one.address.host, one.address.port) for one in router_of(broker).connectors if one.role in ROUTER_ROLES}
     return {
         key: one
         for key, one in peers.items()

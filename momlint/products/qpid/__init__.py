@@ -15,7 +15,7 @@ def _detect(data: bytes) -> bool:
     return has_section and has(data, _SETTING)
 
 
-_FAMILY = Family("qpid", "amqp", {}, accepts_mqtt=False, link=f"{__name__}.connections:connect", routed=True)
+_FAMILY = Family("qpid", "amqp", {}, accepts_mqtt=False, link=f"{__name__}.connections:link", routed=True)
 QPID = Product(
     "qpid",
     "Qpid Dispatch and Skupper",

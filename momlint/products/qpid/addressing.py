@@ -4,10 +4,10 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterator, Sequence
-from dataclasses import replace
 from itertools import takewhile
 
 from momlint.findings import Severity
+from momlint.network.gaps import Effect
 from momlint.products.builder import BrokerBuilder
 from momlint.products.qpid.model import Diversion, router_of
 from momlint.products.qpid.syntax import Section
@@ -21,7 +21,7 @@ def is_enabled(value: str) -> bool:
     return value.lower() in ("yes", "true", "on")
 
 
-def check_containers(native: BrokerBuilder, sections: Sequence[Section]) -> None:
+def check_containers(broker: BrokerBuilder, sections: Sequence[Section]) -> None:
     """Report the auto links and link routes that can never attach to a broker."""
     ends = [one for one in sections if one.kind in ("connector", "listener")]
     names = {one.text("name") for one in ends if one.text("role") not in ("", "normal", "inter-router")}
@@ -31,13 +31,13 @@ def check_containers(native: BrokerBuilder, sections: Sequence[Section]) -> None
             continue
         direction, connection = one.text("direction", "dir"), one.get("connection")
         if direction not in ("in", "out") and not unknown_names(direction):
-            refuse(native, one.at, f"the `{one.kind}` has no valid direction", "set `direction` to `in` or `out`")
+            refuse(broker, one.at, f"the `{one.kind}` has no valid direction", "set `direction` to `in` or `out`")
         if connection and are_known and connection.text not in names and not unknown_names(connection.text):
             message = f"the `{one.kind}` uses `{connection.text}`, which is not a route-container connector or listener"
             help_ = "correct the name, or set `role: route-container` on that connector"
-            native.report("MOM808", connection.at, message, help_, about={"broker": connection.text})
-            # A management client can add the connector later.
-            native.problems[-1] = replace(native.problems[-1], severity=Severity.WARNING)
+            # This is only a warning, because a management client can add the connector later.
+            about = {"broker": connection.text}
+            broker.report("MOM808", connection.at, message, help_, about=about, severity=Severity.WARNING)
 
 
 def diversions(sections: Sequence[Section]) -> Iterator[Diversion]:
@@ -53,12 +53,12 @@ def diversions(sections: Sequence[Section]) -> Iterator[Diversion]:
                 yield Diversion(prefix, f"`{name}` of `{one.kind}`, which {setting.effect}", at)
 
 
-def report_diversions(native: BrokerBuilder, topics: Sequence[str]) -> None:
+def report_diversions(broker: BrokerBuilder, topics: Sequence[str]) -> None:
     """Report the settings that may apply to a declared topic. They do not change the routes between routers."""
-    for prefix, setting, at in router_of(native).diversions:
+    for prefix, setting, at in router_of(broker).diversions:
         if topic := next((one for one in topics if _words(one)[: len(prefix)] == prefix), None):
             help_ = f"review its effect on the topic `{topic}`, and then suppress this note"
-            native.incomplete(at, f"momlint does not model {setting}", help_, is_filter=True)
+            broker.incomplete(at, f"momlint does not model {setting}", help_, effect=Effect.FILTER)
 
 
 def _words(address: str) -> tuple[str, ...]:

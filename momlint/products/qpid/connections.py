@@ -7,67 +7,73 @@ from itertools import combinations
 
 from momlint.base.hosts import is_loopback
 from momlint.network.addresses import Address
-from momlint.network.model import Route
+from momlint.network.broker import Broker
+from momlint.network.model import End, Route
+from momlint.network.peers import Linked, Peers
 from momlint.products.builder import BrokerBuilder
 from momlint.products.linker import Linker
 from momlint.products.qpid.addressing import report_diversions
-from momlint.products.qpid.model import ROUTER_ROLES, Connector, Listener, router_of
+from momlint.products.qpid.model import ROUTER_ROLES, Connector, RouterListener, router_of
 from momlint.products.qpid.network_checks import check_network
 from momlint.products.settings import report_wrong_listener
 
 
-def connect(files: Sequence[BrokerBuilder], network: Linker) -> None:
+def link(brokers: Sequence[Broker], peers: Peers) -> Linked:
     """Add the links between routers, and report the connectors that cannot form one."""
-    by_id = {native.id: native for native in files}
-    for native in files:
+    linker = Linker(brokers, peers)
+    routers, by_id = linker.brokers, linker.by_id
+    for broker in routers:
         # Only router addresses are reported if they do not resolve. A broker or an application can be anywhere.
-        native.peers.clear()
-        for connector in router_of(native).connectors:
-            kind, targets, _ = network.resolution(native, connector.address)
+        broker.peers.clear()
+        for connector in router_of(broker).connectors:
+            kind, targets, _ = linker.peers.resolution(broker, connector.address)
             if kind == "ambiguous" and _is_one_mesh([by_id.get(one) for one in targets]):
-                _link_router(native, connector, by_id[targets[0]], network)
-            elif kind in ("external", "private") and len(files) > 1 and _is_local(connector):
+                _link_router(broker, connector, by_id[targets[0]], linker)
+            elif kind in ("external", "private") and len(routers) > 1 and _is_local(connector):
                 message = f"no router listens at `{connector.address.text}`"
                 help_ = "correct the host or port; for a tunnel, add the address to its router's `hosts` in a manifest"
-                report_wrong_listener(native, connector.address, message, help_)
+                report_wrong_listener(broker, connector.address, message, help_)
             else:
-                _connect(native, connector, network)
-        report_diversions(native, network.topics)
-    _link_meshes(files, network)
-    if len(files) == 1 and not network.declares_failures:
-        _merge_uplinks(files[0], network)
-    check_network(files, network)
+                _connect(broker, connector, linker)
+        report_diversions(broker, linker.manifest.topics)
+    _link_meshes(routers, linker)
+    if len(routers) == 1 and not linker.manifest.declares_failures:
+        _merge_uplinks(routers[0], linker)
+    check_network(routers, linker)
+    return linker.build()
 
 
 def _is_local(connector: Connector) -> bool:
     return connector.role in ROUTER_ROLES and is_loopback(connector.address.host) and not connector.address.unknown
 
 
-def _connect(native: BrokerBuilder, connector: Connector, network: Linker) -> None:
+def _connect(broker: BrokerBuilder, connector: Connector, linker: Linker) -> None:
     address = connector.address
-    target = network.file_at(native, address)
+    target = linker.broker_at(broker, address)
     if connector.role in ROUTER_ROLES:
-        native.peers.append(address)
+        broker.peers.append(address)
         if target is None and not address.unknown:
-            native.links.append(Route(connector.name, "", True, connector.at, [], [address], cost=connector.cost))
-    if target is not None and network.resolution(native, address).kind == "found":
-        _link_router(native, connector, target, network)
+            broker.routes.append(
+                Route(connector.name, connector.at, True, (), End(addresses=(address,)), cost=connector.cost)
+            )
+    if target is not None and linker.peers.resolution(broker, address).kind == "found":
+        _link_router(broker, connector, target, linker)
 
 
-def _link_router(native: BrokerBuilder, connector: Connector, target: BrokerBuilder, network: Linker) -> None:
-    if target is native or connector.role is None:
+def _link_router(broker: BrokerBuilder, connector: Connector, target: BrokerBuilder, linker: Linker) -> None:
+    if target is broker or connector.role is None:
         return  # Routers that share a file often connect to themselves, which has no effect.
-    listener = _listener(target, connector, network.port_at(native, connector.address))
-    if fault := _fault(native, connector, target, listener, network.name_of(target)):
-        report_wrong_listener(native, connector.address, *fault)
+    listener = _listener(target, connector, linker.peers.port_at(broker, connector.address))
+    if fault := _fault(broker, connector, target, listener, linker.peers.name_of(target)):
+        report_wrong_listener(broker, connector.address, *fault)
     elif connector.role in ROUTER_ROLES:
         cost = max(connector.cost, listener.cost if listener else 1)
-        native.links.append(Route(connector.name, "", True, connector.at, [], other=(target.id, ""), cost=cost))
+        broker.routes.append(Route(connector.name, connector.at, True, (), End(target.id), cost=cost))
         for address in listener.failover if listener else ():
-            _fail_over(native, connector, target, address, network)
+            _fail_over(broker, connector, target, address, linker)
 
 
-def _listener(target: BrokerBuilder, connector: Connector, port: int | None) -> Listener | None:
+def _listener(target: BrokerBuilder, connector: Connector, port: int | None) -> RouterListener | None:
     """Return the listener that suits a connector best. If none has the port, a proxy or a port mapping changes it."""
     listeners = router_of(target).listeners
     found = [one for one in listeners if one.port == port] or [one for one in listeners if one.role == connector.role]
@@ -75,7 +81,7 @@ def _listener(target: BrokerBuilder, connector: Connector, port: int | None) -> 
 
 
 def _fault(
-    native: BrokerBuilder, connector: Connector, target: BrokerBuilder, listener: Listener | None, name: str
+    broker: BrokerBuilder, connector: Connector, target: BrokerBuilder, listener: RouterListener | None, name: str
 ) -> tuple[str, str] | None:
     """Return a message and advice if a connector cannot work with the router called `name`."""
     role = connector.role
@@ -86,7 +92,7 @@ def _fault(
         )
     if role is None or role not in ROUTER_ROLES:
         return None
-    for end, who, needed in zip((native, target), ("this router", f"`{name}`"), ROUTER_ROLES[role], strict=True):
+    for end, who, needed in zip((broker, target), ("this router", f"`{name}`"), ROUTER_ROLES[role], strict=True):
         if (mode := router_of(end).mode) not in (needed, None):
             return (
                 f"the `{role}` connector cannot form a link, because {who} is in {mode} mode",
@@ -102,42 +108,47 @@ def _fault(
 
 
 def _fail_over(
-    native: BrokerBuilder, connector: Connector, first: BrokerBuilder, address: Address, network: Linker
+    broker: BrokerBuilder, connector: Connector, first: BrokerBuilder, address: Address, linker: Linker
 ) -> None:
     """Handle an address that the router `first` advertises. It matters only after a failure."""
-    standby = network.file_at(first, address)
-    if standby is first or standby is native or not network.declares_failures:
+    standby = linker.broker_at(first, address)
+    if standby is first or standby is broker or not linker.manifest.declares_failures:
         return
     if connector.role != "edge" or standby is None:
         message = f"the failure analysis does not model the failover to `{address.text}`"
         first.incomplete(address.at, message, "give the connecting routers a connector for this address")
-    elif network.resolution(first, address).kind == "found":
-        listener = _listener(standby, connector, network.port_at(first, address))
-        name = f"{connector.name}.{network.name_of(standby)}"
-        is_new = all(one.id != name for one in native.links)
-        if is_new and not _fault(native, connector._replace(address=address), standby, listener, ""):
-            native.links.append(Route(name, "", True, connector.at, [], other=(standby.id, "")))
+    elif linker.peers.resolution(first, address).kind == "found":
+        listener = _listener(standby, connector, linker.peers.port_at(first, address))
+        name = f"{connector.name}.{linker.peers.name_of(standby)}"
+        is_new = all(one.id != name for one in broker.routes)
+        if is_new and not _fault(broker, connector._replace(address=address), standby, listener, ""):
+            broker.routes.append(Route(name, connector.at, True, (), End(standby.id)))
 
 
-def _is_one_mesh(files: Sequence[BrokerBuilder | None]) -> bool:
-    meshes = {mesh.text if one and (mesh := router_of(one).mesh) else None for one in files}
+def _is_one_mesh(routers: Sequence[BrokerBuilder | None]) -> bool:
+    meshes = {mesh.text if one and (mesh := router_of(one).mesh) else None for one in routers}
     return len(meshes) == 1 and None not in meshes
 
 
-def _link_meshes(files: Sequence[BrokerBuilder], network: Linker) -> None:
+def _link_meshes(routers: Sequence[BrokerBuilder], linker: Linker) -> None:
     """Add the connectors that the image's start script generates between the replicas of a router."""
-    members = [(one, mesh) for one in files if (mesh := router_of(one).mesh)]
-    for (earlier, other), (native, mesh) in combinations(members, 2):
+    members = [(one, mesh) for one in routers if (mesh := router_of(one).mesh)]
+    for (earlier, other), (broker, mesh) in combinations(members, 2):
         listener = next((one for one in router_of(earlier).listeners if one.role == "inter-router"), None)
         if listener and mesh.text == other.text:
-            name = f"mesh.{network.name_of(earlier)}"
-            native.links.append(Route(name, "", True, mesh.at, [], other=(earlier.id, ""), cost=listener.cost))
+            name = f"mesh.{linker.peers.name_of(earlier)}"
+            broker.routes.append(Route(name, mesh.at, True, (), End(earlier.id), cost=listener.cost))
 
 
-def _merge_uplinks(native: BrokerBuilder, network: Linker) -> None:
+def _merge_uplinks(broker: BrokerBuilder, linker: Linker) -> None:
     """Treat the external uplinks of a lone edge router as one router, because only one is active at a time."""
-    links = [one for one in native.links if network.resolution(native, one.addresses[0]).kind == "external"]
-    if router_of(native).mode == "edge" and len(links) > 1:
-        text = " or ".join(one.addresses[0].text for one in links)
-        for link in links:
-            link.addresses[0] = Address(text, text, None, link.addresses[0].at)
+    uplinks = {
+        index: route.remote.addresses[0]
+        for index, route in enumerate(broker.routes)
+        if linker.peers.resolution(broker, route.remote.addresses[0]).kind == "external"
+    }
+    if router_of(broker).mode == "edge" and len(uplinks) > 1:
+        text = " or ".join(address.text for address in uplinks.values())
+        for index, address in uplinks.items():
+            merged = End(addresses=(Address(text, text, None, address.at),))
+            broker.routes[index] = broker.routes[index]._replace(remote=merged)

@@ -45,45 +45,45 @@ def launch(container: Container, context: Context) -> BrokerBuilder | None:
     runs_script = not commands or program_of(commands[-1]).endswith(".sh")
     setting = container.environment.get("QDROUTERD_CONF") or container.environment.get("QDROUTERD_CONFIG_FILE")
     if runs_script and setting and setting.value:
-        native, numbers = _from_variable(setting, container, context)
-        at = native.at(container.service)
+        broker, numbers = _from_variable(setting, container, context)
+        at = broker.at(container.service)
     elif startup := start(_PROGRAM, container, context):
-        native, numbers, at = startup.native, [0] if startup.has_config else [], startup.at
+        broker, numbers, at = startup.broker, [0] if startup.has_config else [], startup.at
     else:
         return None
-    report_environment(native, container, r"QDROUTERD_CONFIG_(?!FILE$)")
-    sections = [one for number in numbers for one in parse(native, number, context.variables)]
-    read_router(native, sections, context, at)
+    report_environment(broker, container, r"QDROUTERD_CONFIG_(?!FILE$)")
+    sections = [one for number in numbers for one in parse(broker, number, context.variables)]
+    read_router(broker, sections, context, at)
     discovery = container.environment.get("QDROUTERD_AUTO_MESH_DISCOVERY")
     if runs_script and discovery and discovery.value:
-        at = native.at(discovery)
-        if not native.is_unknown(discovery.value, at, "mesh discovery"):
+        at = broker.at(discovery)
+        if not broker.is_unknown(discovery.value, at, "mesh discovery"):
             application = context.variables.get("APPLICATION_NAME") if discovery.value.upper() == "QUERY" else None
             group = application or f"{container.service.file}:{container.service.span.start.line}"
-            router_of(native).mesh = Token(f"{context.variables.get('POD_NAMESPACE')}/{group}", at)
-    return native
+            router_of(broker).mesh = Token(f"{context.variables.get('POD_NAMESPACE')}/{group}", at)
+    return broker
 
 
 def _from_variable(setting: Sourced, container: Container, context: Context) -> tuple[BrokerBuilder, list[int]]:
     """Open the configuration that a variable holds or lists. Also return the numbers of the texts to parse."""
     if re.search(r"(?<![${])\{(?!\{)", setting.value):
         file, origin = embedded(f"{context.id}/QDROUTERD_CONF", Scalar.of(setting))
-        native, is_text = open_config("qpid", file, context)
-        native.origins[file.name] = origin
-        return native, [0] if is_text else []
+        broker, is_text = open_config("qpid", file, context)
+        broker.origins[file.name] = origin
+        return broker, [0] if is_text else []
     errors: dict[str, OSError | ValueError] = {}
     files = list(_listed_files(setting.value, container, context, errors))
-    native = BrokerBuilder("qpid", [], id=context.id)
-    numbers = [number for file in files[:MAX_FILES] if (number := add_text(native, file)) is not None]
+    broker = BrokerBuilder("qpid", [], id=context.id)
+    numbers = [number for file in files[:MAX_FILES] if (number := add_text(broker, file)) is not None]
     if len(files) > MAX_FILES:
-        native.incomplete(native.at(setting), f"only the first {MAX_FILES} files are read", "merge the files")
+        broker.incomplete(broker.at(setting), f"only the first {MAX_FILES} files are read", "merge the files")
     for path, error in errors.items():
-        report_unread(native, native.at(setting), path, error)
+        report_unread(broker, broker.at(setting), path, error)
     for path, command in container.edited.items():
         if path.endswith(QPID.suffixes):
             message = "the container's start command may change the router's configuration"
-            native.incomplete(native.at(command), message, "mount the finished file")
-    return native, numbers
+            broker.incomplete(broker.at(command), message, "mount the finished file")
+    return broker, numbers
 
 
 def _listed_files(

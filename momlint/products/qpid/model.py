@@ -6,8 +6,8 @@ from dataclasses import dataclass, field
 from typing import Final, NamedTuple
 
 from momlint.network.addresses import Address
+from momlint.network.broker import BrokerView, Settings
 from momlint.network.locations import At, Token
-from momlint.products.builder import BrokerBuilder
 
 #: The roles that link routers, each with the modes of the connecting router and the listening router.
 ROUTER_ROLES: Final = {
@@ -17,7 +17,7 @@ ROUTER_ROLES: Final = {
 }
 
 
-class Listener(NamedTuple):
+class RouterListener(NamedTuple):
     """A listener. `port` and `role` are None if they are unknown. `failover` lists the addresses that it advertises."""
 
     port: int | None
@@ -48,18 +48,17 @@ class Diversion(NamedTuple):
 
 
 @dataclass(slots=True)
-class Router:
+class Router(Settings):
     """A router. `mode` and `id` are None if they are unknown. Routers with the same `mesh` all link to each other."""
 
     mode: str | None = None
     id: Token | None = None
     mesh: Token | None = None
-    listeners: list[Listener] = field(default_factory=list)
+    listeners: list[RouterListener] = field(default_factory=list)
     connectors: list[Connector] = field(default_factory=list)
     diversions: list[Diversion] = field(default_factory=list)
 
 
-def router_of(native: BrokerBuilder) -> Router:
+def router_of(broker: BrokerView) -> Router:
     """Return the router that a configuration describes."""
-    assert isinstance(native.server, Router)
-    return native.server
+    return broker.settings_as(Router)

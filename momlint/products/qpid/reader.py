@@ -11,11 +11,11 @@ from momlint.base.hosts import ANY_HOST, is_loopback
 from momlint.base.phrasing import joined
 from momlint.network.addresses import Address, read_address, read_port
 from momlint.network.locations import TOP, At, Token
-from momlint.network.model import Node
+from momlint.network.model import Listener, Node
 from momlint.products.builder import BrokerBuilder
 from momlint.products.context import Context
 from momlint.products.qpid.addressing import check_containers, diversions, is_enabled
-from momlint.products.qpid.model import ROUTER_ROLES, Connector, Listener, Router
+from momlint.products.qpid.model import ROUTER_ROLES, Connector, Router, RouterListener
 from momlint.products.qpid.syntax import Section, parse
 from momlint.products.settings import MAX_UNKNOWN, open_config, peer_address, refuse, report_unknown_setting
 from momlint.products.support import support_of
@@ -30,59 +30,60 @@ _MAX_COST: Final = 2**31 - 1
 
 def read(file: File, context: Context) -> BrokerBuilder:
     """Read a router's configuration file."""
-    native, is_text = open_config("qpid", file, context)
-    sections = parse(native, 0, context.variables) if is_text else []
+    broker, is_text = open_config("qpid", file, context)
+    sections = parse(broker, 0, context.variables) if is_text else []
     is_main = "routerd." in file.name.rpartition("/")[2] or any(one.kind == "router" for one in sections)
     if not is_main and any(one.text("role") in ROUTER_ROLES for one in sections):
-        native.fragment = True
+        broker.fragment = True
         help_ = "check the complete file, or the container whose `QDROUTERD_CONF` lists this part"
-        native.incomplete(sections[0].at, "this file has no `router` section, so its router is unknown", help_)
-    read_router(native, sections, context, TOP)
-    return native
+        broker.incomplete(sections[0].at, "this file has no `router` section, so its router is unknown", help_)
+    read_router(broker, sections, context, TOP)
+    return broker
 
 
-def read_router(native: BrokerBuilder, sections: Sequence[Section], context: Context, at: At) -> None:
-    """Add the router that `sections` describe to `native`. `at` locates it if it has no ``router`` section."""
-    native.ports_known = not native.problems
+def read_router(broker: BrokerBuilder, sections: Sequence[Section], context: Context, at: At) -> None:
+    """Add the router that `sections` describe to `broker`. `at` locates it if it has no ``router`` section."""
+    broker.ports_known = not broker.problems
     main, *repeated = [one for one in sections if one.kind == "router"] or [
-        Section("router", at, {}, partial=not native.ports_known)
+        Section("router", at, {}, partial=not broker.ports_known)
     ]
     for one in repeated:
-        refuse(native, one.at, "there is more than one `router` section", "merge the sections")
-    router = native.server = Router(_choice(native, main, "mode", _MODES), _id(native, main))
-    broker = Node("", main.at, transit=router.mode != "edge")
-    native.brokers.append(broker)
+        refuse(broker, one.at, "there is more than one `router` section", "merge the sections")
+    router = broker.settings = Router(_choice(broker, main, "mode", _MODES), _id(broker, main))
+    hosts = {_host(section) for section in sections if section.kind == "listener"}
+    hosts = {host for host in hosts if host not in ANY_HOST and not is_loopback(host)}
     if router.id:
-        native.called = router.id.text
-        broker.hosts.update(re.sub(r"[._]", joiner, router.id.text.lower()) for joiner in ("-", ""))
+        broker.called = router.id.text
+        hosts.update(re.sub(r"[._]", joiner, router.id.text.lower()) for joiner in ("-", ""))
+    broker.nodes.append(Node("", main.at, frozenset(hosts), transit=router.mode != "edge"))
     uses: Counter[str] = Counter()
     for one in sections:
         if one.kind == "listener":
-            router.listeners.append(_listener(native, one, _role(native, one, router.mode)))
+            router.listeners.append(_listener(broker, one, _role(broker, one, router.mode)))
         elif one.kind == "connector":
-            connector = _connector(native, one, _role(native, one, router.mode), context)
+            connector = _connector(broker, one, _role(broker, one, router.mode), context)
             uses[connector.name] += 1
             suffix = f" #{uses[connector.name]}" if uses[connector.name] > 1 else ""
             router.connectors.append(connector._replace(name=connector.name + suffix))
-    native.peers += [one.address for one in router.connectors]
-    native.peers += [address for one in router.listeners for address in one.failover]
+    broker.peers += [one.address for one in router.connectors]
+    broker.peers += [address for one in router.listeners for address in one.failover]
     router.diversions += diversions(sections)
-    if native.ports_known:
-        check_containers(native, sections)
-    _check_names(native, sections)
+    if broker.ports_known:
+        check_containers(broker, sections)
+    _check_names(broker, sections)
 
 
-def _id(native: BrokerBuilder, section: Section) -> Token | None:
+def _id(broker: BrokerBuilder, section: Section) -> Token | None:
     token = section.get("id", "routerId")
     if token is None or not token.text or unknown_names(token.text):
         return None
     if re.search(r"\s", token.text) or not token.text.isprintable():
-        refuse(native, token.at, "the router id contains white space or a control character", "remove it")
+        refuse(broker, token.at, "the router id contains white space or a control character", "remove it")
         return None
     return token
 
 
-def _choice(native: BrokerBuilder, section: Section, name: str, choices: Sequence[str]) -> str | None:
+def _choice(broker: BrokerBuilder, section: Section, name: str, choices: Sequence[str]) -> str | None:
     """Return the value of an enumeration whose default is the first choice, or None if it is unknown or invalid."""
     token = section.get(name)
     if token is None:
@@ -91,77 +92,79 @@ def _choice(native: BrokerBuilder, section: Section, name: str, choices: Sequenc
         return token.text
     if (name, token.text) == ("role", "on-demand"):  # Early releases use this role for brokers.
         return "route-container"
-    if not native.is_unknown(token.text, token.at, f"{section.kind}'s {name}"):
+    if not broker.is_unknown(token.text, token.at, f"{section.kind}'s {name}"):
         help_ = f"use {joined([f'`{one}`' for one in choices], 'or')}"
-        refuse(native, token.at, f"`{token.text[:80]}` is not a valid {name}", help_)
+        refuse(broker, token.at, f"`{token.text[:80]}` is not a valid {name}", help_)
     return None
 
 
-def _role(native: BrokerBuilder, section: Section, mode: str | None) -> str | None:
-    role = _choice(native, section, "role", _ROLES)
+def _role(broker: BrokerBuilder, section: Section, mode: str | None) -> str | None:
+    role = _choice(broker, section, "role", _ROLES)
     needs_interior = role == "inter-router" or (role == "edge" and section.kind == "listener")
     if (mode == "edge" and needs_interior) or (mode == "standalone" and role in ("inter-router", "edge")):
         message = f"a router in {mode} mode cannot have an `{role}` {section.kind}"
         help_ = f"set `mode: {'interior' if needs_interior else 'edge'}` in the `router` section, or change the role"
-        refuse(native, section.attributes["role"].at, message, help_)
+        refuse(broker, section.attributes["role"].at, message, help_)
     return role
 
 
-def _cost(native: BrokerBuilder, section: Section, role: str | None) -> int:
+def _cost(broker: BrokerBuilder, section: Section, role: str | None) -> int:
     token = section.get("cost")
-    if token is None or role != "inter-router" or native.is_unknown(token.text, token.at, "cost"):
+    if token is None or role != "inter-router" or broker.is_unknown(token.text, token.at, "cost"):
         return 1
     if re.fullmatch(r"\+?[0-9]{1,10}", token.text) and 1 <= int(token.text) <= _MAX_COST:
         return int(token.text)
-    refuse(native, token.at, f"the cost is not a whole number from 1 to {_MAX_COST:,}", "correct or remove `cost`")
+    refuse(broker, token.at, f"the cost is not a whole number from 1 to {_MAX_COST:,}", "correct or remove `cost`")
     return 1
 
 
-def _port(native: BrokerBuilder, section: Section, role: str | None) -> int | None:
+def _port(broker: BrokerBuilder, section: Section, role: str | None) -> int | None:
     """Return a section's port. Report an unknown port only if it could link routers."""
     text, at = section.get("port") or Token("", section.at)
     port = read_port(_SERVICE_PORTS.get(text, text))
-    if port is None and role in ROUTER_ROLES and not native.is_unknown(text, at, "port"):
-        native.incomplete(at, f"momlint does not know the port `{text[:80]}`", "write the port as a number")
+    if port is None and role in ROUTER_ROLES and not broker.is_unknown(text, at, "port"):
+        broker.incomplete(at, f"momlint does not know the port `{text[:80]}`", "write the port as a number")
     return port
 
 
-def _listener(native: BrokerBuilder, section: Section, role: str | None) -> Listener:
-    host, port = section.text("host", "addr").lower().strip("[]"), _port(native, section, role)
+def _host(listener: Section) -> str:
+    return listener.text("host", "addr").lower().strip("[]")
+
+
+def _listener(broker: BrokerBuilder, section: Section, role: str | None) -> RouterListener:
+    host, port = _host(section), _port(broker, section, role)
     if port is not None:
-        native.brokers[0].ports.add(port)
+        broker.listeners.append(Listener(port, section.at))
     elif role in ROUTER_ROLES:
-        native.ports_known = False
-    if host not in ANY_HOST and not is_loopback(host):
-        native.brokers[0].hosts.add(host)
+        broker.ports_known = False
     urls = section.get("failoverUrls", "failoverList") if role in ROUTER_ROLES else None
     failover = [read_address(one, urls.at) for one in urls.text.split(",") if one.strip()] if urls else []
-    return Listener(
+    return RouterListener(
         port,
         role,
-        _cost(native, section, role),
+        _cost(broker, section, role),
         is_local=host not in ANY_HOST and is_loopback(host),
         requires_tls=is_enabled(section.text("requireSsl")),
         failover=tuple(one._replace(port=one.port or 5672) for one in failover),
     )
 
 
-def _connector(native: BrokerBuilder, section: Section, role: str | None, context: Context) -> Connector:
+def _connector(broker: BrokerBuilder, section: Section, role: str | None, context: Context) -> Connector:
     text, at = section.get("host", "addr") or Token("127.0.0.1", section.at)
     if role in ROUTER_ROLES:
-        host = peer_address(native, text, at, "connector's host", context.variables)
+        host = peer_address(broker, text, at, "connector's host", context.variables)
     else:
         host = read_address(text, at)
-    port = _port(native, section, role)
+    port = _port(broker, section, role)
     is_unknown = host.unknown or port is None or section.partial
     shown = f"[{host.host}]" if ":" in host.host and not host.unknown else host.host
     address = Address(f"{shown}:{port or section.text('port')}", host.host, port, at, unknown=is_unknown)
     name = section.text("name") or host.host
     name = "connector" if unknown_names(name) else name
-    return Connector(name, address, role, _cost(native, section, role), bool(section.text("sslProfile")), section.at)
+    return Connector(name, address, role, _cost(broker, section, role), bool(section.text("sslProfile")), section.at)
 
 
-def _check_names(native: BrokerBuilder, sections: Sequence[Section]) -> None:
+def _check_names(broker: BrokerBuilder, sections: Sequence[Section]) -> None:
     """Report the sections and attributes that neither router's schema lists."""
     support = support_of("qpid")
     unknown = []
@@ -172,7 +175,7 @@ def _check_names(native: BrokerBuilder, sections: Sequence[Section]) -> None:
                 for name, token in section.attributes.items()
                 if support.find(section.kind, name) is None
             ]
-        elif support.check(native, "other sections", section.kind, section.at) is None:
+        elif support.check(broker, "other sections", section.kind, section.at) is None:
             unknown.append((section.at, section.kind, ""))
     for at, name, where in unknown[:MAX_UNKNOWN]:
-        report_unknown_setting(native, at, name, where, "check the spelling; a router refuses an unknown name")
+        report_unknown_setting(broker, at, name, where, "check the spelling; a router refuses an unknown name")

@@ -40,20 +40,20 @@ class Section(NamedTuple):
         return token.text if token else ""
 
 
-def parse(native: BrokerBuilder, number: int, variables: Mapping[str, str]) -> list[Section]:
+def parse(broker: BrokerBuilder, number: int, variables: Mapping[str, str]) -> list[Section]:
     """Return the sections of the text with index `number`. Report a syntax error and return none."""
-    rendered = Rendered(native, number, variables, _HARMLESS.match)
+    rendered = Rendered(broker, number, variables, _HARMLESS.match)
     source = re.sub(r"(?m)^[ \t]*#.*", lambda match: " " * len(match[0]), rendered.source)
-    is_json = source.lstrip().startswith("[") or native.texts[number][0].endswith(".json")
+    is_json = source.lstrip().startswith("[") or broker.texts[number][0].endswith(".json")
     try:
-        return _json_sections(source, rendered) if is_json else list(_sections(source, rendered, native))
+        return _json_sections(source, rendered) if is_json else list(_sections(source, rendered, broker))
     except BadSyntax as error:
         if rendered.has_blocks or (is_json and _without_placeholders(source) != source):
-            native.incomplete(error.at, "this template could not be parsed", "check the rendered file instead")
+            broker.incomplete(error.at, "this template could not be parsed", "check the rendered file instead")
         elif is_json:
-            refuse(native, error.at, error.why, 'write a JSON list of sections, such as `[["router", {"id": "a"}]]`')
+            refuse(broker, error.at, error.why, 'write a JSON list of sections, such as `[["router", {"id": "a"}]]`')
         else:
-            refuse(native, error.at, error.why, "put `section {`, each `name: value` and `}` on separate lines")
+            refuse(broker, error.at, error.why, "put `section {`, each `name: value` and `}` on separate lines")
         return []
 
 
@@ -70,7 +70,7 @@ def _lines(source: str, rendered: Rendered) -> Iterator[Token]:
         yield Token(line, rendered.place(match.start(), match.start() + len(line)))
 
 
-def _sections(source: str, rendered: Rendered, native: BrokerBuilder) -> Iterator[Section]:
+def _sections(source: str, rendered: Rendered, broker: BrokerBuilder) -> Iterator[Section]:
     section, depth = None, 0
     for line, at in _lines(source, rendered):
         if depth:
@@ -87,7 +87,7 @@ def _sections(source: str, rendered: Rendered, native: BrokerBuilder) -> Iterato
             section.attributes[_name(attribute[1])] = Token(reveal(attribute[2]), at)
             depth = int(attribute[2] == "{")
         elif has_hidden(line):
-            report_gap(native, reveal(line), at)
+            report_gap(broker, reveal(line), at)
             section = section and section._replace(partial=True)
         else:
             raise BadSyntax("expected an attribute or `}`" if section else "expected the start of a section", at)
