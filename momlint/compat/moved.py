@@ -47,6 +47,7 @@ MOVED_MODULES = {
     "momlint.native.example_values": "momlint.inputs.example_values",
     "momlint.native.labels": "momlint.base.labels",
     "momlint.native.language": "momlint.network.export",
+    "momlint.native.nats_syntax": "momlint.products.nats.syntax",
     "momlint.native.nodes": "momlint.network.yaml_nodes",
     "momlint.native.placeholders": "momlint.source.template_variables",
     "momlint.native.resolving": "momlint.inputs.resolving",

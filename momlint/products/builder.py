@@ -36,6 +36,7 @@ class BrokerBuilder(BrokerView):
     shares_nodes: bool = False
     origins: dict[str, Origin] = field(default_factory=dict)
     has_own_network: bool = False
+    has_config: bool = True
 
     def __post_init__(self) -> None:
         self.id = self.id or (self.file if self.texts else "")
@@ -61,6 +62,7 @@ class BrokerBuilder(BrokerView):
             broker.shares_nodes,
             {**broker.origins},
             broker.has_own_network,
+            broker.has_config,
         )
 
     def build(self, base: Broker) -> Broker:

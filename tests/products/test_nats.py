@@ -13,7 +13,7 @@ from momlint.products.config_tree import Items, Map, Scalar, Value
 from momlint.products.context import Context
 from momlint.products.nats.server import Server
 from momlint.products.nats.subjects import collide, covers, renaming
-from momlint.products.nats_syntax import read_conf
+from momlint.products.nats.syntax import read_conf
 from momlint.products.reading import read_config
 from momlint.products.text import read_text
 from momlint.source.files import File

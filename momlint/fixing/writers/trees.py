@@ -13,7 +13,7 @@ from momlint.fixing.writers.form import Site, Writer
 from momlint.network.locations import At
 from momlint.products.builder import BrokerBuilder
 from momlint.products.mqtt.hocon_syntax import read_hocon
-from momlint.products.nats_syntax import Items, Map, Value, read_conf
+from momlint.products.nats.syntax import Items, Map, Value, read_conf
 from momlint.source import read_source
 from momlint.source.nodes import MappingNode, Node, ScalarNode, SequenceNode
 from momlint.source.patching import Patches, Unpatchable

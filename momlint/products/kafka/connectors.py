@@ -37,8 +37,7 @@ def add_connectors(
             reader.add(connector)
         except Invalid as error:
             broker.problems.append(error.problem)
-    for flow in reader.flows:
-        flow.emits = flow.emits or reader.emits
+    reader.flows[:] = [flow._replace(emits=flow.emits or reader.emits) for flow in reader.flows]
     broker.problems[:] = {(one.file, one.span, one.message): one for one in broker.problems}.values()
 
 

@@ -49,7 +49,7 @@ def may_be_config(name: str, data: bytes) -> bool:
     return name.endswith(NATS.suffixes) and has(data, starts) and not is_other
 
 
-_FAMILY = Family("nats", "nats", {"split_horizon": "connection"}, "nats", link=f"{__name__}.leaves:connect")
+_FAMILY = Family("nats", "nats", {"split_horizon": "connection"}, "nats", link=f"{__name__}.leaves:link")
 NATS = Product(
     "nats",
     "nats-server",

@@ -8,8 +8,9 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass, replace
 
+from momlint.network.gaps import Effect
 from momlint.network.locations import At, Token
-from momlint.network.model import Filter, Node, Route
+from momlint.network.model import End, Filter, Node, Route
 from momlint.products.builder import BrokerBuilder
 from momlint.products.config_tree import Entry, Map
 from momlint.products.nats.mappings import read_mappings
@@ -33,9 +34,9 @@ class _Import:
 class Accounts:
     """Collects the accounts, users, exports and imports of one server. See `Context.widen`."""
 
-    def __init__(self, native: BrokerBuilder, root: Map, used: set[str], *, widen: bool) -> None:
-        self.native = native
-        self.server = server_of(native)
+    def __init__(self, broker: BrokerBuilder, root: Map, used: set[str], *, widen: bool) -> None:
+        self.broker = broker
+        self.server = server_of(broker)
         self.widen = widen
         system = text_of(root.get("system_account", "system"))
         self.system = {"$SYS", system.text if system else "SYS" if root.partial else "$SYS"}
@@ -53,7 +54,7 @@ class Accounts:
         """Read the ``accounts`` setting, which is a map or a list of names."""
         for name in tokens_of(entry):
             self.declared.add(name.text)
-            if self.native.is_unknown(name.text, name.at, "account list"):
+            if self.broker.is_unknown(name.text, name.at, "account list"):
                 self.server.open_accounts = True
             elif name.text not in self.system:
                 self._declare(name.text, name.at)
@@ -62,7 +63,7 @@ class Accounts:
         self.server.open_accounts |= entry.value.partial
         for one in {one.key: one for one in entry.value.entries}.values():
             self.declared.add(one.key)
-            if self.native.is_unknown(one.key, one.key_at, "account name"):
+            if self.broker.is_unknown(one.key, one.key_at, "account name"):
                 self.server.open_accounts = True
             elif one.key in self.system:
                 self.read_users(one.value if isinstance(one.value, Map) else Map(one.key_at), one.key)
@@ -70,13 +71,13 @@ class Accounts:
                 self._declare(one.key, one.key_at)
                 if isinstance(one.value, Map):
                     self._account(one.key, one.value)
-                elif any(self.native.is_unknown(value.text, value.at, "account") for value in tokens_of(one)):
+                elif any(self.broker.is_unknown(value.text, value.at, "account") for value in tokens_of(one)):
                     self.open_exports.add(one.key)
                     self.server.open_users = True
 
     def assume(self, name: Token) -> None:
         """Add an account that unread input may declare."""
-        require_jwt(self.server, name.text, self.native, name.at)
+        require_jwt(self.server, name.text, self.broker, name.at)
         self._declare(name.text, name.at)
         self.open_exports.add(name.text)
 
@@ -84,14 +85,14 @@ class Accounts:
         if name not in self.exports:
             self.exports[name] = []
             self.server.accounts.append(name)
-            self.native.brokers.append(Node(name, at))
+            self.broker.nodes.append(Node(name, at))
 
     def _account(self, name: str, block: Map) -> None:
         self.read_users(block, name)
-        read_mappings(self.native, block, name)
-        reported = len(self.native.problems)
+        read_mappings(self.broker, block, name)
+        reported = len(self.broker.problems)
         partial = block.partial
-        for value in maps_of(self.native, block.get("exports")):
+        for value in maps_of(self.broker, block.get("exports")):
             partial |= value.partial
             for kind in ("stream", "service"):
                 subject = text_of(value.get(kind))
@@ -100,24 +101,24 @@ class Accounts:
                     importers = None if only is None else frozenset(one.text for one in tokens_of(only))
                     self.importers += tokens_of(only)
                     self.exports[name].append((kind, subject.text, importers))
-                    self.native.is_unknown(
-                        " ".join([subject.text, *sorted(importers or ())]), value.at, "export", is_filter=True
+                    self.broker.is_unknown(
+                        " ".join([subject.text, *sorted(importers or ())]), value.at, "export", effect=Effect.FILTER
                     )
-        if partial or len(self.native.problems) > reported:
+        if partial or len(self.broker.problems) > reported:
             self.open_exports.add(name)
-        for value in maps_of(self.native, block.get("imports")):
+        for value in maps_of(self.broker, block.get("imports")):
             if not value.partial:
                 self._import(name, value)
 
     def _import(self, name: str, block: Map) -> None:
         kind = "stream" if block.get("stream") else "service"
-        origin = next(maps_of(self.native, block.get(kind)), Map(block.at))
+        origin = next(maps_of(self.broker, block.get(kind)), Map(block.at))
         source, subject = text_of(origin.get("account")), text_of(origin.get("subject"))
         if source is None or subject is None:
             help_ = "write `stream` or `service` with an `account` and a `subject`"
-            self.native.incomplete(block.at, "this import is not read", help_)
+            self.broker.incomplete(block.at, "this import is not read", help_)
             return
-        if source.text in self.system or self.native.is_unknown(source.text, source.at, "account name"):
+        if source.text in self.system or self.broker.is_unknown(source.text, source.at, "account name"):
             return
         to, prefix = text_of(block.get("to")), text_of(block.get("prefix"))
         local = (
@@ -143,7 +144,9 @@ class Accounts:
         usable, widened = [], []
         for one in self.imports:
             plain = one.to == one.subject and one.source in self.exports
-            if self.native.is_unknown(f"{one.subject} {one.to}", one.at, "imported subject", is_filter=plain):
+            if self.broker.is_unknown(
+                f"{one.subject} {one.to}", one.at, "imported subject", effect=Effect.FILTER if plain else Effect.ROUTE
+            ):
                 subject = widest_filter(one.subject, ".", ">")
                 widened += [replace(one, subject=subject, to=subject)] if plain and self.widen else []
             elif not self._is_exported(one):
@@ -151,20 +154,20 @@ class Accounts:
             elif one.source != one.account:
                 usable.append(one)
             elif one.kind == "stream" or not plain:
-                self.native.incomplete(one.at, "an import from the same account is not modelled", NOT_MODELLED)
+                self.broker.incomplete(one.at, "an import from the same account is not modelled", NOT_MODELLED)
         refused = set()
         for cycle in _cycles(usable, self._may_export):
             last = max(cycle, key=lambda one: one.at)
             others = [one for one in cycle if one is not last]
             refused.add(id(last))
-            self.native.report(
+            self.broker.report(
                 "MOM813",
                 last.at,
                 f"importing `{last.subject}` from `{last.source}` closes a cycle of imports; the server does not start",
                 "remove one of the imports, or use `to` or `prefix` to give it a subject that is not exported",
                 label="closes the cycle",
                 related=tuple(
-                    self.native.related(one.at, f"`{one.account}` imports from `{one.source}`") for one in others
+                    self.broker.related(one.at, f"`{one.account}` imports from `{one.source}`") for one in others
                 ),
             )
         returning = self._returning(usable)
@@ -188,9 +191,9 @@ class Accounts:
             if not self.server.version.at_least(2, 10, 4):
                 message = f"before 2.10.4, this import returns the imported stream `{one.to}` to `{one.source}`"
                 help_ = "upgrade the server, or use different subjects for the stream and the service"
-                self.native.report("MOM804", one.at, message, help_, label="sends a second copy")
+                self.broker.report("MOM804", one.at, message, help_, label="sends a second copy")
             if one.source in importers:
-                self.native.incomplete(one.at, "a chain of two-way imports is not modelled", NOT_MODELLED)
+                self.broker.incomplete(one.at, "a chain of two-way imports is not modelled", NOT_MODELLED)
         return found
 
     def _may_export(self, account: str, subject: str) -> bool:
@@ -201,9 +204,9 @@ class Accounts:
         """Return whether an export covers an import. Report the import if certainly none does."""
         if one.source not in self.server.accounts:
             if self.server.open_accounts:
-                require_jwt(self.server, one.source, self.native, one.at)
+                require_jwt(self.server, one.source, self.broker, one.at)
                 return False
-            self.native.report(
+            self.broker.report(
                 "MOM808",
                 one.at,
                 f"there is no account `{one.source}` to import from; the server does not start",
@@ -222,10 +225,10 @@ class Accounts:
             return True
         if self.server.operator:
             message = f"an import of `{one.subject}` in this JWT matches no export, so it delivers nothing"
-            self.native.report("MOM808", one.at, message, "export the subject", about={"broker": one.source})
+            self.broker.report("MOM808", one.at, message, "export the subject", about={"broker": one.source})
             return False
         if covering:
-            self.native.report(
+            self.broker.report(
                 "MOM808",
                 one.at,
                 f"`{one.source}` exports `{one.subject}`, and not to `{one.account}`; the server does not start",
@@ -234,7 +237,7 @@ class Accounts:
                 about={"broker": one.source},
             )
             return False
-        self.native.report(
+        self.broker.report(
             "MOM808",
             one.at,
             f"account `{one.source}` exports no {one.kind} that covers `{one.subject}`; the server does not start",
@@ -250,18 +253,18 @@ class Accounts:
         rename = renaming(source, target)
         if rename is None:
             message = f"the mapping from `{source}` to `{target}` is not modelled, so this import is not checked"
-            self.native.incomplete(one.at, message, NOT_MODELLED)
+            self.broker.incomplete(one.at, message, NOT_MODELLED)
             return
         receiver = one.account if one.kind == "stream" else one.source
         self.server.imported.append((receiver, rename[1] + source.removeprefix(rename[0])))
-        self.native.links.append(
+        self.broker.routes.append(
             Route(
                 f"{one.account}.import.{number + 1}",
-                one.source if one.kind == "stream" else one.account,
-                True,
                 one.at,
-                [Filter(source, *rename, one.at)],
-                other=(self.native.id, receiver),
+                True,
+                (Filter(source, *rename, one.at),),
+                End(self.broker.id, receiver),
+                End(key=one.source if one.kind == "stream" else one.account),
                 # An account does not export a stream that it imported (confirmed on 2.9.10).
                 connection=None if chains else "stream imports",
             )

@@ -54,20 +54,20 @@ def _read_leaf_users(accounts: Accounts, block: Map) -> None:
 
 
 def _check_account(accounts: Accounts, name: Token | None, *implicit: str) -> None:
-    native = accounts.native
-    if name is None or unknown_names(name.text) or accounts.server.open_accounts or native.fragment:
+    broker = accounts.broker
+    if name is None or unknown_names(name.text) or accounts.server.open_accounts or broker.fragment:
         return
     if name.text not in ("$G", *implicit) and name.text not in accounts.declared:
         message = f"there is no account `{name.text}`; the server does not start"
         help_ = "correct the name, or declare the account"
-        native.report("MOM808", name.at, message, help_, label="unknown account", about={"broker": name.text})
+        broker.report("MOM808", name.at, message, help_, label="unknown account", about={"broker": name.text})
 
 
 def _check_default_user(accounts: Accounts, root: Map) -> None:
     name, server = known_text(root.get("no_auth_user")), accounts.server
     is_open = server.open_accounts or server.open_users or any(map(unknown_names, server.users))
-    if name and name.text not in server.users and not is_open and not accounts.native.fragment:
+    if name and name.text not in server.users and not is_open and not accounts.broker.fragment:
         message = "`no_auth_user` names a user that is not declared; the server does not start"
-        accounts.native.report(
+        accounts.broker.report(
             "MOM808", name.at, message, "correct the name, or declare the user", label="unknown user"
         )

@@ -28,10 +28,10 @@ def possible_paths(path: str) -> list[str]:
     return list(dict.fromkeys(posixpath.join(start, path) for start in ("", "..", "../..")))
 
 
-def read_claims(native: BrokerBuilder, source: Token, context: Context) -> Map | None:
+def read_claims(broker: BrokerBuilder, source: Token, context: Context) -> Map | None:
     """Return the claims of a JWT, given as text or as a path. Return None if they are not available."""
     try:
-        match = _JWT.match(source.text) or _JWT.search(_file_text(native, source.text, context))
+        match = _JWT.match(source.text) or _JWT.search(_file_text(broker, source.text, context))
         claims = _tree(json.loads(base64.urlsafe_b64decode(match[1] + "==")), source.at) if match else None
     except (OSError, ValueError, RecursionError):
         return None  # Callers report the missing claims where they affect routing.
@@ -41,12 +41,10 @@ def read_claims(native: BrokerBuilder, source: Token, context: Context) -> Map |
     return claims if block_of(claims, "nats").get("version") or claims.get("type") else None
 
 
-def _file_text(native: BrokerBuilder, path: str, context: Context) -> str:
+def _file_text(broker: BrokerBuilder, path: str, context: Context) -> str:
     for candidate in possible_paths(path):
         with suppress(FileNotFoundError):
-            file = context.files.read(native.file, candidate)
-            native.consulted.append(file.name)
-            return file.data.decode()
+            return context.files.read(broker.file, candidate).data.decode()
     return ""
 
 

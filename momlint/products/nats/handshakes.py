@@ -18,71 +18,74 @@ _CERTIFICATE_LOGINS: Final = ("verify_and_map", "verify_cert_and_check_known_url
 _TLS_FIRST: Final = ("handshake_first", "first", "immediate")
 
 
-def check_handshakes(native: BrokerBuilder, network: Linker) -> None:
+def check_handshakes(broker: BrokerBuilder, linker: Linker) -> None:
     """Report the first reason for which each URL of a server fails."""
-    for connection in server_of(native).connections:
+    for connection in server_of(broker).connections:
         address = connection.address
-        peer = direct_peer(native, address, network)
-        if peer is None or peer is native or address.text.startswith(("ws://", "wss://")):
+        peer = direct_peer(broker, address, linker)
+        if peer is None or peer is broker or address.text.startswith(("ws://", "wss://")):
             continue
         server = server_of(peer)
-        if server.ports.get(connection.kind) != network.port_at(native, address) or connection.kind in server.portless:
+        if (
+            server.ports.get(connection.kind) != linker.peers.port_at(broker, address)
+            or connection.kind in server.portless
+        ):
             continue
         faults = _leaf_faults if connection.kind == "leafnodes" else _mesh_faults
-        fault = next(faults(native, connection, peer), None)
-        if fault and is_literal(native, address.at) and _is_final(native) and _is_final(peer):
-            report_refused(native, address.at, f"`{network.name_of(peer)}` {fault[0]}", fault[1])
+        fault = next(faults(broker, connection, peer), None)
+        if fault and is_literal(broker, address.at) and _is_final(broker) and _is_final(peer):
+            report_refused(broker, address.at, f"`{linker.peers.name_of(peer)}` {fault[0]}", fault[1])
 
 
-def _is_final(native: BrokerBuilder) -> bool:
+def _is_final(broker: BrokerBuilder) -> bool:
     """Return whether a server runs its settings as written. Templates and charts are read only for routing."""
-    server = server_of(native)
-    if server.is_scripted or server.settings.partial or (server.loads_file and not native.has_config):
+    server = server_of(broker)
+    if server.is_scripted or server.settings.partial or (server.loads_file and not broker.has_config):
         return False
-    return not any(TAG.search(text.text) for _, text in native.texts)
+    return not any(TAG.search(text.text) for _, text in broker.texts)
 
 
-def _has_tls(native: BrokerBuilder, block: Map) -> bool | None:
+def _has_tls(broker: BrokerBuilder, block: Map) -> bool | None:
     """Return whether a block enables TLS, or None if that is unknown."""
     entry = block.get("tls")
     if entry is None:
         return False
-    return True if block_of(block, "tls").entries and is_literal(native, entry.key_at) else None
+    return True if block_of(block, "tls").entries and is_literal(broker, entry.key_at) else None
 
 
-def _mesh_faults(native: BrokerBuilder, connection: Connection, peer: BrokerBuilder) -> Iterator[tuple[str, str]]:
+def _mesh_faults(broker: BrokerBuilder, connection: Connection, peer: BrokerBuilder) -> Iterator[tuple[str, str]]:
     """Yield why a server refuses a route or gateway, and the advice."""
     kind, remote = connection.kind, connection.block
-    own, listener = (block_of(server_of(one).settings, kind) for one in (native, peer))
-    name, own_name = text_of(remote.get("name")), server_of(native).gateway
+    own, listener = (block_of(server_of(one).settings, kind) for one in (broker, peer))
+    name, own_name = text_of(remote.get("name")), server_of(broker).gateway
     if kind == "gateway" and name and own_name and name.text == own_name.text:
         return  # A server ignores the entry for its own cluster.
-    uses = _has_tls(native, remote if remote.get("tls") else own)
+    uses = _has_tls(broker, remote if remote.get("tls") else own)
     if fault := tls_fault(connection.address, uses=uses, expects=_has_tls(peer, listener)):
         yield fault, f"configure `tls` in the `{kind}` block of both servers"
     required = listener_login(peer, listener)
     if required in (None, Login()) or _may_map_certificates(listener):
         return
-    offered = {url_login(native, connection.url)}
+    offered = {url_login(broker, connection.url)}
     if kind == "gateway":
         # A gateway uses its own login for URLs that have none, including those that it discovers.
-        offered.add(listener_login(native, own))
+        offered.add(listener_login(broker, own))
     if None in offered or required in offered:
         return
     help_ = f"put the login from that server's `{kind}.authorization` in the URL"
     if offered != {Login()}:
         yield "does not accept the credentials of this link", help_
-    elif native.has_own_network:  # A standalone file may get its credentials when it is deployed.
+    elif broker.has_own_network:  # A standalone file may get its credentials when it is deployed.
         yield "requires credentials on this port, but the link has none", help_
 
 
-def _leaf_faults(native: BrokerBuilder, connection: Connection, hub: BrokerBuilder) -> Iterator[tuple[str, str]]:
+def _leaf_faults(broker: BrokerBuilder, connection: Connection, hub: BrokerBuilder) -> Iterator[tuple[str, str]]:
     """Yield why a hub refuses a remote, and the advice. `logins` reports missing and unknown users."""
     server, remote = server_of(hub), connection.block
     listener = block_of(server.settings, "leafnodes", "leaf")
     if remote.get("proxy") or server.settings.get("proxies") or block_of(remote, "tls").get(*_TLS_FIRST):
         return
-    uses, verify = _has_tls(native, remote), block_of(listener, "tls").get("verify")
+    uses, verify = _has_tls(broker, remote), block_of(listener, "tls").get("verify")
     # A remote without a `tls` block starts TLS if the hub asks for it.
     if uses and (fault := tls_fault(connection.address, uses=uses, expects=_has_tls(hub, listener))):
         yield fault, "configure `tls` in the hub's `leafnodes` block"
@@ -90,9 +93,9 @@ def _leaf_faults(native: BrokerBuilder, connection: Connection, hub: BrokerBuild
         yield "requires a client certificate on this port", "add `tls` with `cert_file` and `key_file` to the remote"
     is_open = server.open_users or server.open_accounts or any(map(_may_map_certificates, (listener, server.settings)))
     offered = (
-        None if is_open or remote.get("credentials", "creds", "nkey", "seed") else url_login(native, connection.url)
+        None if is_open or remote.get("credentials", "creds", "nkey", "seed") else url_login(broker, connection.url)
     )
-    is_complete = offered and (offered.password or native.has_own_network)
+    is_complete = offered and (offered.password or broker.has_own_network)
     if offered and is_complete and leaf_login(hub, server.settings, offered.user) not in (None, offered):
         yield "does not accept the credentials of this link", "use the password that the hub declares for this user"
 

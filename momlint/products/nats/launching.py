@@ -16,9 +16,9 @@ from momlint.products.executable_launch import Program, options, report_environm
 from momlint.products.nats import NATS
 from momlint.products.nats.reader import read_server
 from momlint.products.nats.server import server_of
+from momlint.products.nats.syntax import read_conf
 from momlint.products.nats.validation import validate
 from momlint.products.nats.values import block_of
-from momlint.products.nats_syntax import read_conf
 from momlint.source.origin import Sourced
 
 _OFFICIAL: Final = Program(
@@ -62,26 +62,26 @@ def launch(container: Container, context: Context) -> BrokerBuilder | None:
     startup = start(program, container, context)
     if startup is None:
         return None
-    native = startup.native
-    root, used = read_conf(native, context) if startup.has_config else (Map(TOP), set())
+    broker = startup.broker
+    root, used = read_conf(broker, context) if startup.has_config else (Map(TOP), set())
     is_whole = not startup.uncertain and "streaming" not in container.image
-    validate(native, root, used, context.version, is_whole=is_whole)
+    validate(broker, root, used, context.version, is_whole=is_whole)
     if startup.uncertain:
         root.partial = True
         # A start script often gives each server that shares this file its own name.
         root.entries = [entry for entry in root.entries if entry.key != "server_name"]
     flags = list(options(startup.arguments))
     if bitnami:
-        report_environment(native, container, r"NATS_(?:CONF_FILE|FILENAME|CLUSTER_(?:ROUTES|SEED_NODE)_FILE)")
-        flags += _bitnami_flags(native, container, built_in=startup.built_in)
+        report_environment(broker, container, r"NATS_(?:CONF_FILE|FILENAME|CLUSTER_(?:ROUTES|SEED_NODE)_FILE)")
+        flags += _bitnami_flags(broker, container, built_in=startup.built_in)
     elif startup.built_in:
         _override(root, "cluster.port", "6222", startup.at)
     for flag, value in flags:
         if flag in _FLAGS:
-            _override(root, _FLAGS[flag], value.value, native.at(value))
+            _override(root, _FLAGS[flag], value.value, broker.at(value))
     read_server(startup, root, used, context)
-    server_of(native).is_scripted = bitnami or container.is_scripted
-    return native
+    server_of(broker).is_scripted = bitnami or container.is_scripted
+    return broker
 
 
 def _has_only_server_flags(container: Container) -> bool:
@@ -94,7 +94,7 @@ def _has_only_server_flags(container: Container) -> bool:
     return name in NATS.names and container.command[0].value.startswith("-") and "pid" not in flags
 
 
-def _bitnami_flags(native: BrokerBuilder, container: Container, *, built_in: bool) -> Iterator[tuple[str, Sourced]]:
+def _bitnami_flags(broker: BrokerBuilder, container: Container, *, built_in: bool) -> Iterator[tuple[str, Sourced]]:
     """Yield the flags that have the same effect as the Bitnami image's environment variables."""
 
     def variable(name: str, default: str = "") -> Sourced:
@@ -104,7 +104,7 @@ def _bitnami_flags(native: BrokerBuilder, container: Container, *, built_in: boo
     if built_in:
         yield "port", variable("CLIENT_PORT_NUMBER", "4222")
         enabled = variable("ENABLE_CLUSTER")
-        native.is_unknown(enabled.value, native.at(enabled), "cluster setting")
+        broker.is_unknown(enabled.value, broker.at(enabled), "cluster setting")
         if enabled.value.lower() in ("yes", "true", "1"):
             port, seed, routes = (
                 variable("CLUSTER_PORT_NUMBER", "6222"),
@@ -117,10 +117,10 @@ def _bitnami_flags(native: BrokerBuilder, container: Container, *, built_in: boo
                 seed._replace(value=f"{seed.value}:{port.value}") if seed.value and not routes.value else routes,
             )
     extra = variable("EXTRA_ARGS")
-    if extra.value and not native.is_unknown(extra.value, native.at(extra), "command line"):
+    if extra.value and not broker.is_unknown(extra.value, broker.at(extra), "command line"):
         flags = dict(options([extra._replace(value=word) for word in extra.value.split()]))
         if "c" in flags or "config" in flags:
-            report_environment(native, container, "NATS_EXTRA_ARGS")
+            report_environment(broker, container, "NATS_EXTRA_ARGS")
         yield from flags.items()
 
 

@@ -48,32 +48,32 @@ def gateway_forest(mesh: Meshes) -> Trees:
     """Return the gateway connections between clusters, for each account."""
     trees = Trees()
     first: dict[str, BrokerBuilder] = {}
-    for native in mesh.files:
-        one = first.setdefault(mesh.meshes.of[native.id], native)
-        ends = mesh.clusters.of[one.id], mesh.clusters.of[native.id]
+    for broker in mesh.brokers:
+        one = first.setdefault(mesh.meshes.of[broker.id], broker)
+        ends = mesh.clusters.of[one.id], mesh.clusters.of[broker.id]
         if ends[0] == ends[1]:
             continue
-        by = native, server_of(native).gateway_at or block_at(native)
-        for account in {broker.key for broker in one.brokers} & {broker.key for broker in native.brokers}:
+        by = broker, server_of(broker).gateway_at or block_at(broker)
+        for account in {node.key for node in one.nodes} & {node.key for node in broker.nodes}:
             trees.join((ends[0], account), (ends[1], account), by)
     return trees
 
 
-def report_cycle(mesh: Meshes, native: BrokerBuilder, leaf: Leaf, path: Sequence[tuple[BrokerBuilder, At]]) -> None:
+def report_cycle(mesh: Meshes, broker: BrokerBuilder, leaf: Leaf, path: Sequence[tuple[BrokerBuilder, At]]) -> None:
     """Report a remote that closes a cycle.
 
     The server normally detects the loop, disconnects and retries. It does not if two clusters of one supercluster
     connect to the same hub; messages then loop.
     """
     gateways = [(other, at) for other, at in path if server_of(other).gateway_at == at]
-    uplinks = [native, *(other for other, at in path if (other, at) not in gateways)]
+    uplinks = [broker, *(other for other, at in path if (other, at) not in gateways)]
     meshes = {mesh.meshes.of[one.id] for one in (*uplinks, *(other for other, _ in gateways))}
     related = tuple(
         other.related(at, f"this {'gateway' if (other, at) in gateways else 'remote'} is part of the cycle")
         for other, at in path
     )
     if gateways and len(meshes) == 1:
-        native.report(
+        broker.report(
             "MOM801",
             leaf.at,
             "two clusters of a supercluster are leaf nodes of one hub, so messages loop through the gateways",
@@ -82,7 +82,7 @@ def report_cycle(mesh: Meshes, native: BrokerBuilder, leaf: Leaf, path: Sequence
             related=related,
         )
         return
-    native.report(
+    broker.report(
         "MOM802",
         leaf.at,
         "this remote closes a cycle of leaf nodes; the server detects the loop and keeps disconnecting",
@@ -92,18 +92,18 @@ def report_cycle(mesh: Meshes, native: BrokerBuilder, leaf: Leaf, path: Sequence
     )
 
 
-def shares_cluster_name(native: BrokerBuilder, hub: BrokerBuilder | None) -> bool:
+def shares_cluster_name(broker: BrokerBuilder, hub: BrokerBuilder | None) -> bool:
     """Return whether a hub refuses a leaf node for having the same cluster name, and report that once."""
-    mine, theirs = server_of(native).cluster, None if hub is None else server_of(hub).cluster
+    mine, theirs = server_of(broker).cluster, None if hub is None else server_of(hub).cluster
     if hub is None or mine is None or theirs is None or mine.text != theirs.text:
         return False
     version = server_of(hub).version
     if not version.at_least(2, 9):
         message = f"momlint does not model a leaf cluster with the same name as its hub ({assumed(version)})"
-        native.incomplete(mine.at, message, "give each cluster a unique name, as nats-server 2.9 requires")
+        broker.incomplete(mine.at, message, "give each cluster a unique name, as nats-server 2.9 requires")
         return False
-    if not any(one.code == "MOM810" and one.span == mine.at.span for one in native.problems):
-        native.report(
+    if not any(one.code == "MOM810" and one.span == mine.at.span for one in broker.problems):
+        broker.report(
             "MOM810",
             mine.at,
             f"this cluster and its hub's are both called `{mine.text}`: the hub refuses the leaf node",
@@ -115,33 +115,33 @@ def shares_cluster_name(native: BrokerBuilder, hub: BrokerBuilder | None) -> boo
     return True
 
 
-def report_second(native: BrokerBuilder, leaf: Leaf, first: Leaf) -> None:
+def report_second(broker: BrokerBuilder, leaf: Leaf, first: Leaf) -> None:
     """Report a server's second remote to the same cluster and account."""
     hosts = {(one.host, one.port) for one in first.addresses}
     if hosts & {(one.host, one.port) for one in leaf.addresses}:
         return  # The hub refuses the second connection and keeps the first.
-    native.report(
+    broker.report(
         "MOM802",
         leaf.at,
         "this is a second leaf node remote to the same cluster; the server keeps disconnecting or delivers twice",
         "list the cluster's servers in the `urls` of one remote",
         label="closes the cycle",
-        related=(native.related(first.at, "the first remote"),),
+        related=(broker.related(first.at, "the first remote"),),
     )
 
 
-def check_cluster_names(mesh: Meshes, natives: Sequence[BrokerBuilder]) -> None:
+def check_cluster_names(mesh: Meshes, brokers: Sequence[BrokerBuilder]) -> None:
     """Report leaf clusters of one hub that have the same name."""
     first: dict[str, BrokerBuilder] = {}
-    for native in natives:
-        name = server_of(native).cluster
+    for broker in brokers:
+        name = server_of(broker).cluster
         if name is None:
             continue
-        other = first.setdefault(name.text, native)
-        if mesh.clusters.of[other.id] != mesh.clusters.of[native.id]:
+        other = first.setdefault(name.text, broker)
+        if mesh.clusters.of[other.id] != mesh.clusters.of[broker.id]:
             theirs = server_of(other).cluster
             assert theirs is not None
-            native.report(
+            broker.report(
                 "MOM810",
                 name.at,
                 f"two clusters below one hub are called `{name.text}`: neither gets the other's messages",

@@ -10,11 +10,12 @@ subscribes to a wildcard that covers one of the denied subjects, the server bloc
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
-from dataclasses import replace
 from itertools import permutations
 from typing import NamedTuple
 
-from momlint.network.model import Filter, Route
+from momlint.network.broker import Broker
+from momlint.network.model import End, Filter, NodeId, Route
+from momlint.network.peers import Linked, Peers
 from momlint.products.builder import BrokerBuilder
 from momlint.products.linker import Linker
 from momlint.products.nats.handshakes import check_handshakes
@@ -27,7 +28,7 @@ from momlint.products.nats.leaf_faults import (
 )
 from momlint.products.nats.logins import log_in
 from momlint.products.nats.mappings import apply_mappings
-from momlint.products.nats.meshes import Meshes, id_prefix
+from momlint.products.nats.meshes import Held, Meshes, id_prefix
 from momlint.products.nats.operator_mode import check_resolvers
 from momlint.products.nats.permissions import Rule, reachable
 from momlint.products.nats.route_permissions import restrict_routes
@@ -42,11 +43,12 @@ from momlint.source.link_traits import TLS
 MAX_HUBS = 16
 
 
-def connect(files: Sequence[BrokerBuilder], network: Linker) -> None:
+def link(brokers: Sequence[Broker], peers: Peers) -> Linked:
     """Add the links of all routes, gateways and leaf nodes, and report conflicting names."""
-    meshes = Meshes(files, network)
+    linker = Linker(brokers, peers)
+    meshes = Meshes(linker)
     meshes.join()
-    leaves = _Leaves(meshes, network)
+    leaves = _Leaves(meshes, linker)
     # A login can add an account to the hub's mesh, so logins come before the mesh's links.
     remotes = list(leaves.remotes())
     meshes.link()
@@ -54,18 +56,19 @@ def connect(files: Sequence[BrokerBuilder], network: Linker) -> None:
     leaves.link(remotes)
     apply_mappings(meshes, leaves.links)
     check_mesh_names(meshes)
-    uplinks = ((one.native, (one.hub.id, one.leaf.account, one.user.account)) for one in remotes if one.hub)
-    check_leaf_names(uplinks, network)
+    uplinks = ((one.broker, (one.hub.id, one.leaf.account, one.user.account)) for one in remotes if one.hub)
+    check_leaf_names(uplinks, linker)
     _check_shared_accounts(remotes)
-    check_resolvers(files)
-    for native in files:
-        check_handshakes(native, network)
+    check_resolvers(linker.brokers)
+    for broker in linker.brokers:
+        check_handshakes(broker, linker)
+    return linker.build()
 
 
 class _Remote(NamedTuple):
     """A server's remote, its position in ``remotes``, and its user at the hub. An external `hub` is None."""
 
-    native: BrokerBuilder
+    broker: BrokerBuilder
     leaf: Leaf
     number: int
     hub: BrokerBuilder | None
@@ -85,25 +88,25 @@ class _Remote(NamedTuple):
 
 
 class _Leaves:
-    def __init__(self, meshes: Meshes, network: Linker) -> None:
-        self.mesh, self.network = meshes, network
-        self.resolve = network.file_at
-        self.links: list[Route] = []
+    def __init__(self, meshes: Meshes, linker: Linker) -> None:
+        self.mesh, self.linker = meshes, linker
+        self.resolve = linker.broker_at
+        self.links: list[Held] = []
         #: The remotes and their outward links by the leaf's (id, account), and the remotes by the hub's.
-        self.uplinks: dict[tuple[str, str], list[tuple[_Remote, Route]]] = {}
-        self.downlinks: dict[tuple[str, str] | None, list[_Remote]] = {}
+        self.uplinks: dict[tuple[str, str], list[tuple[_Remote, Held]]] = {}
+        self.downlinks: dict[tuple[str, str], list[_Remote]] = {}
 
     def remotes(self) -> Iterator[_Remote]:
         """Yield the remotes whose account at the hub is known."""
-        for native in self.mesh.files:
-            for number, leaf in enumerate(server_of(native).leaves, 1):
-                hubs = [(address, hub) for address in leaf.addresses if (hub := self.resolve(native, address))]
+        for broker in self.mesh.brokers:
+            for number, leaf in enumerate(server_of(broker).leaves, 1):
+                hubs = [(address, hub) for address in leaf.addresses if (hub := self.resolve(broker, address))]
                 for address, other in hubs:
-                    self.mesh.check_port(native, address, other, "leafnodes")
+                    self.mesh.check_port(broker, address, other, "leafnodes")
                 hub = hubs[0][1] if hubs else None
-                user = User(leaf.account) if hub is None else log_in(native, leaf, hub, self.mesh)
-                if user is not None and not shares_cluster_name(native, hub):
-                    yield _Remote(native, leaf, number, hub, user)
+                user = User(leaf.account) if hub is None else log_in(broker, leaf, hub, self.mesh)
+                if user is not None and not shares_cluster_name(broker, hub):
+                    yield _Remote(broker, leaf, number, hub, user)
 
     def link(self, remotes: Sequence[_Remote]) -> None:
         """Add the links of each remote that closes no cycle, and report the others."""
@@ -112,43 +115,44 @@ class _Leaves:
         trees, clusters = gateway_forest(self.mesh), self.mesh.clusters.of
         below: dict[str, dict[str, BrokerBuilder]] = {}
         for remote in remotes:
-            native, leaf, number, hub, user = remote
+            broker, leaf, number, hub, user = remote
             address = leaf.addresses[0]
-            external = f"{native.id} remote {number}" if address.unknown else f"{address.host}:{address.port}"
-            mine, there = clusters[native.id], clusters[hub.id] if hub else external
+            external = f"{broker.id} remote {number}" if address.unknown else f"{address.host}:{address.port}"
+            mine, there = clusters[broker.id], clusters[hub.id] if hub else external
             key = mine, there, leaf.account, user.account
-            if (native.id, *key[1:]) in joined:
-                report_second(native, leaf, joined[native.id, *key[1:]])
+            if (broker.id, *key[1:]) in joined:
+                report_second(broker, leaf, joined[broker.id, *key[1:]])
                 continue
             if key not in first:
-                path = trees.join((mine, leaf.account), (there, user.account), (native, leaf.at))
+                path = trees.join((mine, leaf.account), (there, user.account), (broker, leaf.at))
                 if path is not None:
-                    report_cycle(self.mesh, native, leaf, path)
+                    report_cycle(self.mesh, broker, leaf, path)
                     continue
                 first[key] = hub
-            joined[native.id, *key[1:]] = leaf
-            below.setdefault(there, {})[native.id] = native
+            joined[broker.id, *key[1:]] = leaf
+            below.setdefault(there, {})[broker.id] = broker
             self.add_links(remote, first[key])
-        for natives in below.values():
-            check_cluster_names(self.mesh, [*natives.values()])
+        for brokers in below.values():
+            check_cluster_names(self.mesh, [*brokers.values()])
         for uplinks in self.uplinks.values():
-            for remote, link in uplinks:
-                self.deny_outwards(remote, link)
-            if len(uplinks) > 1 and self.mesh.has_many(uplinks[0][0].native):
+            for remote, held in uplinks:
+                self.deny_outwards(remote, held)
+            if len(uplinks) > 1 and self.mesh.has_many(uplinks[0][0].broker):
                 self.link_hubs(uplinks)
 
-    def deny_outwards(self, remote: _Remote, link: Route) -> None:
+    def deny_outwards(self, remote: _Remote, held: Held) -> None:
         """Block the denied incoming subjects on the outward link too, if a wildcard subscription covers one."""
         denied = remote.incoming.deny
         wildcards = (one for one in self.subscriptions(remote) if _is_wild(one) and remote.forwards(one))
         if any(covers(wildcard, one.text) for wildcard in wildcards for one in denied):
-            link.passes = reachable([Filter(one.text, "", "", one.at, denied=True) for one in denied] + link.passes)
+            blocking = (Filter(subject.text, "", "", subject.at, denied=True) for subject in denied)
+            held.set_filters(reachable([*blocking, *held.route.filters]))
 
     def subscriptions(self, remote: _Remote) -> list[str]:
         """Return the subscriptions at a remote's server and at the leaf nodes below it."""
         account = remote.leaf.account
-        found = list(self.network.subscribed(remote.native, account))
-        for below in self.downlinks.get((remote.native.id, account), ()):
+        found = list(self.linker.peers.subscribed(remote.broker, account))
+        for below in self.downlinks.get((remote.broker.id, account), ()):
             found += [one for one in self.subscriptions(below) if below.forwards(one)]
         return found
 
@@ -158,85 +162,87 @@ class _Leaves:
         A message keeps its origin cluster while it is in the hub's cluster. To model this, all servers of a leaf
         cluster connect to `first`, the hub server of the first one. The hub's full mesh makes that equivalent.
         """
-        native, leaf, number, hub, user = remote
-        others = self.others(native, leaf, hub, user.account)
+        broker, leaf, number, hub, user = remote
+        others = self.others(broker, leaf, hub, user.account)
         if first is not None and hub is not None and first is not hub:
-            others = [one for one in dict.fromkeys([(hub.id, user.account), *others]) if one[0] != first.id]
+            others = [
+                node for node in dict.fromkeys([NodeId(hub.id, user.account), *others]) if node.broker != first.id
+            ]
             hub = first
         self.report_unmodelled(remote)
-        uplinks = self.uplinks.setdefault((native.id, leaf.account), [])
-        group = self.mesh.group(native) if self.mesh.has_many(native) else self.mesh.own_group(native)
-        if uplinks and not self.mesh.has_many(native):
+        uplinks = self.uplinks.setdefault((broker.id, leaf.account), [])
+        group = self.mesh.group(broker) if self.mesh.has_many(broker) else self.mesh.own_group(broker)
+        if uplinks and not self.mesh.has_many(broker):
             group += f", remote {number}"  # A single server forwards messages from one hub to another.
+        bridge = f"{id_prefix(leaf.account)}leaf.{number}"
+        far = End(hub.id if hub else "", user.account, tuple(leaf.addresses), tuple(others))
         for outward, rule in ((True, remote.outgoing), (False, remote.incoming)):
-            link = Route(
-                f"{id_prefix(leaf.account)}leaf.{number}.{'out' if outward else 'in'}",
-                leaf.account,
-                outward,
+            route = Route(
+                f"{bridge}.{'out' if outward else 'in'}",
                 leaf.at,
-                rule.passes(leaf.at),
-                list(leaf.addresses),
-                other=None if hub is None else (hub.id, user.account),
-                others=others,
-                far_key=user.account,
+                outward,
+                tuple(rule.filters(leaf.at)),
+                far,
+                End(key=leaf.account),
                 connection=group,
                 global_connection=True,
                 guarantees=frozenset({TLS} if leaf.tls else ()),
+                bridge=bridge,
             )
-            self.add(link, remote)
+            self.add(route, remote)
             if outward:
-                uplinks.append((remote, link))
-                self.downlinks.setdefault(link.other, []).append(remote)
+                uplinks.append((remote, self.links[-1]))
+                self.downlinks.setdefault((far.broker, far.key), []).append(remote)
 
-    def add(self, link: Route, *remotes: _Remote) -> None:
-        remotes[0].native.links.append(link)
-        self.links.append(link)
-        if not all(one.user.permissions.is_known for one in remotes):
-            self.network.may_block(link)
+    def add(self, route: Route, *remotes: _Remote) -> None:
+        is_known = all(remote.user.permissions.is_known for remote in remotes)
+        self.links.append(Held.add(remotes[0].broker, route if is_known else route.may_block()))
 
-    def link_hubs(self, uplinks: Sequence[tuple[_Remote, Route]]) -> None:
+    def link_hubs(self, uplinks: Sequence[tuple[_Remote, Held]]) -> None:
         """Link the hubs of one server of a leaf cluster. Each such server forwards its own copy between them.
 
         The remotes share the cluster's split-horizon group, so this traffic needs direct links.
         """
-        if len(uplinks) > MAX_HUBS or any(link.other is None for _, link in uplinks):
+        if len(uplinks) > MAX_HUBS or not all(held.route.remote.broker for _, held in uplinks):
             for remote, _ in uplinks[1:]:
                 message = "traffic between two hubs through a leaf cluster is not modelled"
-                remote.native.incomplete(remote.leaf.at, message, NOT_MODELLED)
+                remote.broker.incomplete(remote.leaf.at, message, NOT_MODELLED)
             return
-        for (source, inward), (target, outward) in permutations(uplinks, 2):
-            passes = source.incoming.both(target.outgoing).passes(outward.at)
-            link = replace(outward, id=f"{outward.id}.from.{source.number}", near=inward.other, passes=passes)
-            self.add(link, source, target)
+        for (source, inward), (target, outward) in permutations(((remote, held.route) for remote, held in uplinks), 2):
+            filters = tuple(source.incoming.both(target.outgoing).filters(outward.at))
+            near = End(inward.remote.broker, inward.remote.key)
+            self.add(
+                outward._replace(id=f"{outward.id}.from.{source.number}", local=near, filters=filters), source, target
+            )
 
     def report_unmodelled(self, remote: _Remote) -> None:
-        native, leaf = remote.native, remote.leaf
-        if self.mesh.has_many(native) and self.mesh.has_gateways(native):
+        broker, leaf = remote.broker, remote.leaf
+        if self.mesh.has_many(broker) and self.mesh.has_gateways(broker):
             message = "traffic between gateways and this leaf node remote is not modelled for multi-server clusters"
-            native.incomplete(leaf.at, message, NOT_MODELLED)
-        if leaf.is_hub and any(one and self.mesh.has_many(one) for one in (native, remote.hub)):
-            native.incomplete(leaf.at, "`hub: true` is not modelled for multi-server clusters", NOT_MODELLED)
+            broker.incomplete(leaf.at, message, NOT_MODELLED)
+        if leaf.is_hub and any(one and self.mesh.has_many(one) for one in (broker, remote.hub)):
+            broker.incomplete(leaf.at, "`hub: true` is not modelled for multi-server clusters", NOT_MODELLED)
 
-    def others(self, native: BrokerBuilder, leaf: Leaf, other: BrokerBuilder | None, far: str) -> list[tuple[str, str]]:
+    def others(self, broker: BrokerBuilder, leaf: Leaf, other: BrokerBuilder | None, far: str) -> list[NodeId]:
         """Return the failover servers at a remote's other URLs."""
-        found = (self.resolve(native, address) for address in leaf.addresses)
+        found = (self.resolve(broker, address) for address in leaf.addresses)
         return [
-            (one.id, far)
+            NodeId(one.id, far)
             for one in found
-            if one is not None and one is not other and far in {broker.key for broker in one.brokers}
+            if one is not None and one is not other and far in {node.key for node in one.nodes}
         ]
 
 
 def _check_shared_accounts(remotes: Sequence[_Remote]) -> None:
     """Report two accounts of one server that bind to one account of a hub before 2.10."""
     seen: dict[tuple[str, str, str], Leaf] = {}
-    for native, leaf, _, hub, user in remotes:
+    for broker, leaf, _, hub, user in remotes:
         if hub is not None and not server_of(hub).version.at_least(2, 10):
-            first = seen.setdefault((native.id, hub.id, user.account), leaf)
+            first = seen.setdefault((broker.id, hub.id, user.account), leaf)
             if first.account != leaf.account:
                 message = "two remotes of this server use one hub account; before 2.10, each disconnects the other"
                 help_ = "upgrade both servers, or use a different hub account for each remote"
-                report_refused(native, leaf.at, message, help_, native.related(first.at, "the other remote"))
+                report_refused(broker, leaf.at, message, help_, broker.related(first.at, "the other remote"))
 
 
 def _is_wild(subject: str) -> bool:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from momlint.findings import Problem, Severity
-from momlint.network.model import Node
+from momlint.network.gaps import Effect
 from momlint.products.builder import BrokerBuilder
 from momlint.products.nats.meshes import Meshes
 from momlint.products.nats.permissions import UNKNOWN, UNRESTRICTED
@@ -13,62 +13,61 @@ from momlint.products.settings import NOT_MODELLED
 from momlint.source.template_variables import unknown_names
 
 
-def log_in(native: BrokerBuilder, leaf: Leaf, hub: BrokerBuilder, meshes: Meshes) -> User | None:
+def log_in(broker: BrokerBuilder, leaf: Leaf, hub: BrokerBuilder, meshes: Meshes) -> User | None:
     """Return the hub's user for a remote, and add its account to the hub's mesh. Report an unknown user."""
     server = server_of(hub)
-    user = _jwt_user(native, leaf, server) if server.operator else _configured_user(native, leaf, server)
+    user = _jwt_user(broker, leaf, server) if server.operator else _configured_user(broker, leaf, server)
     if user is not None and user.account == "$G":
         user = user._replace(account="")
     if user is None or not (server.operator or user.account in ("", *server.accounts)):
         message = "the hub's account for this leaf node remote is unknown, so the remote is not checked"
-        native.incomplete(leaf.at, message, "supply the hub's accounts and the remote's user name")
+        broker.incomplete(leaf.at, message, "supply the hub's accounts and the remote's user name")
         return None
     if not user.permissions.is_known:
         message = (
             "the hub's `permissions` for this leaf node are not modelled; momlint assumes that they allow everything"
         )
-        native.incomplete(leaf.at, message, NOT_MODELLED, is_filter=True)
+        broker.incomplete(leaf.at, message, NOT_MODELLED, effect=Effect.FILTER)
     for member in meshes.meshes.around(hub) if server.operator or not user.account else ():
-        if all(broker.key != user.account for broker in member.brokers):
-            first = member.brokers[0]
-            member.brokers.append(Node(user.account, first.at, first.hosts, first.ports))
+        if all(node.key != user.account for node in member.nodes):
+            member.nodes.append(member.nodes[0]._replace(key=user.account))
     return user
 
 
-def _jwt_user(native: BrokerBuilder, leaf: Leaf, hub: Server) -> User | None:
+def _jwt_user(broker: BrokerBuilder, leaf: Leaf, hub: Server) -> User | None:
     if claims := leaf.credentials or hub.user_claims.get(leaf.nsc_name):
-        return _signed_user(native, leaf, hub, claims)
-    if hub.operator != server_of(native).operator:
+        return _signed_user(broker, leaf, hub, claims)
+    if hub.operator != server_of(broker).operator:
         return None
     message = (
         "the credentials of this remote are not read; momlint assumes that they select the same account at the hub"
     )
-    native.incomplete(
+    broker.incomplete(
         leaf.at, message, "supply the credentials file for the check; it needs only the JWT, not the seed"
     )
     return User(leaf.account)
 
 
-def _signed_user(native: BrokerBuilder, leaf: Leaf, hub: Server, claims: UserClaims) -> User:
+def _signed_user(broker: BrokerBuilder, leaf: Leaf, hub: Server, claims: UserClaims) -> User:
     """Apply the scope of the signing key and the account's default permissions to a user."""
     user = claims.user
-    require_jwt(hub, user.account, native, leaf.at)
+    require_jwt(hub, user.account, broker, leaf.at)
     if account := hub.account_claims.get(user.account):
         if hub.has_all_jwts and claims.issuer not in (user.account, *account.signers):
-            _report_refusal(native, leaf, "the key that signed its user is not a signing key of the account")
+            _report_refusal(broker, leaf, "the key that signed its user is not a signing key of the account")
         user = (account.signers.get(claims.issuer) or user)._replace(account=user.account)
         if user.permissions == UNRESTRICTED:
             user = user._replace(permissions=account.default_permissions)
     if not user.may_be_leaf:
-        _report_refusal(native, leaf, "its user lacks the connection type `LEAFNODE`")
+        _report_refusal(broker, leaf, "its user lacks the connection type `LEAFNODE`")
     return user
 
 
-def _configured_user(native: BrokerBuilder, leaf: Leaf, hub: Server) -> User | None:
+def _configured_user(broker: BrokerBuilder, leaf: Leaf, hub: Server) -> User | None:
     name = None if hub.maps_certificates else hub.default_user if leaf.user == "" else leaf.user
     if name is not None and name in hub.users:
         if not hub.users[name].may_be_leaf:
-            _report_refusal(native, leaf, "its user lacks the connection type `LEAFNODE`")
+            _report_refusal(broker, leaf, "its user lacks the connection type `LEAFNODE`")
         return hub.users[name]
     # Users of the system account alone do not make a login necessary.
     users = [one for one in hub.users.values() if one.account in ("", "$G", *hub.accounts) and one.may_be_leaf]
@@ -78,9 +77,9 @@ def _configured_user(native: BrokerBuilder, leaf: Leaf, hub: Server) -> User | N
     is_known = name is not None and not any(map(unknown_names, (name, *hub.users)))
     if is_known and not is_open:
         if name or hub.leaf_account is None:
-            _report_refusal(native, leaf, "it has no such user" if name else "it requires a user")
+            _report_refusal(broker, leaf, "it has no such user" if name else "it requires a user")
         elif hub.version.at_least(2, 15):
-            _report_refusal(native, leaf, f"it requires a user ({assumed(hub.version)})")
+            _report_refusal(broker, leaf, f"it requires a user ({assumed(hub.version)})")
     permissions = UNRESTRICTED if is_known or all(one.permissions == UNRESTRICTED for one in users) else UNKNOWN
     if hub.leaf_account is not None:
         return User(hub.leaf_account, permissions)
@@ -95,11 +94,11 @@ def _configured_user(native: BrokerBuilder, leaf: Leaf, hub: Server) -> User | N
     help_ = (
         "check the user in the certificate" if hub.maps_certificates else "put a user of the hub's account in the URL"
     )
-    native.incomplete(leaf.at, message, help_)
+    broker.incomplete(leaf.at, message, help_)
     return User(leaf.account if leaf.account in accounts else "", permissions)
 
 
-def _report_refusal(native: BrokerBuilder, leaf: Leaf, reason: str) -> None:
+def _report_refusal(broker: BrokerBuilder, leaf: Leaf, reason: str) -> None:
     message, help_ = f"the hub refuses this remote: {reason}", "log in as a user that the hub accepts for leaf nodes"
-    file, data = native.texts[leaf.at.text][0], {"broker": leaf.addresses[0].text}
-    native.problems.append(Problem("MOM808", leaf.at.span, message, help_, (), file, "refused", data, Severity.WARNING))
+    file, data = broker.texts[leaf.at.text][0], {"broker": leaf.addresses[0].text}
+    broker.problems.append(Problem("MOM808", leaf.at.span, message, help_, (), file, "refused", data, Severity.WARNING))

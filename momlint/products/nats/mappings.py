@@ -10,10 +10,11 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from itertools import combinations
 
-from momlint.network.model import Filter, Route
+from momlint.network.locations import At
+from momlint.network.model import Filter
 from momlint.products.builder import BrokerBuilder
 from momlint.products.config_tree import Entry, Map
-from momlint.products.nats.meshes import Meshes
+from momlint.products.nats.meshes import Held, Meshes
 from momlint.products.nats.permissions import MAX_SUBJECTS, reachable
 from momlint.products.nats.server import Mappings, server_of
 from momlint.products.nats.subjects import collide, covers, intersection, mapping_fault, renaming
@@ -21,7 +22,7 @@ from momlint.products.nats.values import known_text, list_of, tokens_of
 from momlint.products.settings import NOT_MODELLED
 
 
-def read_mappings(native: BrokerBuilder, block: Map, account: str) -> None:
+def read_mappings(broker: BrokerBuilder, block: Map, account: str) -> None:
     """Record the mappings of an account, or of a server's default account."""
     entry = block.get("mappings", "maps")
     if entry is None:
@@ -29,7 +30,7 @@ def read_mappings(native: BrokerBuilder, block: Map, account: str) -> None:
     renames = [_rename(one) for one in entry.value.entries] if isinstance(entry.value, Map) else [None]
     if renames:
         simple = None if None in renames else [one for one in renames if one and one.strip != one.add]
-        server_of(native).mappings[account] = Mappings(entry.key_at, simple)
+        server_of(broker).mappings[account] = Mappings(entry.key_at, simple)
 
 
 def _rename(entry: Entry) -> Filter | None:
@@ -43,54 +44,55 @@ def _rename(entry: Entry) -> Filter | None:
     return None if prefixes is None else Filter(entry.key, *prefixes, entry.key_at)
 
 
-def apply_mappings(meshes: Meshes, leaf_links: Sequence[Route]) -> None:
+def apply_mappings(meshes: Meshes, leaf_links: Sequence[Held]) -> None:
     """Rename subjects on the links of each account that has mappings, or report the mappings."""
-    links = [(native, link) for native in meshes.files for link in native.links]
-    network = meshes.network
+    links = [Held(broker, position) for broker in meshes.brokers for position in range(len(broker.routes))]
+    linker = meshes.linker
     # A mapping yields at most one message, so it cannot cause a loop or a duplicate where links ignore subjects.
     subjects_matter = (
-        network.declares_interest
-        or bool(network.mqtt_bridges)
-        or any(one.filter != ">" for _, link in links for one in link.passes)
+        linker.manifest.declares_interest
+        or bool(linker.mqtt_bridges)
+        or any(entry.pattern != ">" for held in links for entry in held.route.filters)
     )
     exact = {}
-    for native in meshes.files:
-        for account, mappings in server_of(native).mappings.items():
-            if mappings.renames is not None and _is_exact(native, account, mappings.renames, meshes):
-                exact[native.id, account] = mappings.renames
+    for broker in meshes.brokers:
+        for account, mappings in server_of(broker).mappings.items():
+            if mappings.renames is not None and _is_exact(broker, account, mappings.renames, meshes):
+                exact[broker.id, account] = mappings.renames
             elif subjects_matter:
                 message = "subject `mappings` are not modelled; momlint assumes that subjects keep their names"
-                native.incomplete(mappings.at, message, NOT_MODELLED)
-    is_leaf = set(map(id, leaf_links))
-    for native, link in links if exact else ():
-        ends = link.near or (native.id, link.broker), link.other
-        sender, receiver = ends if link.outward else ends[::-1]
-        rest = Filter(">", "", "", link.at)
+                broker.incomplete(mappings.at, message, NOT_MODELLED)
+    is_leaf = set(leaf_links)
+    for held in links if exact else ():
+        route = held.route
+        ends = (route.local.broker or held.owner.id, route.local.key), (route.remote.broker, route.remote.key)
+        sender, receiver = ends if route.outward else ends[::-1]
+        rest = Filter(">", "", "", route.at)
         if sender in exact:
-            link.passes = reachable(_chain([*exact[sender], rest], link.passes, link))
-        if receiver in exact and id(link) in is_leaf:
-            link.passes = reachable(_chain(link.passes, [*exact[receiver], rest], link))
+            held.set_filters(reachable(_chain([*exact[sender], rest], held.route.filters, route.at)))
+        if receiver in exact and held in is_leaf:
+            held.set_filters(reachable(_chain(held.route.filters, [*exact[receiver], rest], route.at)))
 
 
-def _is_exact(native: BrokerBuilder, account: str, renames: Sequence[Filter], meshes: Meshes) -> bool:
-    if len(renames) > MAX_SUBJECTS or meshes.network.mqtt_bridges or any(link.near for link in native.links):
+def _is_exact(broker: BrokerBuilder, account: str, renames: Sequence[Filter], meshes: Meshes) -> bool:
+    if len(renames) > MAX_SUBJECTS or meshes.linker.mqtt_bridges or any(route.local.broker for route in broker.routes):
         return False
-    unmapped = [_renamed(one.filter, one) for one in renames]
-    for other in map(server_of, meshes.meshes.around(native)):
+    unmapped = [_renamed(one.pattern, one) for one in renames]
+    for other in map(server_of, meshes.meshes.around(broker)):
         theirs = other.mappings[account].renames if account in other.mappings else None
         if {one[:3] for one in theirs or ()} != {one[:3] for one in renames}:
             return False
         unmapped += [subject for key, subject in other.imported if key == account]
     # The model delivers a message at its own server under its original subject.
     misses_local = any(
-        collide(filter_, one.filter) and not covers(filter_, _renamed(one.filter, one))
-        for filter_ in meshes.network.subscribed(native, account)
+        collide(filter_, one.pattern) and not covers(filter_, _renamed(one.pattern, one))
+        for filter_ in meshes.linker.peers.subscribed(broker, account)
         for one in renames
     )
     return not (
         misses_local
-        or any(collide(one.filter, subject) for one in renames for subject in unmapped)
-        or any(collide(one.filter, other.filter) for one, other in combinations(renames, 2))
+        or any(collide(one.pattern, subject) for one in renames for subject in unmapped)
+        or any(collide(one.pattern, other.pattern) for one, other in combinations(renames, 2))
     )
 
 
@@ -98,15 +100,15 @@ def _renamed(subject: str, rename: Filter) -> str:
     return rename.add + subject.removeprefix(rename.strip)
 
 
-def _chain(first: Sequence[Filter], second: Sequence[Filter], link: Route) -> Iterator[Filter]:
+def _chain(first: Sequence[Filter], second: Sequence[Filter], at: At) -> Iterator[Filter]:
     """Yield the filters that have the effect of `first` and then `second`."""
     for one in first:
-        image = _renamed(one.filter, one)
+        image = _renamed(one.pattern, one)
         for other in () if one.denied else second:
-            if collide(image, other.filter):
-                middle = intersection(image, other.filter)
+            if collide(image, other.pattern):
+                middle = intersection(image, other.pattern)
                 source = one.strip + middle.removeprefix(one.add)
                 rename = None if other.denied else renaming(source, _renamed(middle, other))
-                yield Filter(source, *(rename or ("", "")), link.at, denied=other.denied)
+                yield Filter(source, *(rename or ("", "")), at, denied=other.denied)
         if one.denied or one is not first[-1]:
-            yield Filter(one.filter, "", "", link.at, denied=True)
+            yield Filter(one.pattern, "", "", at, denied=True)

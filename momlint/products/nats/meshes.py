@@ -10,11 +10,13 @@ gateways form a separate group to model this. Otherwise these messages are not m
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
+from typing import NamedTuple
 
 from momlint.network.addresses import Address
+from momlint.network.gaps import is_unread
 from momlint.network.locations import At
-from momlint.network.model import Filter, Route
+from momlint.network.model import End, Filter, Route
 from momlint.products.builder import BrokerBuilder
 from momlint.products.linker import Linker
 from momlint.products.nats.server import server_of
@@ -25,98 +27,120 @@ class _Groups:
     """Disjoint sets of servers. `of` maps each server's id to the smallest id in its set."""
 
     def __init__(self, files: Sequence[BrokerBuilder]) -> None:
-        self.of = {native.id: native.id for native in files}
-        self._order = {native.id: number for number, native in enumerate(files)}
-        self._members = {native.id: [native] for native in files}
+        self.of = {broker.id: broker.id for broker in files}
+        self._order = {broker.id: number for number, broker in enumerate(files)}
+        self._members = {broker.id: [broker] for broker in files}
 
     def join(self, one: str, other: str) -> None:
         first, second = sorted((self.of[one], self.of[other]))
         if first != second:
             moved = self._members.pop(second)
-            self.of.update((native.id, first) for native in moved)
-            self._members[first] = sorted(self._members[first] + moved, key=lambda native: self._order[native.id])
+            self.of.update((broker.id, first) for broker in moved)
+            self._members[first] = sorted(self._members[first] + moved, key=lambda broker: self._order[broker.id])
 
-    def around(self, native: BrokerBuilder) -> list[BrokerBuilder]:
-        """Return the servers in the same set as `native`, including itself, in the order of the files."""
-        return self._members[self.of[native.id]]
+    def around(self, broker: BrokerBuilder) -> list[BrokerBuilder]:
+        """Return the servers in the same set as `broker`, including itself, in the order of the files."""
+        return self._members[self.of[broker.id]]
+
+
+class Held(NamedTuple):
+    """Refers to a route by its position in the routes of the server `owner`. Later steps narrow its filters."""
+
+    owner: BrokerBuilder
+    position: int
+
+    @classmethod
+    def add(cls, owner: BrokerBuilder, route: Route) -> Held:
+        """Add a route to a server."""
+        owner.routes.append(route)
+        return cls(owner, len(owner.routes) - 1)
+
+    @property
+    def route(self) -> Route:
+        """Return the route as it is now."""
+        return self.owner.routes[self.position]
+
+    def set_filters(self, filters: Iterable[Filter]) -> None:
+        """Replace the route's filters."""
+        self.owner.routes[self.position] = self.route._replace(filters=tuple(filters))
 
 
 class Meshes:
     """The clusters and superclusters of one deployment."""
 
-    def __init__(self, files: Sequence[BrokerBuilder], network: Linker) -> None:
-        self.files = files
-        self.network = network
-        self.resolve = network.file_at
+    def __init__(self, linker: Linker) -> None:
+        self.brokers = files = linker.brokers
+        self.linker = linker
+        self.resolve = linker.broker_at
         self.clusters = _Groups(files)
         self.meshes = _Groups(files)
-        self._names = Counter(native.called for native in files)
+        self._names = Counter(broker.called for broker in files)
         #: The routes and gateways to external servers.
         self.beyond: list[tuple[BrokerBuilder, Sequence[Address], str]] = []
         #: The location where one server lists another as a route or gateway.
         self.named: dict[tuple[str, str], At] = {}
-        #: The links of all routes, with the server that holds each.
-        self.routes: list[tuple[BrokerBuilder, Route]] = []
+        #: The links within clusters.
+        self.routes: list[Held] = []
 
     def join(self) -> None:
         """Group the servers into clusters and superclusters."""
-        for native in self.files:
-            self._routes(native)
-        for native in self.files:
-            self._gateways(native)
+        for broker in self.brokers:
+            self._routes(broker)
+        for broker in self.brokers:
+            self._gateways(broker)
         self._join_through_external()
 
     def _join_through_external(self) -> None:
         """Group the servers that connect to the same external server, which introduces them to each other."""
         first: dict[object, BrokerBuilder] = {}
-        for native, addresses, name in self.beyond:
-            is_route, cluster = name.startswith("route"), server_of(native).cluster
+        for broker, addresses, name in self.beyond:
+            is_route, cluster = name.startswith("route"), server_of(broker).cluster
             for address in addresses:
-                if self.network.resolution(native, address).kind not in ("private", "ambiguous"):
+                if self.linker.peers.resolution(broker, address).kind not in ("private", "ambiguous"):
                     key = address.host, address.port, cluster.text if is_route and cluster else None
-                    other = first.setdefault(key, native)
-                    self.meshes.join(native.id, other.id)
+                    other = first.setdefault(key, broker)
+                    self.meshes.join(broker.id, other.id)
                     if is_route:
-                        self.clusters.join(native.id, other.id)
+                        self.clusters.join(broker.id, other.id)
 
     def link(self) -> None:
         """Add the links of all routes and gateways."""
         self._share_imports()
-        for native, addresses, name in self.beyond:
-            self._outside(native, addresses, name)
+        for broker, addresses, name in self.beyond:
+            self._outside(broker, addresses, name)
         self._mesh()
 
-    def check_port(self, native: BrokerBuilder, address: Address, other: BrokerBuilder, kind: str) -> None:
+    def check_port(self, broker: BrokerBuilder, address: Address, other: BrokerBuilder, kind: str) -> None:
         """Report an address that reaches another kind of listener than `kind`."""
         ports = server_of(other).ports
-        if kind in server_of(native).portless and native.ports_known:
+        if kind in server_of(broker).portless and broker.ports_known:
             message = f"this server has no {kind} port, so it does not connect to `{address.text}`"
-            report_wrong_listener(native, address, message, f"add `port` to the `{kind}` block")
+            report_wrong_listener(broker, address, message, f"add `port` to the `{kind}` block")
         kind = "websocket" if address.text.startswith(("ws://", "wss://")) else kind
-        reached = self.network.port_at(native, address)
+        reached = self.linker.peers.port_at(broker, address)
         kinds = [name.partition(" ")[0] for name, port in ports.items() if port == reached]
         if not kinds or kind in kinds or not other.ports_known:
             return
         report_wrong_listener(
-            native,
+            broker,
             address,
             f"`{address.text}` is the server's {kinds[0]} port, not its {kind} port",
             f"use port {ports[kind]}" if kind in ports else f"add a `{kind}` listener to that server and use its port",
         )
 
-    def _routes(self, native: BrokerBuilder) -> None:
-        for number, address in enumerate(server_of(native).routes, 1):
-            other = self.resolve(native, address)
+    def _routes(self, broker: BrokerBuilder) -> None:
+        for number, address in enumerate(server_of(broker).routes, 1):
+            other = self.resolve(broker, address)
             if other is None:
-                self.beyond.append((native, [address], f"route.{number}"))
-            elif other is not native:
-                self.check_port(native, address, other, "cluster")
-                mine, theirs = server_of(native).cluster, server_of(other).cluster
+                self.beyond.append((broker, [address], f"route.{number}"))
+            elif other is not broker:
+                self.check_port(broker, address, other, "cluster")
+                mine, theirs = server_of(broker).cluster, server_of(other).cluster
                 if mine is not None and theirs is not None and mine.text != theirs.text:
-                    if self._names_later(other, native):
+                    if self._names_later(other, broker):
                         continue  # The other server reports the mismatch.
-                    back = self._route_to(other, native)
-                    native.report(
+                    back = self._route_to(other, broker)
+                    broker.report(
                         "MOM810",
                         address.at,
                         f"this route leads to the cluster `{theirs.text}`, not to `{mine.text}`; it is refused",
@@ -129,37 +153,37 @@ class Meshes:
                         about={"broker": theirs.text},
                     )
                     continue
-                self.named.setdefault((native.id, other.id), address.at)
-                self.clusters.join(native.id, other.id)
-                self.meshes.join(native.id, other.id)
+                self.named.setdefault((broker.id, other.id), address.at)
+                self.clusters.join(broker.id, other.id)
+                self.meshes.join(broker.id, other.id)
 
-    def _route_to(self, native: BrokerBuilder, other: BrokerBuilder) -> At | None:
+    def _route_to(self, broker: BrokerBuilder, other: BrokerBuilder) -> At | None:
         """Return the location of a server's route to `other`, if it has one."""
-        routes = (one for one in server_of(native).routes if self.resolve(native, one) is other)
+        routes = (one for one in server_of(broker).routes if self.resolve(broker, one) is other)
         return next((one.at for one in routes), None)
 
-    def _names_later(self, native: BrokerBuilder, other: BrokerBuilder) -> bool:
+    def _names_later(self, broker: BrokerBuilder, other: BrokerBuilder) -> bool:
         """Return whether a server is listed after `other` and has a route to it."""
-        return self.files.index(native) > self.files.index(other) and self._route_to(native, other) is not None
+        return self.brokers.index(broker) > self.brokers.index(other) and self._route_to(broker, other) is not None
 
-    def _gateways(self, native: BrokerBuilder) -> None:
-        own = server_of(native).gateway
-        for number, gateway in enumerate(server_of(native).gateways, 1):
-            found = [self.resolve(native, address) for address in gateway.addresses]
+    def _gateways(self, broker: BrokerBuilder) -> None:
+        own = server_of(broker).gateway
+        for number, gateway in enumerate(server_of(broker).gateways, 1):
+            found = [self.resolve(broker, address) for address in gateway.addresses]
             if own is not None and gateway.name is not None and gateway.name.text == own.text:
                 continue  # A cluster may list itself.
             if all(other is None for other in found):
-                self.beyond.append((native, gateway.addresses[:1], f"gateway.{number}"))
+                self.beyond.append((broker, gateway.addresses[:1], f"gateway.{number}"))
             for other, address in zip(found, gateway.addresses, strict=True):
-                if other is None or other is native:
+                if other is None or other is broker:
                     continue
                 theirs = server_of(other).gateway
-                self.check_port(native, address, other, "gateway")
+                self.check_port(broker, address, other, "gateway")
                 if theirs is not None and gateway.name is not None and theirs.text != gateway.name.text:
                     cluster = server_of(other).cluster
                     if cluster is not None and cluster.text == gateway.name.text:
                         continue  # The other server reports that its gateway name is wrong.
-                    native.report(
+                    broker.report(
                         "MOM810",
                         gateway.name.at,
                         f"the gateway at `{address.text}` is called `{theirs.text}`, not `{gateway.name.text}`",
@@ -169,36 +193,37 @@ class Meshes:
                         about={"broker": theirs.text},
                     )
                     continue
-                if _rejects(other, native):
+                if _rejects(other, broker):
                     message = f"the gateway at `{address.text}` rejects unknown clusters and does not list this one"
                     help_ = "add this cluster to its `gateways`"
-                    native.report("MOM808", address.at, message, help_, about={"broker": address.text})
+                    broker.report("MOM808", address.at, message, help_, about={"broker": address.text})
                     continue
-                self.named.setdefault((native.id, other.id), address.at)
-                self.meshes.join(native.id, other.id)
+                self.named.setdefault((broker.id, other.id), address.at)
+                self.meshes.join(broker.id, other.id)
 
-    def _outside(self, native: BrokerBuilder, addresses: Sequence[Address], name: str) -> None:
+    def _outside(self, broker: BrokerBuilder, addresses: Sequence[Address], name: str) -> None:
         """Add a link in each direction to an external server."""
         if not addresses:
             return
-        group = self.gateway_group(native)
-        for broker in native.brokers:
+        group = self.gateway_group(broker)
+        for node in broker.nodes:
+            bridge, at = f"{id_prefix(node.key)}{name}", addresses[0].at
             for outward in (True, False):
-                native.links.append(
-                    Route(
-                        f"{id_prefix(broker.key)}{name}.{'out' if outward else 'in'}",
-                        broker.key,
-                        outward,
-                        addresses[0].at,
-                        [Filter(">", "", "", addresses[0].at)],
-                        list(addresses),
-                        far_key=broker.key,
-                        connection=group,
-                        global_connection=True,
-                    )
+                route = Route(
+                    f"{bridge}.{'out' if outward else 'in'}",
+                    at,
+                    outward,
+                    (Filter(">", "", "", at),),
+                    End(key=node.key, addresses=tuple(addresses)),
+                    End(key=node.key),
+                    connection=group,
+                    global_connection=True,
+                    bridge=bridge,
+                    removable=False,
                 )
+                held = Held.add(broker, route)
                 if name.startswith("route"):
-                    self.routes.append((native, native.links[-1]))
+                    self.routes.append(held)
 
     def _share_imports(self) -> None:
         """Keep one link for an import that several servers of a mesh declare. Imports are the only links so far.
@@ -207,72 +232,77 @@ class Meshes:
         the same deliveries, but overstates the effect of that server's failure.
         """
         owners: dict[object, BrokerBuilder] = {}
-        for native in self.files:
+        for broker in self.brokers:
             kept = []
-            for link in native.links:
-                assert link.other is not None
-                key = self.meshes.of[native.id], link.broker, link.other[1], link.connection, link.passes[0][:3]
-                if owners.setdefault(key, native) is native:
-                    kept.append(link)
-            native.links[:] = kept
+            for route in broker.routes:
+                key = (
+                    self.meshes.of[broker.id],
+                    route.local.key,
+                    route.remote.key,
+                    route.connection,
+                    route.filters[0][:3],
+                )
+                if owners.setdefault(key, broker) is broker:
+                    kept.append(route)
+            broker.routes[:] = kept
 
     def _mesh(self) -> None:
-        for native, other in ((one, other) for one in self.files for other in self.meshes.around(one)):
-            is_route = self.clusters.of[native.id] == self.clusters.of[other.id]
-            if other is native or (not is_route and (_rejects(native, other) or _rejects(other, native))):
+        for broker, other in ((one, other) for one in self.brokers for other in self.meshes.around(one)):
+            is_route = self.clusters.of[broker.id] == self.clusters.of[other.id]
+            if other is broker or (not is_route and (_rejects(broker, other) or _rejects(other, broker))):
                 continue
-            at = self.named.get((native.id, other.id)) or block_at(native)
-            theirs = {broker.key for broker in other.brokers}
+            at = self.named.get((broker.id, other.id)) or block_at(broker)
+            theirs = {node.key for node in other.nodes}
             name = other.called or other.file
             if other.id != other.file or (other.called and self._names[other.called] > 1):
-                name = self.network.name_of(other)
-            for broker in native.brokers:
-                if broker.key not in theirs:
+                name = self.linker.peers.name_of(other)
+            for node in broker.nodes:
+                if node.key not in theirs:
                     continue
-                native.links.append(
-                    Route(
-                        f"{id_prefix(broker.key)}to.{name}",
-                        broker.key,
-                        True,
-                        at,
-                        [Filter(">", "", "", at)],
-                        other=(other.id, broker.key),
-                        connection=self.gateway_group(native),
-                        global_connection=True,
-                    )
+                route = Route(
+                    f"{id_prefix(node.key)}to.{name}",
+                    at,
+                    True,
+                    (Filter(">", "", "", at),),
+                    End(other.id, node.key),
+                    End(key=node.key),
+                    connection=self.gateway_group(broker),
+                    global_connection=True,
+                    removable=False,
                 )
+                held = Held.add(broker, route)
                 if is_route:
-                    self.routes.append((native, native.links[-1]))
+                    self.routes.append(held)
 
-    def group(self, native: BrokerBuilder) -> str:
+    def group(self, broker: BrokerBuilder) -> str:
         """Return the split-horizon group of a server's mesh, named after a cluster or the first server."""
-        mesh = self.meshes.of[native.id]
-        named = (server_of(one).cluster for one in self.meshes.around(native))
+        mesh = self.meshes.of[broker.id]
+        named = (server_of(one).cluster for one in self.meshes.around(broker))
         cluster = next((name for name in named if name is not None), None)
         if cluster is not None:
             return f"cluster {cluster.text}"
-        first = next(one for one in self.meshes.around(native) if one.id == mesh)
+        first = next(one for one in self.meshes.around(broker) if one.id == mesh)
         alike = self._names[first.called]
         return f"mesh of {first.called if first.called is not None and alike == 1 else first.id}"
 
-    def own_group(self, native: BrokerBuilder) -> str:
+    def own_group(self, broker: BrokerBuilder) -> str:
         """Return the split-horizon group of a server that is alone in its cluster."""
-        name = server_of(native).cluster
-        return self.group(native) if name is None else f"cluster {name.text}"
+        name = server_of(broker).cluster
+        return self.group(broker) if name is None else f"cluster {name.text}"
 
-    def gateway_group(self, native: BrokerBuilder) -> str:
+    def gateway_group(self, broker: BrokerBuilder) -> str:
         """Return the split-horizon group of the links between the servers of a mesh."""
-        if self.has_many(native) or not self.has_gateways(native):
-            return self.group(native)
-        return f"gateways of {self.group(native)}"
+        if self.has_many(broker) or not self.has_gateways(broker):
+            return self.group(broker)
+        return f"gateways of {self.group(broker)}"
 
-    def has_gateways(self, native: BrokerBuilder) -> bool:
+    def has_gateways(self, broker: BrokerBuilder) -> bool:
         """Return whether any server in this server's mesh has a gateway."""
-        return any(server_of(one).gateway_at for one in self.meshes.around(native))
+        return any(server_of(one).gateway_at for one in self.meshes.around(broker))
 
-    def has_many(self, native: BrokerBuilder) -> bool:
+    def has_many(self, broker: BrokerBuilder) -> bool:
         """Return whether any cluster in this server's mesh has several servers."""
-        servers = self.meshes.around(native)
+        servers = self.meshes.around(broker)
         clusters = {self.clusters.of[one.id] for one in servers}
         outside = any(self.resolve(one, address) is None for one in servers for address in server_of(one).routes)
         return outside or len(clusters) < len(servers)
@@ -285,20 +315,20 @@ def _rename_help(expected: str, actual: str, servers: Sequence[BrokerBuilder | N
     return f"write `name: {actual}`: the names have to agree"
 
 
-def _rejects(native: BrokerBuilder, other: BrokerBuilder) -> bool:
+def _rejects(broker: BrokerBuilder, other: BrokerBuilder) -> bool:
     """Return whether ``reject_unknown_cluster`` certainly keeps a server from connecting to another's gateway."""
-    server, name = server_of(native), server_of(other).gateway
-    if not server.rejects_unknown or name is None or any(one.code == "MOM816" for one in native.problems):
+    server, name = server_of(broker), server_of(other).gateway
+    if not server.rejects_unknown or name is None or any(map(is_unread, broker.problems)):
         return False
     return all(
         one is not None and one.text != name.text for one in (server.gateway, *(g.name for g in server.gateways))
     )
 
 
-def block_at(native: BrokerBuilder) -> At:
+def block_at(broker: BrokerBuilder) -> At:
     """Return the location of a server's ``cluster`` or ``gateway`` block, or else of the server."""
-    server = server_of(native)
-    return server.cluster_at or server.gateway_at or native.brokers[0].at
+    server = server_of(broker)
+    return server.cluster_at or server.gateway_at or broker.nodes[0].at
 
 
 def id_prefix(key: str) -> str:

@@ -30,9 +30,9 @@ _SUPPLY: Final = "supply the account JWTs in the resolver's `dir`, or the operat
 
 def read_operator(accounts: Accounts, root: Map, setting: Entry, context: Context) -> None:
     """Read the accounts from every source of JWTs. Report at `setting` if there may be more."""
-    native, server, at = accounts.native, accounts.server, setting.key_at
+    broker, server, at = accounts.broker, accounts.server, setting.key_at
     server.open_accounts = True
-    resolver, files = block_of(root, *RESOLVER), JwtFiles(native, at, context)
+    resolver, files = block_of(root, *RESOLVER), JwtFiles(broker, at, context)
     type_ = text_of(resolver.get("type") or root.get(*RESOLVER))
     kind = type_.text.lower() if type_ else ""
     in_memory = kind in ("mem", "memory")
@@ -44,17 +44,17 @@ def read_operator(accounts: Accounts, root: Map, setting: Entry, context: Contex
     has_stored = any(key not in accounts.system for key, _ in found)
     for entry in block_of(root, "resolver_preload").entries:
         jwt = known_text(entry)
-        found.append((entry.key, read_claims(native, jwt._replace(at=entry.key_at), context) if jwt else None))
+        found.append((entry.key, read_claims(broker, jwt._replace(at=entry.key_at), context) if jwt else None))
     newest = _newest(found)
     server.account_claims = {key: account_of(one) for key, one in newest.items()}
     entries = [Entry(key, one.at, account_settings(one)) for key, one in newest.items()]
     accounts.read(Entry("accounts", at, Map(at, entries)))
     if not found or not all(key and one for key, one in found):
         help_ = "supply a valid JWT for each account in `resolver_preload`" if in_memory else _SUPPLY
-        native.incomplete(at, "the accounts, imports and exports in the operator's JWTs are not read", help_)
+        broker.incomplete(at, "the accounts, imports and exports in the operator's JWTs are not read", help_)
     elif not (in_memory or has_stored):
         message = "the resolver receives accounts at run time; only those in `resolver_preload` are checked"
-        native.incomplete(at, message, _SUPPLY)
+        broker.incomplete(at, message, _SUPPLY)
     else:
         server.has_all_jwts = True
         server.resolver_at = None if in_memory else at
@@ -62,22 +62,22 @@ def read_operator(accounts: Accounts, root: Map, setting: Entry, context: Contex
 
 def check_resolvers(files: Sequence[BrokerBuilder]) -> None:
     """Report each resolver that lacks the newest JWT of an account. Resolvers of one operator exchange their JWTs."""
-    servers = [(native, server, at) for native in files if (at := (server := server_of(native)).resolver_at)]
+    servers = [(broker, server, at) for broker in files if (at := (server := server_of(broker)).resolver_at)]
     newest: dict[str, dict[str, int]] = {server.operator: {} for _, server, _ in servers}
     for _, server, _ in servers:
         times = newest[server.operator]
         times.update({key: max(one.issued_at, times.get(key, 0)) for key, one in server.account_claims.items()})
-    for native, server, at in servers:
+    for broker, server, at in servers:
         if {key: one.issued_at for key, one in server.account_claims.items()} != newest[server.operator]:
             message = "another server has more or newer account JWTs, which this resolver may receive at run time"
-            native.incomplete(at, message, "supply the same account JWTs for every server")
+            broker.incomplete(at, message, "supply the same account JWTs for every server")
 
 
 def _read_stores(accounts: Accounts, root: Map, files: JwtFiles, context: Context) -> list[Map | None]:
     """Read the operators and the users in their stores. Return the accounts in the stores."""
     server, found = accounts.server, []
     for source in tokens_of(root.get(*OPERATOR)):
-        claims = read_claims(accounts.native, source, context) or Map(source.at)
+        claims = read_claims(accounts.broker, source, context) or Map(source.at)
         server.operator = claim(claims, "sub") or source.text
         accounts.system.update(one.text for one in tokens_of(block_of(claims, "nats").get("system_account")))
         if (name := claim(claims, "name")) and (store := files.find_store(source.text, claims)):

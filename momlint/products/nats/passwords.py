@@ -25,20 +25,20 @@ class Login:
     password: str = ""
 
 
-def url_login(native: BrokerBuilder, url: Token) -> Login | None:
+def url_login(broker: BrokerBuilder, url: Token) -> Login | None:
     """Return the login in a URL, or None if it is not literal."""
     user, _, password = url.text.partition("://")[2].rpartition("@")[0].partition(":")
-    if not is_literal(native, url.at, url.text) or any(map(_STAND_IN.search, (user, password))):
+    if not is_literal(broker, url.at, url.text) or any(map(_STAND_IN.search, (user, password))):
         return None
     return Login(unquote(user), unquote(password))
 
 
-def listener_login(native: BrokerBuilder, listener: Map) -> Login | None:
+def listener_login(broker: BrokerBuilder, listener: Map) -> Login | None:
     """Return the login of a ``cluster`` or ``gateway`` block, or None if it is not literal."""
     entry = listener.get("authorization")
     if entry is None:
         return Login()
-    return _login(native, entry.value) if isinstance(entry.value, Map) and is_literal(native, entry.key_at) else None
+    return _login(broker, entry.value) if isinstance(entry.value, Map) and is_literal(broker, entry.key_at) else None
 
 
 def leaf_login(hub: BrokerBuilder, root: Map, user: str) -> Login | None:
@@ -53,12 +53,12 @@ def leaf_login(hub: BrokerBuilder, root: Map, user: str) -> Login | None:
     return _login(hub, found[0]) if len(found) == 1 else None
 
 
-def _login(native: BrokerBuilder, block: Map) -> Login | None:
+def _login(broker: BrokerBuilder, block: Map) -> Login | None:
     """Return the user and password of a block. A bcrypt hash contains ``$``, so it is not literal."""
     parts = []
     for entry in (block.get("user", "username"), block.get("pass", "password")):
         value = text_of(entry)
-        if not (entry and value and is_literal(native, entry.key_at, value.text)) or _STAND_IN.search(value.text):
+        if not (entry and value and is_literal(broker, entry.key_at, value.text)) or _STAND_IN.search(value.text):
             return None
         parts.append(value.text)
     return Login(*parts)

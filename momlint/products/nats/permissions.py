@@ -35,7 +35,7 @@ class Rule(NamedTuple):
         allow = None if self.allow is None else tuple(Token(one.text, at) for one in self.allow)
         return Rule(allow, tuple(Token(one.text, at) for one in self.deny))
 
-    def passes(self, at: At) -> list[Filter]:
+    def filters(self, at: At) -> list[Filter]:
         """Return the filters of a link that is defined at `at`."""
         allow = (Token(">", at),) if self.allow is None else self.allow
         denied = [Filter(one.text, "", "", one.at, denied=True) for one in self.deny]
@@ -86,10 +86,10 @@ def _rule(entry: Entry | None) -> Rule | None:
     return Rule(tuple(allow) or None, tuple(deny))
 
 
-def reachable(passes: Iterable[Filter]) -> list[Filter]:
+def reachable(filters: Iterable[Filter]) -> list[Filter]:
     """Drop each filter that an earlier one covers. Order does not matter to the server, so overlap is not a fault."""
     kept: list[Filter] = []
-    for one in passes:
-        if not any(covers(earlier.filter, one.filter) for earlier in kept[:MAX_SUBJECTS]):
+    for one in filters:
+        if not any(covers(earlier.pattern, one.pattern) for earlier in kept[:MAX_SUBJECTS]):
             kept.append(one)
     return kept

@@ -10,8 +10,9 @@ from urllib.parse import unquote
 
 from momlint.base.hosts import ANY_HOST, is_loopback
 from momlint.network.addresses import Address, read_address, read_port
+from momlint.network.gaps import Effect
 from momlint.network.locations import TOP, Token
-from momlint.network.model import Node
+from momlint.network.model import Listener, Node
 from momlint.products.builder import BrokerBuilder
 from momlint.products.config_tree import Entry, Map
 from momlint.products.context import Context
@@ -24,9 +25,9 @@ from momlint.products.nats.operator_mode import OPERATOR
 from momlint.products.nats.permissions import read_permissions
 from momlint.products.nats.server import Connection, Gateway, Leaf, Server
 from momlint.products.nats.subjects import is_valid
+from momlint.products.nats.syntax import read_conf
 from momlint.products.nats.validation import validate
 from momlint.products.nats.values import block_of, is_on, known_text, maps_of, text_of, tokens_of
-from momlint.products.nats_syntax import read_conf
 from momlint.products.settings import open_config, peer_address
 from momlint.products.support import support_of
 from momlint.products.template_filling import hide, reveal
@@ -54,43 +55,44 @@ _SERVER_SETTINGS: Final = ("server_name", "listen", "port", "cluster", "gateway"
 
 def read(file: File, context: Context) -> BrokerBuilder:
     """Read a nats-server configuration and its includes."""
-    native, is_text = open_config("nats", file, context)
-    root, used = read_conf(native, context) if is_text else (Map(TOP), set())
+    broker, is_text = open_config("nats", file, context)
+    root, used = read_conf(broker, context) if is_text else (Map(TOP), set())
     keys = {entry.key.lower() for entry in root.entries} & support_of("nats").sections["server"].keys()
     is_main = file.name.rpartition("/")[2] in ("nats.conf", "nats-server.conf")
     has_only_variables = not keys and "".join(entry.key for entry in root.entries).isupper()
-    native.fragment = (
+    broker.fragment = (
         (bool(keys) or has_only_variables) and keys <= _SHARED_SETTINGS and not root.partial and not is_main
     )
     if has_only_variables and not is_main:
         used.update(entry.key for entry in root.entries)
-    validate(native, root, used, context.version, is_whole=is_main or not keys.isdisjoint(_SERVER_SETTINGS))
-    return read_server(Startup(native, is_text), root, used, context)
+    validate(broker, root, used, context.version, is_whole=is_main or not keys.isdisjoint(_SERVER_SETTINGS))
+    return read_server(Startup(broker, is_text), root, used, context)
 
 
 def read_server(startup: Startup, root: Map, used: set[str], context: Context) -> BrokerBuilder:
     """Read a server from its parsed settings. `used` lists the keys that are variables."""
     _Reader(startup, root, used, context).run()
-    return startup.native
+    return startup.broker
 
 
 class _Reader:
     def __init__(self, startup: Startup, root: Map, used: set[str], context: Context) -> None:
-        self.native = startup.native
+        self.broker = startup.broker
         self.at = startup.at
         self.root = root
         self.context = context
         self.server = Server(
             open_accounts=root.partial, version=context.version, settings=root, loads_file=startup.has_config
         )
-        self.native.server = self.server
-        self.accounts = Accounts(self.native, root, used, widen=context.widen)
+        self.listeners: dict[str, Listener] = {}
+        self.broker.settings = self.server
+        self.accounts = Accounts(self.broker, root, used, widen=context.widen)
         self.hosts: set[str] = set()
 
     def run(self) -> None:
         name = known_text(self.root.get("server_name"))
         if name is not None:
-            self.native.called = name.text
+            self.broker.called = name.text
             self.server.name = name
         self.listener(self.root, "client")
         read_authorization(self.accounts, self.root, self.context)
@@ -101,16 +103,17 @@ class _Reader:
         ):
             # A repeated block replaces the earlier one.
             if (entry := self.root.get(*names)) is not None:
-                self.native.ports_known &= isinstance(entry.value, Map)
-                for block in maps_of(self.native, entry):
+                self.broker.ports_known &= isinstance(entry.value, Map)
+                for block in maps_of(self.broker, entry):
                     read_block(entry, block)
         for kind, entry in (("mqtt", self.root.get("mqtt")), ("websocket", self.root.get("websocket", "ws"))):
             if entry is not None and isinstance(entry.value, Map):
                 self.listener(entry.value, kind)
-        self.brokers()
+        self.nodes()
+        self.broker.listeners += self.listeners.values()
         self.check_names()
         self.check_system_account()
-        read_mappings(self.native, self.root, "")
+        read_mappings(self.broker, self.root, "")
         self.accounts.link_imports()
 
     def listener(self, block: Map, kind: str) -> None:
@@ -130,29 +133,32 @@ class _Reader:
                 bound.append(address)
             if key in ("listen", "port"):
                 port = address.port
-                self.native.ports_known &= port is not None
+                self.broker.ports_known &= port is not None
             elif address.port is not None:
                 self.server.ports[f"{kind} advertised"] = address.port
+                self.listeners[f"{kind} advertised"] = Listener(address.port, address.at)
         if port is not None:
             self.server.ports[kind] = port
-            if bound and all(is_loopback(one.host) and one.host not in ANY_HOST for one in bound):
-                self.native.loopback_ports[port] = bound[0].at
+            is_local = bound and all(is_loopback(given.host) and given.host not in ANY_HOST for given in bound)
+            self.listeners[kind] = Listener(
+                port, bound[0].at if bound else self.at, loopback=bound[0].at if is_local else None
+            )
 
     def name(self, block: Map, what: str) -> Token | None:
         """Return the name of a cluster or gateway if it is known. Servers with different names do not connect."""
         name = text_of(block.get("name"))
-        if name is None or self.native.is_unknown(name.text, name.at, what, is_filter=True):
+        if name is None or self.broker.is_unknown(name.text, name.at, what, effect=Effect.FILTER):
             return None
         return name
 
     def addresses(self, block: Map, urls: list[Token], kind: str, what: str) -> list[Address]:
         found = []
         for url in urls:
-            address = peer_address(self.native, url.text, url.at, what, self.context.variables)
+            address = peer_address(self.broker, url.text, url.at, what, self.context.variables)
             default = {"ws": 80, "wss": 443}.get(url.text.partition("://")[0], PORTS[kind])
             found.append(address if address.port is not None else address._replace(port=default))
             self.server.connections.append(Connection(kind, url, found[-1], block))
-        self.native.peers += found
+        self.broker.peers += found
         return found
 
     def cluster(self, entry: Entry, block: Map) -> None:
@@ -170,35 +176,35 @@ class _Reader:
         self.server.gateway = self.name(block, "gateway name")
         self.server.gateway_at = entry.key_at
         self.server.rejects_unknown = is_on(block.get("reject_unknown", "reject_unknown_cluster")) and not block.partial
-        for remote in maps_of(self.native, block.get("gateways")):
+        for remote in maps_of(self.broker, block.get("gateways")):
             addresses = self.addresses(remote, _urls(remote), "gateway", "gateway URL")
             if not addresses:
-                self.native.incomplete(remote.at, "this gateway has no URL", "add `url: nats://host:7222`")
+                self.broker.incomplete(remote.at, "this gateway has no URL", "add `url: nats://host:7222`")
             self.server.gateways.append(Gateway(self.name(remote, "gateway name"), addresses))
 
     def leafnodes(self, entry: Entry, block: Map) -> None:
         del entry
         self.listener(block, "leafnodes")
-        for remote in maps_of(self.native, block.get("remotes")):
+        for remote in maps_of(self.broker, block.get("remotes")):
             self.remote(remote)
 
     def remote(self, block: Map) -> None:
         disabled = text_of(block.get("disabled"))
         if disabled is not None and disabled.text.lower() not in ("false", "off", "no"):
-            self.native.is_unknown(disabled.text, disabled.at, "`disabled` setting")
+            self.broker.is_unknown(disabled.text, disabled.at, "`disabled` setting")
             return
         urls = _urls(block)
         addresses = self.addresses(block, urls, "leafnodes", "leaf node URL")
         if block.partial:
             return  # The unread part, which is already reported, may select another account.
         if not urls:
-            self.native.incomplete(block.at, "this leaf node remote has no URL", "add `url: nats-leaf://host:7422`")
+            self.broker.incomplete(block.at, "this leaf node remote has no URL", "add `url: nats-leaf://host:7422`")
             return
         account = self.local_account(text_of(block.get("account", "local")))
         if account is None:
             return
         path = text_of(block.get("credentials", "creds"))
-        claims = read_claims(self.native, path, self.context) if path else None
+        claims = read_claims(self.broker, path, self.context) if path else None
         user = reveal(hide(urls[0].text).partition("://")[2].rpartition("@")[0].partition(":")[0])
         self.server.leaves.append(
             Leaf(
@@ -220,21 +226,21 @@ class _Reader:
         return [
             one
             for one in tokens_of(entry)
-            if not self.native.is_unknown(one.text, one.at, "deny list", is_filter=True) and is_valid(one.text)
+            if not self.broker.is_unknown(one.text, one.at, "deny list", effect=Effect.FILTER) and is_valid(one.text)
         ]
 
     def local_account(self, account: Token | None) -> str | None:
         """Return the broker key for a remote's account, or None if the remote is not checked."""
         if account is None or account.text == "$G":
             return ""
-        if account.text in self.accounts.system or self.native.is_unknown(account.text, account.at, "account name"):
+        if account.text in self.accounts.system or self.broker.is_unknown(account.text, account.at, "account name"):
             return None
         if account.text in self.server.accounts:
             return account.text
         if self.server.open_accounts:
             self.accounts.assume(account)
             return account.text
-        self.native.report(
+        self.broker.report(
             "MOM808",
             account.at,
             f"there is no account `{account.text}` for this leaf node remote; the server does not start",
@@ -244,22 +250,21 @@ class _Reader:
         )
         return None
 
-    def brokers(self) -> None:
-        if not self.native.brokers or any(not leaf.account for leaf in self.server.leaves):
-            self.native.brokers.insert(0, Node("", self.at))
-        for broker in self.native.brokers:
-            broker.ports, broker.hosts = set(self.server.ports.values()), self.hosts
+    def nodes(self) -> None:
+        if not self.broker.nodes or any(not leaf.account for leaf in self.server.leaves):
+            self.broker.nodes.insert(0, Node("", self.at))
+        self.broker.nodes[:] = [node._replace(hosts=frozenset(self.hosts)) for node in self.broker.nodes]
 
     def check_names(self) -> None:
         cluster, gateway = self.server.cluster, self.server.gateway
         if cluster is not None and gateway is not None and cluster.text != gateway.text:
-            self.native.report(
+            self.broker.report(
                 "MOM810",
                 gateway.at,
                 f"the gateway is called `{gateway.text}` and the cluster `{cluster.text}`; the server does not start",
                 f"name both `{cluster.text}`",
                 label="differs from the cluster name",
-                related=(self.native.related(cluster.at, "the cluster's name"),),
+                related=(self.broker.related(cluster.at, "the cluster's name"),),
                 about={"broker": gateway.text},
             )
 
@@ -271,13 +276,13 @@ class _Reader:
         listens = isinstance(block, Map) and block.get("listen", "port") is not None
         named = self.root.get("system_account", "system", *OPERATOR)
         if gateway is not None and leaves is not None and listens and named is None and not self.root.partial:
-            self.native.report(
+            self.broker.report(
                 "MOM813",
                 gateway,
                 "a server with gateways that takes leaf nodes needs a system account; it does not start",
                 "declare an account and select it with `system_account: SYS`",
                 label="no `system_account`",
-                related=(self.native.related(leaves.key_at, "the leaf node listener"),),
+                related=(self.broker.related(leaves.key_at, "the leaf node listener"),),
             )
 
 

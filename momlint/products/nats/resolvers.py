@@ -28,8 +28,8 @@ _STORE_FOLDER: Final = re.compile(r"\.?(?:nsc[\w-]*|stores?|nats|vault|auth|jwts
 class JwtFiles:
     """Reads the JWT files of one server. Their claims are located at `at`. An unreadable JWT is None."""
 
-    def __init__(self, native: BrokerBuilder, at: At, context: Context) -> None:
-        self._native, self._at, self._context = native, at, context
+    def __init__(self, broker: BrokerBuilder, at: At, context: Context) -> None:
+        self._native, self._at, self._context = broker, at, context
 
     def directory(self, path: str) -> list[Map | None]:
         """Return the accounts in a resolver's directory."""

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
+from momlint.network.gaps import Effect
 from momlint.products.builder import BrokerBuilder
 from momlint.products.nats.meshes import Meshes
 from momlint.products.nats.permissions import UNRESTRICTED
@@ -18,32 +19,33 @@ from momlint.products.settings import NOT_MODELLED
 
 def restrict_routes(meshes: Meshes) -> None:
     """Set the filters of each route that has permissions at either end."""
-    network, files = meshes.network, {one.id: one for one in meshes.files}
-    restricted = {one.id: at for one in meshes.files if (at := server_of(one).route_permissions_at)}
+    linker, files = meshes.linker, {one.id: one for one in meshes.brokers}
+    restricted = {one.id: at for one in meshes.brokers if (at := server_of(one).route_permissions_at)}
     if not restricted:
         return
     filters = [
-        one for native in meshes.files for broker in native.brokers for one in network.subscribed(native, broker.key)
+        one for broker in meshes.brokers for node in broker.nodes for one in linker.peers.subscribed(broker, node.key)
     ]
     inexact = [id_ for id_ in restricted if not _is_exact(files[id_], filters)]
     for id_ in inexact:
         message = "route `permissions` are not modelled; momlint assumes that routes carry every subject"
-        files[id_].incomplete(restricted[id_], message, NOT_MODELLED, is_filter=True)
-    for native, link in meshes.routes:
-        ends = [native, files[link.other[0]] if link.other else None]
-        if any(one and one.id in inexact for one in ends):
-            network.may_block(link)
+        files[id_].incomplete(restricted[id_], message, NOT_MODELLED, effect=Effect.FILTER)
+    for held in meshes.routes:
+        broker, route = held.owner, held.route
+        ends = [broker, files.get(route.remote.broker)]
+        if any(end and end.id in inexact for end in ends):
+            broker.routes[held.position] = route.may_block()
             continue
         sender, receiver = (
-            server_of(one).route_permissions if one else UNRESTRICTED for one in (ends if link.outward else ends[::-1])
+            server_of(end).route_permissions if end else UNRESTRICTED for end in (ends if route.outward else ends[::-1])
         )
         imported = receiver.publish if filters else receiver.publish._replace(deny=())
-        link.passes = sender.subscribe.both(imported).moved(restricted.get(native.id, link.at)).passes(link.at)
+        held.set_filters(sender.subscribe.both(imported).moved(restricted.get(broker.id, route.at)).filters(route.at))
 
 
-def _is_exact(native: BrokerBuilder, filters: Sequence[str]) -> bool:
+def _is_exact(broker: BrokerBuilder, filters: Sequence[str]) -> bool:
     """Return whether filtering messages has the same effect as filtering these subscriptions."""
-    server = server_of(native)
+    server = server_of(broker)
     imported, exported, is_known = server.route_permissions
     is_partial = any(
         any(collide(one.text, filter_) for one in subjects) and not any(covers(one.text, filter_) for one in subjects)

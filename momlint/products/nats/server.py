@@ -7,6 +7,7 @@ from typing import NamedTuple
 
 from momlint.base.versions import CURRENT, Version
 from momlint.network.addresses import Address
+from momlint.network.broker import BrokerView, Settings
 from momlint.network.locations import TOP, At, Token
 from momlint.network.model import Filter
 from momlint.products.builder import BrokerBuilder
@@ -82,7 +83,7 @@ class Connection:
 
 
 @dataclass(slots=True)
-class Server:
+class Server(Settings):
     """A server's names, peers and accounts. A name is None if it is absent or unknown.
 
     `users` holds the logins for leaf nodes. `leaf_account` is the account of leaf nodes without a login.
@@ -136,10 +137,9 @@ class Server:
     ports: dict[str, int] = field(default_factory=dict)
 
 
-def server_of(native: BrokerBuilder) -> Server:
+def server_of(broker: BrokerView) -> Server:
     """Return the `Server` of a nats-server configuration."""
-    assert isinstance(native.server, Server)
-    return native.server
+    return broker.settings_as(Server)
 
 
 def allows_leaf(connection_types: list[Token]) -> bool:
@@ -147,8 +147,8 @@ def allows_leaf(connection_types: list[Token]) -> bool:
     return not connection_types or any(one.text.upper().startswith(("LEAFNODE", "$")) for one in connection_types)
 
 
-def require_jwt(server: Server, account: str, native: BrokerBuilder, at: At) -> None:
-    """Report that a link in `native` uses an account whose JWT `server` lacks."""
+def require_jwt(server: Server, account: str, broker: BrokerBuilder, at: At) -> None:
+    """Report that a link in `broker` uses an account whose JWT `server` lacks."""
     if server.has_all_jwts and account not in server.account_claims:
         message = f"the JWT of the account `{account[:56]}` is missing, so its imports and permissions are not checked"
-        native.incomplete(at, message, "correct the account, or add its JWT to the server's resolver")
+        broker.incomplete(at, message, "correct the account, or add its JWT to the server's resolver")

@@ -13,46 +13,46 @@ from momlint.products.nats.server import server_of
 def check_mesh_names(meshes: Meshes) -> None:
     """Report servers of one mesh that have the same name."""
     first: dict[tuple[str, str], BrokerBuilder] = {}
-    for native in meshes.files:
-        if name := server_of(native).name:
-            other = first.setdefault((meshes.meshes.of[native.id], name.text), native)
-            if other is not native:
+    for broker in meshes.brokers:
+        if name := server_of(broker).name:
+            other = first.setdefault((meshes.meshes.of[broker.id], name.text), broker)
+            if other is not broker:
                 message = f"two servers of one mesh are called `{name.text}`: they refuse each other"
-                _report(native, other, message, meshes.network)
+                _report(broker, other, message, meshes.linker)
 
 
-def check_leaf_names(leaves: Iterable[tuple[BrokerBuilder, Hashable]], network: Linker) -> None:
+def check_leaf_names(leaves: Iterable[tuple[BrokerBuilder, Hashable]], linker: Linker) -> None:
     """Report unclustered leaf nodes with the same name. Each comes with a key for its hub and accounts.
 
     The hub takes the second for a reconnection of the first, and closes the older connection (confirmed on 2.9.10).
     """
     first: dict[Hashable, BrokerBuilder] = {}
     reported = set()
-    for native, uplink in leaves:
-        server = server_of(native)
-        if server.name and server.cluster_at is None and native.id not in reported:
-            other = first.setdefault((uplink, server.name.text), native)
-            if other is not native and _run_together(native, other):
-                reported.add(native.id)
+    for broker, uplink in leaves:
+        server = server_of(broker)
+        if server.name and server.cluster_at is None and broker.id not in reported:
+            other = first.setdefault((uplink, server.name.text), broker)
+            if other is not broker and _run_together(broker, other):
+                reported.add(broker.id)
                 message = f"two leaf nodes of one hub are called `{server.name.text}`: each disconnects the other"
-                _report(native, other, message, network)
+                _report(broker, other, message, linker)
 
 
 def _run_together(one: BrokerBuilder, other: BrokerBuilder) -> bool:
     """Return false for what may be two versions of one server: loose files with one port, or separate projects."""
-    project, other_project = (native.id.rpartition("#")[0] for native in (one, other))
+    project, other_project = (broker.id.rpartition("#")[0] for broker in (one, other))
     if project or other_project:
         return project == other_project
     return server_of(one).ports.get("client") != server_of(other).ports.get("client")
 
 
-def _report(native: BrokerBuilder, other: BrokerBuilder, message: str, network: Linker) -> None:
-    name, theirs = server_of(native).name, server_of(other).name
+def _report(broker: BrokerBuilder, other: BrokerBuilder, message: str, linker: Linker) -> None:
+    name, theirs = server_of(broker).name, server_of(other).name
     assert name is not None
     assert theirs is not None
-    is_shared = native.related(name.at, "") == other.related(theirs.at, "")
-    users = f"`{network.name_of(other)}` and `{network.name_of(native)}`"
-    native.report(
+    is_shared = broker.related(name.at, "") == other.related(theirs.at, "")
+    users = f"`{linker.peers.name_of(other)}` and `{linker.peers.name_of(broker)}`"
+    broker.report(
         "MOM810",
         name.at,
         message,

@@ -37,18 +37,18 @@ def assumed(version: Version) -> str:
     return version.assumed("nats-server", support_of("nats").current)
 
 
-def validate(native: BrokerBuilder, root: Map, used: set[str], version: Version, *, is_whole: bool) -> None:
+def validate(broker: BrokerBuilder, root: Map, used: set[str], version: Version, *, is_whole: bool) -> None:
     """Check a parsed file. Unless it `is_whole`, an unknown key may be a variable for another file."""
     # NATS Streaming embeds a server that accepts unknown settings.
-    is_strict = is_whole and not native.problems and root.get("streaming", "stan") is None
+    is_strict = is_whole and not broker.problems and root.get("streaming", "stan") is None
     # So does version 1, which was called gnatsd.
-    is_strict &= version.at_least(2) if version.numbers else not native.file.endswith("gnatsd.conf")
-    _Validator(native, root, used, version, is_strict=is_strict).section(root, "server")
+    is_strict &= version.at_least(2) if version.numbers else not broker.file.endswith("gnatsd.conf")
+    _Validator(broker, root, used, version, is_strict=is_strict).section(root, "server")
 
 
 class _Validator:
-    def __init__(self, native: BrokerBuilder, root: Map, used: set[str], version: Version, *, is_strict: bool) -> None:
-        self.native, self.used, self.version, self.is_strict = native, used, version, is_strict
+    def __init__(self, broker: BrokerBuilder, root: Map, used: set[str], version: Version, *, is_strict: bool) -> None:
+        self.broker, self.used, self.version, self.is_strict = broker, used, version, is_strict
         self.support = support_of("nats")
         self.has_leaves = root.get("leafnodes", "leaf") is not None
         self.reported: set[At] = set()
@@ -65,7 +65,7 @@ class _Validator:
 
     def refuse(self, at: At, what: str, help_: str) -> None:
         if self.is_new(at):
-            refuse(self.native, at, what, help_)
+            refuse(self.broker, at, what, help_)
 
     def section(self, block: Map, name: str) -> None:
         reported = len(self.reported)
@@ -90,7 +90,7 @@ class _Validator:
                 self.refuse(entry.key_at, what, "upgrade the server, or remove the setting")
         # The settings that are not modelled affect only leaf nodes.
         if self.has_leaves and is_on(entry):
-            self.support.check(self.native, section, key, entry.key_at)
+            self.support.check(self.broker, section, key, entry.key_at)
         if (kind := schema.TYPES.get((section, key))) and (entry.key == key or entry.key not in self.used):
             self.value(entry.value, kind, key)
 
@@ -102,12 +102,12 @@ class _Validator:
         help_ = f"did you mean `{similar[0]}`?" if similar else ""
         if self.version.numbers[:2] > parse_version(self.support.current, "").numbers:
             message = f"momlint knows the settings of nats-server {self.support.current}, which has no `{key}`"
-            self.native.incomplete(entry.key_at, message, help_ or "review its effect on routing")
+            self.broker.incomplete(entry.key_at, message, help_ or "review its effect on routing")
         elif self.is_strict:
             what = f"`{key}` is neither a setting of this block nor a referenced variable"
-            refuse(self.native, entry.key_at, what, help_ or "move it to the right block, or remove it")
+            refuse(self.broker, entry.key_at, what, help_ or "move it to the right block, or remove it")
         else:
-            report_unknown_setting(self.native, entry.key_at, key, help_=help_)
+            report_unknown_setting(self.broker, entry.key_at, key, help_=help_)
 
     def value(self, value: Value, kinds: str, key: str) -> None:
         if (id(value), kinds) in self.checked or (isinstance(value, Scalar) and unknown_names(value.text)):

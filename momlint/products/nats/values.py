@@ -35,15 +35,15 @@ def tokens_of(entry: Entry | None) -> list[Token]:
     return [Token(value.text, value.at) for value in list_of(entry) if isinstance(value, Scalar)]
 
 
-def maps_of(native: BrokerBuilder, entry: Entry | None) -> Iterator[Map]:
+def maps_of(broker: BrokerBuilder, entry: Entry | None) -> Iterator[Map]:
     """Yield the maps in an entry, and report every other value as unread."""
     if entry is None:
         return
     for value in list_of(entry):
         if isinstance(value, Map):
             yield value
-        elif not (isinstance(value, Scalar) and native.is_unknown(value.text, value.at, f"`{entry.key}` setting")):
-            native.incomplete(value.at, f"this value of `{entry.key}` is not read", "write a map in braces")
+        elif not (isinstance(value, Scalar) and broker.is_unknown(value.text, value.at, f"`{entry.key}` setting")):
+            broker.incomplete(value.at, f"this value of `{entry.key}` is not read", "write a map in braces")
 
 
 def block_of(parent: Map, *names: str) -> Map:
