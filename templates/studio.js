@@ -207,10 +207,11 @@
     $("filters").replaceChildren(...(filters || []).map(filterNode));
     $("add-filter").hidden = filters === null;
   }
-  function filterNode({ filter, strip, add, deny } = { filter: "", strip: "", add: "", deny: false }) {
+  function filterNode({ filter = "", strip = "", add = "", to = "", to_syntax = "", deny = false } = {}) {
     const field = (name, value, label) => h("label", {}, `${label} `, h("input", { type: "text", "data-filter": name, value, maxlength: 200, autocomplete: "off" }));
     const node = h("span", { class: "filter" },
       field("filter", filter, "Filter"), " ", field("strip", strip, "Strip prefix"), " ", field("add", add, "Add prefix"), " ",
+      field("to", to, "Fixed topic"), " ", field("to_syntax", to_syntax, "Syntax of the fixed topic"), " ",
       h("label", {}, h("input", { type: "checkbox", "data-filter": "deny", checked: deny }), " Deny"), " ",
       h("button", { type: "button", "aria-label": `Remove filter ${filter}`, onclick: () => node.remove() }, "×"));
     return node;

@@ -9,7 +9,7 @@ from typing import NamedTuple
 from momlint.analysers.bridged.analyser import SECONDS
 from momlint.analysers.bridged.form import Relay, relay_of
 from momlint.analysers.bridged.graph import MAX_COPIES
-from momlint.analysers.bridged.patterns import SEPARATORS, WILDCARDS, TooLarge
+from momlint.analysers.bridged.patterns import TooLarge
 from momlint.analysers.bridged.resilience import Element, elements, without
 from momlint.base.clock import limited
 from momlint.base.errors import UsageError
@@ -23,6 +23,7 @@ from momlint.flow.spread import travelling
 from momlint.flow.topology import Topology
 from momlint.report.review import brokers_phrase, topics_phrase
 from momlint.run.config import did_you_mean
+from momlint.topology.syntaxes import SEPARATORS, WILDCARDS
 
 #: Limits for text output: rows per table, characters per source line, and stops with the same broker and reason.
 _MAX_ROWS, _MAX_TEXT, _MAX_ALIKE = 200, 60, 3

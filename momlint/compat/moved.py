@@ -72,6 +72,8 @@ RENAMED = {
     "Estate": "Topology",
     "EstateFile": "TopologyFile",
     "LoadedEstate": "LoadedTopology",
+    "Pass": "LinkFilter",
+    "PassEntry": "FilterEntry",
     "RELAYED": "BRIDGED",
     "RelayedDiscipline": "BridgedAnalyser",
     "disciplines": "analysers",

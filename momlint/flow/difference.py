@@ -12,9 +12,9 @@ from collections.abc import Collection, Iterator, Mapping, Sequence
 from typing import NamedTuple
 
 from momlint.analysers.bridged import prefixes
-from momlint.analysers.bridged.classes import Classes, Rewritten
+from momlint.analysers.bridged.classes import Classes, Rewritten, coinciding
 from momlint.analysers.bridged.form import Need, Relay
-from momlint.analysers.bridged.patterns import Constrained, Constraint, Tokens, whole
+from momlint.analysers.bridged.patterns import Constrained, Constraint, Tokens, exactly, whole
 from momlint.flow.affected import affected_topics
 from momlint.flow.filters import Filters, Partition, intersection, prefix_of
 from momlint.flow.network import Network, comparable_relays
@@ -149,8 +149,25 @@ class Difference:
             for second in [unchanged[old.topics]] if old.topics in unchanged else after.near(old.topics):
                 prefix = max(prefix_of(old.topics), prefix_of(news[second].topics), key=len)
                 shared = intersection(before.for_prefix(first, prefix), after.for_prefix(second, prefix))
-                if self._filters.sets.example(shared) is not None:
-                    yield shared, old, news[second]
+                if (example := self._filters.sets.example(shared)) is not None:
+                    yield from self._isolate_coinciding(shared, example, old, news[second])
+
+    def _isolate_coinciding(
+        self, topics: Constrained, example: Tokens, old: Spread, new: Spread
+    ) -> Iterator[tuple[Constrained, Spread, Spread]]:
+        """Split off each topic that a fixed rewrite in one version names like another rewrite in the other."""
+        sets = self._filters.sets
+        places = (
+            (broker, rewrite) for spread in (old, new) for broker, own in spread.copies.items() for rewrite in own
+        )
+        isolated = {
+            whole(exactly(topic)): topic for topic in coinciding(example, places) if sets.contains(topics, topic)
+        }
+        rest = Constrained(topics.inside, (*topics.outside, *isolated))
+        if sets.example(rest) is not None:
+            yield rest, old, new
+        for constraint, topic in isolated.items():
+            yield Constrained((*topics.inside, constraint), ()), old.of_topic(topic), new.of_topic(topic)
 
     def _split_by_subscription(self, topics: Constrained, old: Spread, new: Spread) -> list[Constrained]:
         """Split a set of topics by which subscriptions no longer receive them.
@@ -161,7 +178,8 @@ class Difference:
         example, prefix = sets.example(topics) or (), prefix_of(topics)
         constraints: dict[Constraint, None] = {}
         for broker in sorted(one for one in old.copies if one in self._new.subscriptions):
-            lost = [one for one in old.rewrites(broker) if one not in new.copies.get(broker, ())]
+            # A fixed name is the same for all topics, so it splits nothing.
+            lost = [one for one in old.rewrites(broker) if not one.is_fixed and one not in new.copies.get(broker, ())]
             needs = ((one, need) for one in lost for need in self._new.near(broker, one.add + prefix[one.cut :]))
             for rewrite, pattern in ((one, need.pattern) for one, need in needs if need.pattern):
                 places = pattern.start()

@@ -79,6 +79,8 @@ class Filters:
 
     def renamed(self, topics: Topics, rewrite: Rewritten) -> tuple[str, ...]:
         """Return the filters for a set of topics after remapping, or an example topic if it has no filters."""
+        if rewrite.is_fixed:
+            return (self.language.text(rewrite.add),)
         names = map(self.language.tokens, topics.filters or (topics.example,))
         return tuple(self.language.text((*rewrite.add, *name[rewrite.cut :])) for name in names)
 

@@ -38,6 +38,17 @@ class Spread(NamedTuple):
         found = sorted(self.copies.get(broker, ()), key=lambda one: (one.cut + len(one.add), one))
         return found[:1] if self.grows else found
 
+    def of_topic(self, topic: Tokens) -> Spread:
+        """Return the deliveries of one of the topics, with rewrites that are equal whenever the new names are."""
+        copies = {
+            broker: {
+                Rewritten.between(topic, rewrite.add) if rewrite.is_fixed else rewrite: count
+                for rewrite, count in counts.items()
+            }
+            for broker, counts in self.copies.items()
+        }
+        return self._replace(copies=copies)
+
 
 class Travelling(NamedTuple):
     """Topics that reach `broker` under the given `names`. `copies` is None if a loop makes them endless."""

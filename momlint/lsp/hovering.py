@@ -112,7 +112,7 @@ def _bridged(topology: Topology, here: int) -> Iterator[str]:
     for link in topology.links:
         other = link.head if link.tail == here else link.tail
         if link.tail == here or (link.head == here and not link.one_way):
-            filters = "everything" if link.passes is None else listed([one.filter for one in link.passes], _MOST)
+            filters = "everything" if link.filters is None else listed([one.filter for one in link.filters], _MOST)
             out.append(f"{_code(topology.brokers[other].id)} over {_code(link.id)}: {filters}")
     yield _list("forwards to:", out) if out else "forwards no messages"
 

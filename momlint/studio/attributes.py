@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, TypeAlias
 from momlint.analysers.routed.recovery.quoting import yaml_name
 
 if TYPE_CHECKING:
-    from momlint.topology.resolved import Broker, Link, Pass, Topic
+    from momlint.topology.resolved import Broker, Link, LinkFilter, Topic
 
 #: YAML values by attribute name. None means that the attribute is omitted.
 Attributes: TypeAlias = "dict[str, str | None]"
@@ -28,7 +28,7 @@ def broker_attributes(broker: Broker) -> Attributes:
 def link_attributes(link: Link, brokers: Sequence[str]) -> Attributes:
     """Return the editable attributes of a link. `brokers` lists all broker names by index."""
     tail, head = brokers[link.tail], brokers[link.head]
-    filters = None if link.passes is None else [filter_attributes(one) for one in link.passes]
+    filters = None if link.filters is None else [filter_attributes(entry) for entry in link.filters]
     return {
         "cost": per_direction(link.cost, link.cost_back, 1.0, tail, head),
         "latency_ms": per_direction(link.latency_ms, link.latency_ms_back, 0.0, tail, head),
@@ -44,19 +44,23 @@ def topic_attributes(topic: Topic) -> Attributes:
     return {"max_latency_ms": figure(topic.max_latency_ms, None), "max_hops": figure(topic.max_hops, None)}
 
 
-def filter_of(pattern: str, strip: str, add: str, *, deny: bool) -> Attributes:
+def filter_of(pattern: str, strip: str, add: str, *, deny: bool, to: str = "", to_syntax: str = "") -> Attributes:
     """Build the attributes of a topic filter from form values."""
     return {
         "filter": yaml_name(pattern),
         "strip": quoted(strip),
         "add": quoted(add),
         "deny": "true" if deny else None,
+        "to": quoted(to),
+        "to_syntax": quoted(to_syntax),
     }
 
 
-def filter_attributes(one: Pass) -> Attributes:
+def filter_attributes(entry: LinkFilter) -> Attributes:
     """Return the attributes of an existing topic filter."""
-    return filter_of(one.filter, one.strip, one.add, deny=one.deny)
+    return filter_of(
+        entry.filter, entry.strip, entry.add, deny=entry.deny, to=entry.to or "", to_syntax=entry.to_syntax or ""
+    )
 
 
 def per_direction(forth: float | None, back: float | None, usual: float, tail: str, head: str) -> str | None:

@@ -177,7 +177,7 @@ class Editing:
             self._set(link.place, {"topics": value})
             return
         self._find(document, route)
-        before = [filter_attributes(one) for one in link.passes or ()]
+        before = [filter_attributes(one) for one in link.filters or ()]
         if len(before) != len(node.items):
             raise Unpatchable("some of the link's filters are invalid; edit the YAML source")
         same = 0

@@ -176,7 +176,8 @@ def _filters(request: Mapping[str, Any]) -> list[Attributes] | None:
         pattern = word(one, "filter")
         if not pattern:
             raise Refused(422, "a filter cannot be empty")
-        found.append(filter_of(pattern, word(one, "strip"), word(one, "add"), deny=one.get("deny") is True))
+        strip, add, to, to_syntax = (word(one, key) for key in ("strip", "add", "to", "to_syntax"))
+        found.append(filter_of(pattern, strip, add, deny=one.get("deny") is True, to=to, to_syntax=to_syntax))
     return found
 
 
@@ -346,8 +347,18 @@ def _link_form(loaded: LoadedTopology, link: Link) -> dict[str, Any]:
             "connection": link.connection or "",
             "max_hops": _shown(link.max_hops, None),
             "filters": None
-            if link.passes is None
-            else [{"filter": one.filter, "strip": one.strip, "add": one.add, "deny": one.deny} for one in link.passes],
+            if link.filters is None
+            else [
+                {
+                    "filter": entry.filter,
+                    "strip": entry.strip,
+                    "add": entry.add,
+                    "deny": entry.deny,
+                    "to": entry.to or "",
+                    "to_syntax": entry.to_syntax or "",
+                }
+                for entry in link.filters
+            ],
         }
     return found
 

@@ -25,6 +25,7 @@ _MODELS: Final = (
     "pubsub_model.py",
     "delivery_model.py",
     "simulation_model.py",
+    "syntaxes.py",
     "forms.py",
     "compiling.py",
 )

@@ -35,6 +35,7 @@ from momlint.topology.forms import (
 from momlint.topology.kinds import Count, Flag, Formula, Id, Model, Path, Takes, Text
 from momlint.topology.pubsub_model import PubsubEntry
 from momlint.topology.simulation_model import SimulationEntry
+from momlint.topology.syntaxes import Syntax
 
 BrokerIds = Annotated[list[Id], Takes("a list of broker ids")]
 Ends = Annotated[list[Id], Field(min_length=2, max_length=2), Takes("a list of two broker ids")]
@@ -72,7 +73,6 @@ Latencies = Annotated[
 ]
 
 
-Syntax = Literal["mqtt", "amqp", "nats", "jms", "kafka"]
 #: Products whose configuration files are read.
 NativeKind = Literal[
     "mosquitto", "vernemq", "nanomq", "emqx", "rabbitmq", "nats", "activemq", "artemis", "mm2", "qpid", "rsmb"
@@ -103,7 +103,7 @@ class GuardEntry(Model):
     )
 
 
-class PassEntry(Model):
+class FilterEntry(Model):
     """A topic filter on a link in a bridged topology. The first matching filter applies."""
 
     filter: Annotated[str, Field(min_length=1), Takes("a filter of topics"), WithJsonSchema({"type": "string"})] = (
@@ -112,6 +112,14 @@ class PassEntry(Model):
     strip: Text = Field("", description="A prefix to remove from the topic, if present. Applied before `add`.")
     add: Text = Field("", description="A prefix to add to the topic.")
     deny: Flag = Field(False, description="If true, matching topics are blocked.")
+    to: Id | None = Field(
+        None,
+        description="The topic under which all matching messages are forwarded. It has no wildcards, and excludes "
+        "`strip`, `add` and `deny`.",
+    )
+    to_syntax: Annotated[Syntax, Takes("mqtt, amqp, nats, jms or kafka")] | None = Field(
+        None, description="The syntax in which `to` is written. Defaults to the syntax of the link."
+    )
 
 
 class BrokerEntry(Model):
@@ -200,7 +208,7 @@ class LinkEntry(Model):
     connection: Id | None = Field(
         None, description="Bridged topologies: the connection that the link belongs to, for split horizon."
     )
-    topics: Annotated[list[PassEntry], Takes("a list such as {filter: …, strip: …, add: …}")] | None = Field(
+    topics: Annotated[list[FilterEntry], Takes("a list such as {filter: …, strip: …, add: …}")] | None = Field(
         None, description="Bridged topologies: the topics that the link forwards. Defaults to all topics."
     )
     max_hops: Count | None = Field(

@@ -10,13 +10,14 @@ from momlint.base.regex import expression_in
 from momlint.findings import Draft, Place
 from momlint.topology.resolve_brokers import Brokers, guard_of
 from momlint.topology.resolve_context import Context
-from momlint.topology.resolved import Interest, Pass, Topology
+from momlint.topology.resolved import Interest, LinkFilter, Topology
+from momlint.topology.syntaxes import Syntax, has_wildcards
 from momlint.topology.validate import Path
 
 if TYPE_CHECKING:
     from momlint.topology.model import InterestEntry
 
-Filter = TypeVar("Filter", Pass, Interest)
+Filter = TypeVar("Filter", LinkFilter, Interest)
 
 
 def resolve_bridged(context: Context, brokers: Brokers, topology: Topology) -> None:
@@ -43,8 +44,8 @@ def resolve_bridged(context: Context, brokers: Brokers, topology: Topology) -> N
             for role, clients in (("producers", queue.producers), ("consumers", queue.consumers)):
                 brokers.look_up_list(clients or (), number, ("queues", name, role))
     topology.links = [
-        replace(link, passes=tuple(valid))
-        if link.passes and len(valid := _valid(context, topology, link.passes)) < len(link.passes)
+        replace(link, filters=tuple(valid))
+        if link.filters and len(valid := _valid(context, topology, link.filters)) < len(link.filters)
         else link
         for link in topology.links
     ]
@@ -53,10 +54,10 @@ def resolve_bridged(context: Context, brokers: Brokers, topology: Topology) -> N
 
 
 def _valid(context: Context, topology: Topology, filters: Sequence[Filter]) -> list[Filter]:
-    """Return the filters without the Kafka regular expressions that cannot be compiled, and report those."""
+    """Return the valid filters. Report Kafka regular expressions that cannot be compiled, and misuse of `to`."""
     valid = []
-    for one in filters:
-        if (one.syntax or topology.syntax) == "kafka" and (expression := expression_in(one.filter)) is not None:
+    for entry in filters:
+        if (entry.syntax or topology.syntax) == "kafka" and (expression := expression_in(entry.filter)) is not None:
             from momlint.base.regex.automata import automaton_of
             from momlint.base.regex.syntax import Malformed, Unsupported
 
@@ -64,10 +65,32 @@ def _valid(context: Context, topology: Topology, filters: Sequence[Filter]) -> l
                 automaton_of(expression)
             except (Malformed, Unsupported) as error:
                 message = f"this regular expression cannot be used: {error}"
-                context.drafts.append(Draft("MOM102", one.place, message, "correct or simplify the expression"))
+                context.drafts.append(Draft("MOM102", entry.place, message, "correct or simplify the expression"))
                 continue
-        valid.append(one)
+        if isinstance(entry, LinkFilter) and (mistake := _fixed_topic_mistake(entry, topology.syntax)) is not None:
+            context.drafts.append(mistake)
+            continue
+        valid.append(entry)
     return valid
+
+
+def _fixed_topic_mistake(entry: LinkFilter, default: Syntax) -> Draft | None:
+    """Return the finding for a link filter that misuses `to` or `to_syntax`, or None."""
+
+    def mistake(key: str, message: str, help_: str) -> Draft:
+        return Draft("MOM102", Place(entry.place.document, (*entry.place.path, key), "key"), message, help_)
+
+    if entry.to is None:
+        if entry.to_syntax is None:
+            return None
+        return mistake("to_syntax", "this filter has `to_syntax`, but no `to`", "add `to`, or remove `to_syntax`")
+    for key, value in (("strip", entry.strip), ("add", entry.add), ("deny", entry.deny)):
+        if value:
+            return mistake(key, f"this filter has both `to` and `{key}`", f"keep either `to` or `{key}`")
+    if has_wildcards(entry.to, entry.to_syntax or entry.syntax or default):
+        message = f"`to` takes one topic, but `{entry.to}` has a wildcard"
+        return mistake("to", message, "name one topic, or use `strip` and `add` to keep a part of the topic")
+    return None
 
 
 def _interests(

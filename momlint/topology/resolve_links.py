@@ -10,11 +10,12 @@ from momlint.base.records import dataclass
 from momlint.findings import Draft, Place, RelatedDraft
 from momlint.topology.resolve_brokers import Brokers
 from momlint.topology.resolve_context import Context
-from momlint.topology.resolved import Link, Pass, Syntax
+from momlint.topology.resolved import Link, LinkFilter
+from momlint.topology.syntaxes import Syntax
 from momlint.topology.validate import Path
 
 if TYPE_CHECKING:
-    from momlint.topology.model import LinkEntry, PassEntry
+    from momlint.topology.model import FilterEntry, LinkEntry
 
 
 @dataclass(slots=True)
@@ -146,7 +147,7 @@ class Links:
             cost_back=cost_back,
             latency_ms_back=latency_back,
             connection=entry.connection,
-            passes=None if entry.topics is None else self._filters(number, path, entry.topics, entry.syntax),
+            filters=None if entry.topics is None else self._filters(number, path, entry.topics, entry.syntax),
             max_hops=entry.max_hops,
             counter=entry.counter,
             demand_hops=entry.demand_hops,
@@ -189,19 +190,21 @@ class Links:
         return tuple(found)
 
     def _filters(
-        self, number: int, link: Path, entries: Sequence[PassEntry], syntax: Syntax | None
-    ) -> tuple[Pass, ...]:
+        self, number: int, link: Path, entries: Sequence[FilterEntry], syntax: Syntax | None
+    ) -> tuple[LinkFilter, ...]:
         path = (*link, "topics")
         return tuple(
-            Pass(
+            LinkFilter(
                 Place(number, (*path, self._context.source_index(number, path, position))),
-                one.filter,
-                one.strip,
-                one.add,
-                one.deny,
+                entry.filter,
+                entry.strip,
+                entry.add,
+                entry.deny,
                 syntax,
+                entry.to,
+                entry.to_syntax,
             )
-            for position, one in enumerate(entries)
+            for position, entry in enumerate(entries)
         )
 
     def _by_direction(

@@ -8,16 +8,14 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 from dataclasses import field
-from typing import Literal, TypeAlias
+from typing import Literal
 
 from momlint.base.records import dataclass
 from momlint.findings import Place
+from momlint.topology.syntaxes import Syntax
 
 #: Replaces the place of an entity, so that entities from different files can be compared.
 NOWHERE = Place(0, ())
-
-#: How topics and filters are written.
-Syntax: TypeAlias = Literal["mqtt", "amqp", "nats", "jms", "kafka"]
 
 
 @dataclass(frozen=True, slots=True)
@@ -35,10 +33,11 @@ class Guard:
 
 
 @dataclass(frozen=True, slots=True)
-class Pass:
+class LinkFilter:
     """A link's filter entry: forward topics that match `filter`, remove the prefix `strip`, and prepend `add`.
 
-    With `deny`, matching topics are blocked. A `syntax` of None means the topology's syntax.
+    With `deny`, matching topics are blocked. With `to`, they are all forwarded as that topic. A `syntax` of None means
+    the topology's syntax, and a `to_syntax` of None means `syntax`.
     """
 
     place: Place
@@ -47,6 +46,8 @@ class Pass:
     add: str = ""
     deny: bool = False
     syntax: Syntax | None = None
+    to: str | None = None
+    to_syntax: Syntax | None = None
 
 
 @dataclass(frozen=True, slots=True)
@@ -95,7 +96,7 @@ class Link:
     tail, and None means the same as the forward value.
 
     `connection` and the fields after it apply to bridged topologies; `momlint.topology.model.LinkEntry` documents them.
-    `passes` holds the topic filters, or None to forward everything. A `max_hops` of None uses the guard's default.
+    `filters` holds the topic filters, or None to forward everything. A `max_hops` of None uses the guard's default.
     """
 
     id: str
@@ -109,7 +110,7 @@ class Link:
     cost_back: float | None = None
     latency_ms_back: float | None = None
     connection: str | None = None
-    passes: tuple[Pass, ...] | None = None
+    filters: tuple[LinkFilter, ...] | None = None
     max_hops: int | None = None
     echo: bool = False
     unguarded: bool = False

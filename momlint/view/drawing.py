@@ -33,20 +33,22 @@ def drawn(loaded: LoadedTopology, kind: Literal["routed", "relayed"], places: Pl
         at = places.of(loaded, link.place)
         filters = _filters(link) if kind == "relayed" else ()
         picture.links.append(DrawnLink(link.id, link.tail, link.head, link.one_way, _about_link(link), at, filters))
-        for place in (link.place, *(one.place for one in link.passes or ())):
+        for place in (link.place, *(entry.place for entry in link.filters or ())):
             picture.link_sources.setdefault(places.position(loaded, place), set()).add(number)
     return picture
 
 
 def _filters(link: Link) -> tuple[str, ...]:
     """Describe each filter of a link and its remapping, such as ``status → site/1/status``."""
-    if link.passes is None:
+    if link.filters is None:
         return ("all topics",)
     found = []
-    for one in link.passes:
-        text, strip, add = mask(one.filter), mask(one.strip), mask(one.add)
-        if one.deny:
+    for entry in link.filters:
+        text, strip, add = mask(entry.filter), mask(entry.strip), mask(entry.add)
+        if entry.deny:
             text = f"not {text}"
+        elif entry.to is not None:
+            text += f" → {mask(entry.to)}"
         elif not text.startswith(strip):
             text += f" ({strip} → {add or 'no prefix'})"
         elif strip != add:
@@ -93,17 +95,19 @@ def _about_link(link: Link) -> str:
         parts.append(f"availability {link.availability:g}")
     if link.max_hops is not None:
         parts.append(f"at most {link.max_hops} hops")
-    if link.passes is not None:
+    if link.filters is not None:
         filters = []
-        for one in link.passes[:_MAX_FILTERS]:
-            words = f"{'not ' if one.deny else ''}{one.filter}"
-            if one.strip:
-                words += f" (strips prefix {one.strip})"
-            if one.add:
-                words += f" (adds prefix {one.add})"
+        for entry in link.filters[:_MAX_FILTERS]:
+            words = f"{'not ' if entry.deny else ''}{entry.filter}"
+            if entry.strip:
+                words += f" (strips prefix {entry.strip})"
+            if entry.add:
+                words += f" (adds prefix {entry.add})"
+            if entry.to is not None:
+                words += f" (as {entry.to})"
             filters.append(words)
-        if len(link.passes) > _MAX_FILTERS:
-            filters.append(f"{len(link.passes) - _MAX_FILTERS:,} more")
+        if len(link.filters) > _MAX_FILTERS:
+            filters.append(f"{len(link.filters) - _MAX_FILTERS:,} more")
         parts.append(f"forwards {'; '.join(filters)}" if filters else "forwards nothing")
     return ", ".join(parts)
 

@@ -23,7 +23,9 @@ def flows_of(outcomes: Outcomes) -> Flows | None:
     # Constraints are split into tokens, in which a secret can no longer be recognised.
     texts = {need.name for need in (*relay.published, *relay.wanted)}
     for link in relay.topology.links:
-        texts.update(text for one in link.passes or () for text in (one.filter, one.strip, one.add))
+        texts.update(
+            text for entry in link.filters or () for text in (entry.filter, entry.strip, entry.add, entry.to or "")
+        )
     if any(mask(text) != text for text in texts):
         return None
     constraints: dict[Constraint, int] = {}

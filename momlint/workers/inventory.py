@@ -33,7 +33,7 @@ from momlint.lint import (
 from momlint.report.masking import mask
 from momlint.topology import LoadedTopology, Topology
 from momlint.topology.files import is_address
-from momlint.topology.resolved import Pass
+from momlint.topology.resolved import LinkFilter
 from momlint.workers.expected import expected_seconds
 from momlint.workers.inventory_rows import (
     TABLES,
@@ -184,10 +184,11 @@ def _add_bridged(tables: FileTables, file: str, opened: Opened, loaded: LoadedTo
     key = file, topology.name
     for link in topology.links:
         name, connection = mask(link.id), link.connection and mask(link.connection)
-        for one in [Pass(link.place, "")] if link.passes is None else link.passes:
-            syntax, filter_ = one.syntax or topology.syntax, mask(one.filter) or None
-            details = mask(one.strip), mask(one.add), one.deny, *location(one.place)
-            tables.filters.append(FilterRow(file, topology.name, name, connection, syntax, filter_, *details))
+        for entry in [LinkFilter(link.place, "")] if link.filters is None else link.filters:
+            syntax, filter_ = entry.syntax or topology.syntax, mask(entry.filter) or None
+            details = mask(entry.strip), mask(entry.add), entry.deny, *location(entry.place)
+            fixed = (None, None) if entry.to is None else (mask(entry.to), entry.to_syntax or syntax)
+            tables.filters.append(FilterRow(file, topology.name, name, connection, syntax, filter_, *details, *fixed))
     for need in topology.subscriptions or ():
         values = mask(topology.brokers[need.broker].id), need.syntax or topology.syntax, mask(need.filter)
         tables.subscriptions.append(SubscriptionRow(*key, *values, *location(need.place)))

@@ -114,6 +114,8 @@ class FilterRow:
     deny: bool
     defined_in: str
     line: int
+    to_topic: str | None
+    to_syntax: str | None
 
 
 @dataclass(frozen=True, slots=True)

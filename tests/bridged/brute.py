@@ -95,7 +95,7 @@ def published(text: str, broker: str, topic: str, most: int = 300) -> Found:
         for tail, head in ways:
             counter = str(link.get("counter", ""))
             limit = link["max_hops"] if "max_hops" in link else None if counter else guard(str(tail), "hops")
-            free = bool(link.get("unguarded"))
+            free = bool(link.get("unguarded") or link.get("forgets"))
             limit = None if free else limit
             arcs.append((index, str(tail), str(head), link.get("topics"), connection, limit, free, counter))
 
@@ -105,6 +105,20 @@ def published(text: str, broker: str, topic: str, most: int = 300) -> Found:
             return None
         value = brokers[name].get(attribute) if attribute in ("site", "address") else None
         return str(value) if value is not None else name
+
+    def has_demand(link: dict[str, Any], at: str, called: str, sender: str, left: int) -> bool:
+        """Return whether a subscription is in range of a link that delivers to `at`, without passing `sender`."""
+        left = min(left, link["demand_hops"])
+        if at == sender or not left:
+            return False
+        if any(need["at"] == at and matches(syntax, need["filter"], called) for need in topology["subscriptions"]):
+            return True
+        for index, tail, head, entries, *_ in arcs:
+            onward = topology["links"][index]
+            name = passed(syntax, entries, called, onward.get("syntax")) if tail == at else None
+            if name is not None and ("demand_hops" not in onward or has_demand(onward, head, name, sender, left - 1)):
+                return True
+        return False
 
     found = Found()
     start: Any = (broker, topic, {}, (), None, None)
@@ -125,11 +139,15 @@ def published(text: str, broker: str, topic: str, most: int = 300) -> Found:
         for index, tail, head, entries, connection, limit, free, counter in arcs:
             if tail != at or (limit is not None and hops.get(counter, 0) + 1 > limit):
                 continue
-            if guard(at, "once"):
-                name = passed(syntax, entries, called)
-                if (head, name) in carried:
+            link = topology["links"][index]
+            after = passed(syntax, entries, called, link.get("syntax"))
+            asks = after is not None and "demand_hops" in link and "subscriptions" in topology
+            if asks and not has_demand(link, head, after, at, link["demand_hops"]):
+                continue
+            if guard(at, "once") and not link.get("forgets"):
+                if (head, after) in carried:
                     continue
-                carried.add((head, name))
+                carried.add((head, after))
             split = guard(at, "split_horizon")
             if (split == "connection" and connection == by) or (split == "link" and index == over):
                 continue
@@ -137,7 +155,6 @@ def published(text: str, broker: str, topic: str, most: int = 300) -> Found:
             left = (*been, at)
             if not free and own is not None and own in {identity(one, guard(one, "visited")) for one in left}:
                 continue
-            after = passed(syntax, entries, called)
             if after is None:
                 continue
             if len(after) > len(topic) + LONGEST:
@@ -146,6 +163,10 @@ def published(text: str, broker: str, topic: str, most: int = 300) -> Found:
             # A shovel does not count as a hop or add to the visited set.
             further = {**hops, counter: hops.get(counter, 0) + 1}
             state = (head, after, hops, been, "by", -1) if free else (head, after, further, left, connection, index)
+            if link.get("forgets"):
+                state = (head, after, {}, (), connection, index)
+            if link.get("echo"):
+                state = (*state[:4], "by", -1)
             key = _key(state, most_hops)
             if key in path:
                 found.loops = True
@@ -165,19 +186,32 @@ def _key(state: Any, most: int) -> Any:
     return at, called, counted, frozenset(been), by, over
 
 
-def passed(syntax: str, entries: list[dict[str, Any]] | None, topic: str) -> str | None:
-    """Return the topic after a link's first matching entry, or None if the link blocks it."""
+def respelt(topic: str, source: str, target: str, syntax: str) -> str:
+    """Translate a topic between two syntaxes. Kafka spells a topic as the topology's `syntax` does."""
+    old, new = (SEPARATORS[syntax if name == "kafka" else name] for name in (source, target))
+    return topic.replace(old, new)
+
+
+def passed(syntax: str, entries: list[dict[str, Any]] | None, topic: str, own: str | None = None) -> str | None:
+    """Return the topic after a link's first matching entry, or None if the link blocks it.
+
+    The topics are in the topology's `syntax`, and the entries are in the link's `own` syntax.
+    """
     if entries is None:
         return topic
+    own = own or syntax
+    topic = respelt(topic, syntax, own, syntax)
     for entry in entries:
-        if matches(syntax, entry["filter"], topic):
+        if matches(own, entry["filter"], topic):
             if entry.get("deny"):
                 return None
+            if "to" in entry:
+                return respelt(entry["to"], entry.get("to_syntax", own), syntax, syntax)
             strip = entry.get("strip", "")
             add = str(entry.get("add", ""))
             if strip and topic.startswith(strip) and (add or topic != strip):
                 topic = topic[len(strip) :]
-            return add + topic
+            return respelt(add + topic, own, syntax, syntax)
     return None
 
 
@@ -218,6 +252,35 @@ def random_overlay(rng: random.Random, *, dollars: bool = False) -> str:
             fields.append(f"topics: [{', '.join(entries)}]")
         lines.append(f"  - {{{', '.join(fields)}}}")
     return _sometimes_counted(_sometimes_once("\n".join(lines) + "\n"))
+
+
+def random_routes(rng: random.Random, *, dollars: bool = False) -> str:
+    """Generate a bridged topology with fixed topics. Some links have their own syntax or forward on demand."""
+    topology = yaml.safe_load(random_overlay(rng, dollars=dollars))
+    syntax = topology["routing"]["syntax"]
+    # A Kafka name with dots would have other levels in MQTT, which `respelt` cannot express.
+    others = [name for name in SEPARATORS if name != "kafka" or syntax != "mqtt"] if rng.random() < 0.5 else [syntax]
+    on_demand = rng.random() < 0.3
+    for link in topology["links"]:
+        if on_demand and rng.random() < 0.7:
+            link["demand_hops"] = rng.randint(1, 3)
+        own = rng.choice(others) if rng.random() < 0.4 else syntax
+        if own != syntax or rng.random() < 0.2:
+            link.update(syntax=own, forgets=rng.random() < 0.7, echo=rng.random() < 0.5)
+            link["topics"] = [{"filter": random_filter(rng, own)} for _ in range(rng.randint(1, 2))]
+        for entry in link.get("topics", ()):
+            if rng.random() < 0.45:
+                for key in ("strip", "add", "deny"):
+                    entry.pop(key, None)
+                if rng.random() < 0.4:
+                    entry["to_syntax"] = rng.choice(others)
+                levels = rng.choices(WORDS[:2], k=rng.randint(1, 2))
+                entry["to"] = SEPARATORS[entry.get("to_syntax", own)].join(levels)
+    return yaml.safe_dump(topology, sort_keys=False, default_flow_style=None)
+
+
+#: The generators of random topologies.
+GENERATORS = (random_overlay, random_routes)
 
 
 def _guard(rng: random.Random) -> str:

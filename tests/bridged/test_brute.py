@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import random
+from collections.abc import Callable
 
 import pytest
 
@@ -14,7 +15,7 @@ from momlint.analysers.bridged.smt import decide
 from momlint.base.access import Access
 from momlint.inputs.opening import open_bytes
 from momlint.topology import Topology
-from tests.bridged.brute import matches, published, random_filter, random_overlay, random_topic
+from tests.bridged.brute import GENERATORS, matches, published, random_filter, random_topic
 from tests.budget import ALL
 
 A_BLOCK = 25
@@ -61,12 +62,13 @@ def by_smt(relay: Relay, found: TopicClass, topic: Tokens) -> tuple[bool, dict[t
     list(range(BLOCKS[0] if ALL else BLOCKS[1])),
 )
 @pytest.mark.slow
-def test_engines_match_brute_force(block: int) -> None:
+@pytest.mark.parametrize("generate", GENERATORS)
+def test_engines_match_brute_force(block: int, generate: Callable[..., str]) -> None:
     rng = random.Random(f"relay {block}")
     seen: set[str] = set()
     too_large: set[str] = set()
     for _ in range(A_BLOCK):
-        text = random_overlay(rng, dollars=True)
+        text = generate(rng, dollars=True)
         relay = relay_of(topology_of(text))
         classes = Classes(relay)
         for origin in range(len(relay.names)):

@@ -93,13 +93,14 @@ def test_what_cannot_be_verified_is_not_certified(config, options, reason, capsy
 
 
 @pytest.mark.slow
-def test_random_topologies_are_certified_only_without_loops(monkeypatch):
+@pytest.mark.parametrize("generate", brute.GENERATORS)
+def test_random_topologies_are_certified_only_without_loops(generate, monkeypatch):
     monkeypatch.setattr(steps, "BASE_STEPS", 2_000)
     monkeypatch.setattr(steps, "MAX_PREFIX", 30)
     results = Counter()
     for seed in range(1_500 if ALL else 100):
         rng = random.Random(f"certificate {seed}")
-        text = brute.random_overlay(rng, dollars=True)
+        text = generate(rng, dollars=True)
         relay = relay_of(open_bytes(text.encode(), "t.yaml", Access(".")).topologies[0].topology)
         codes = lint_bytes(text.encode(), "t.yaml", Options(engine="graph", timeout=2)).proof.codes
         loops = bool(codes & {"MOM801", "MOM807"})

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import random
 from collections import Counter
+from collections.abc import Callable
 from pathlib import Path
 
 import pytest
@@ -14,7 +15,7 @@ from momlint.analysers.bridged.form import Relay, relay_of
 from momlint.analysers.bridged.outcomes import Outcomes
 from momlint.analysers.bridged.traffic import TrafficIndex
 from momlint.analysers.bridged.undelivered import missing
-from tests.bridged.brute import Found, matches, parsed, published, random_filter, random_overlay, random_topic
+from tests.bridged.brute import GENERATORS, Found, matches, parsed, published, random_filter, random_topic
 from tests.bridged.fleets import random_fleet, simulate
 from tests.bridged.test_brute import topology_of
 from tests.bridged.test_random_advice import check, follow_all
@@ -55,9 +56,9 @@ def reduce_everything(monkeypatch: pytest.MonkeyPatch) -> None:
         monkeypatch.setattr(f"momlint.analysers.bridged.{name}", 0)
 
 
-def random_topology(rng: random.Random) -> str:
+def random_topology(rng: random.Random, generate: Callable[..., str]) -> str:
     """Return a topology that may declare subscriptions, and publications of single topics."""
-    text = random_overlay(rng)
+    text = generate(rng)
     brokers, syntax = [*parsed(text)["brokers"]], parsed(text)["routing"]["syntax"]
     topics = [random_topic(rng, syntax), "a", "b"]
     sections = [("subscriptions", [*topics, random_filter(rng, syntax)]), ("publications", topics)]
@@ -127,14 +128,17 @@ def compare(text: str) -> Counter[str] | None:
 
 
 @pytest.mark.parametrize("block", range(3 if ALL else 1))
-def test_every_reduction_is_exercised_and_matches_brute_force(block: int, monkeypatch: pytest.MonkeyPatch) -> None:
+@pytest.mark.parametrize("generate", GENERATORS)
+def test_every_reduction_is_exercised_and_matches_brute_force(
+    block: int, generate: Callable[..., str], monkeypatch: pytest.MonkeyPatch
+) -> None:
     # The causes of missing deliveries are not compared, and are slow to search in a loop.
     monkeypatch.setattr("momlint.analysers.bridged.repairs.MAX_COPIES", 50)
     rng = random.Random(f"reductions {block}")
     applied: Counter[str] = Counter()
     compared = 0
     while compared < A_BLOCK:
-        if (used := compare(random_topology(rng))) is not None:
+        if (used := compare(random_topology(rng, generate))) is not None:
             applied += used
             compared += 1
     assert applied.keys() == REDUCTIONS

@@ -170,7 +170,7 @@ def test_the_docs_and_ci_use_the_same_check_script() -> None:
         "LinkEntry",
         "RoutingEntry",
         "GuardEntry",
-        "PassEntry",
+        "FilterEntry",
         "InterestEntry",
         "IgnoreEntry",
     ],

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import random
 from collections import Counter
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from typing import Any
 
 import pytest
@@ -17,18 +17,22 @@ from momlint.flow.difference import Difference
 from momlint.flow.message import Message
 from momlint.flow.spread import travelling
 from momlint.report.change_records import Topics
-from tests.bridged.brute import SEPARATORS, matches, published, random_filter, random_overlay, random_topic
+from tests.bridged.brute import GENERATORS, SEPARATORS, matches, published, random_filter, random_topic
 from tests.bridged.test_brute import topology_of
 from tests.budget import ALL
 from tests.flow.traced import traced
 
-pytestmark = [pytest.mark.slow, pytest.mark.parametrize("block", range(12 if ALL else 1))]
+pytestmark = [
+    pytest.mark.slow,
+    pytest.mark.parametrize("block", range(12 if ALL else 1)),
+    pytest.mark.parametrize("generate", GENERATORS),
+]
 PER_BLOCK = 25
 
 
-def versions(rng: random.Random) -> tuple[str, str, dict[str, Any]]:
+def versions(rng: random.Random, generate: Callable[..., str]) -> tuple[str, str, dict[str, Any]]:
     """Return a random topology before and after one edit, and its parsed form."""
-    topology = yaml.safe_load(random_overlay(rng))
+    topology = yaml.safe_load(generate(rng))
     syntax, links, brokers = topology["routing"]["syntax"], topology["links"], [*topology["brokers"]]
     if rng.random() < 0.4:
         topology["subscriptions"] = [{"at": one, "filter": random_filter(rng, syntax)} for one in brokers]
@@ -38,9 +42,16 @@ def versions(rng: random.Random) -> tuple[str, str, dict[str, Any]]:
         case 0:
             links.append({"id": "extra", "between": rng.sample(brokers, 2), "topics": [entry]})
         case 1:
-            rng.choice(links)["topics"] = [entry]
+            link = rng.choice(links)
+            link["topics"] = [entry]
+            link.pop("syntax", None)
         case _:
-            rng.choice(links).setdefault("topics", [entry])[0][rng.choice(["add", "strip"])] = "b" + SEPARATORS[syntax]
+            link = rng.choice(links)
+            first = link.setdefault("topics", [entry])[0]
+            if "to" in first:
+                link["topics"][0] = {"filter": first["filter"]}
+            else:
+                first[rng.choice(["add", "strip"])] = "b" + SEPARATORS[link.get("syntax", syntax)]
     old, new = rng.sample([before, yaml.safe_dump(topology)], 2)
     return old, new, topology
 
@@ -63,11 +74,11 @@ def expected_changes(before: Counter[tuple[str, str]], after: Counter[tuple[str,
             yield "duplicated" if copies > before.get(key, 1) else "deduplicated", key[0], copies
 
 
-def test_diff(block: int) -> None:
+def test_diff(block: int, generate: Callable[..., str]) -> None:
     rng = random.Random(f"diff {block}")
     seen: Counter[str] = Counter()
     for _ in range(PER_BLOCK):
-        old, new, topology = versions(rng)
+        old, new, topology = versions(rng, generate)
         syntax, subscribed = (
             topology["routing"]["syntax"],
             {s["at"]: s["filter"] for s in topology.get("subscriptions", ())},
@@ -105,11 +116,11 @@ def test_diff(block: int) -> None:
     assert seen["messages"] > 400, seen
 
 
-def test_trace_and_why(block: int) -> None:
+def test_trace_and_why(block: int, generate: Callable[..., str]) -> None:
     rng = random.Random(f"trace {block}")
     required_lines = 0
     for _ in range(PER_BLOCK):
-        text = random_overlay(rng)
+        text = generate(rng)
         relay = relay_of(topology_of(text))
         syntax = relay.language.syntax
         try:

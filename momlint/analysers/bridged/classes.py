@@ -8,7 +8,7 @@ engines apply loop prevention to those steps.
 from __future__ import annotations
 
 from collections import deque
-from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Collection, Hashable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from functools import cached_property
 from operator import le
@@ -42,13 +42,55 @@ _MAX_INHERITED = 300
 _MAX_LOOKUPS, _MAX_COPIES = 20_000, 50
 #: This many subscriptions of a broker are scanned without an index.
 _FEW = 4
+#: A `Rewritten.cut` that removes every token of any topic.
+_EVERYTHING = 2**31 - 1
 
 
 class Rewritten(NamedTuple):
-    """A topic rewrite: remove the first `cut` tokens of the published topic, then prepend `add`."""
+    """A topic rewrite: remove the first `cut` tokens of the published topic, then prepend `add`.
+
+    Within a class, two different rewrites never give one topic the same name at the same broker.
+    """
 
     cut: int = 0
     add: Tokens = ()
+
+    @staticmethod
+    def fixed(name: Tokens) -> Rewritten:
+        """Return the rewrite that gives every topic the same name."""
+        return Rewritten(_EVERYTHING, name)
+
+    @staticmethod
+    def between(topic: Tokens, name: Tokens) -> Rewritten:
+        """Return the smallest rewrite that turns one topic into `name`."""
+        return _shortest(topic, len(topic), name)
+
+    @property
+    def is_fixed(self) -> bool:
+        """Return whether the new name is `add`, whatever the published topic is."""
+        return self.cut == _EVERYTHING
+
+
+def coinciding(example: Tokens, places: Iterable[tuple[Hashable, Rewritten]]) -> list[Tokens]:
+    """Return the topics to which a fixed rewrite and another rewrite give the same name at one broker.
+
+    `places` pairs brokers with the rewrites of a set of topics, and `example` is one of those topics. The result may
+    include topics outside the set.
+    """
+    fixed: dict[Hashable, list[Tokens]] = {}
+    others = []
+    for broker, rewrite in places:
+        if rewrite.is_fixed:
+            fixed.setdefault(broker, []).append(rewrite.add)
+        else:
+            others.append((broker, rewrite))
+    topics = (
+        example[:cut] + name[len(add) :]
+        for broker, (cut, add) in (others if fixed else ())
+        for name in fixed.get(broker, ())
+        if name[: len(add)] == add
+    )
+    return [topic for topic in dict.fromkeys(topics) if topic not in ((), ("",))]
 
 
 class Passed(NamedTuple):
@@ -115,6 +157,16 @@ class TopicClass:
     unasked: dict[tuple[int, Rewritten], tuple[Passed, ...]] = field(default_factory=dict)
     #: Cached results of constraints. They hold for the whole class, and so for any part of it.
     known: dict[Constraint, bool] = field(default_factory=dict)
+    #: Whether the class is one topic that `coinciding` found. None of its rewrites is then fixed.
+    is_isolated: bool = False
+
+    def shrinkage(self, topic: Rewritten) -> int:
+        """Return the number of tokens that a rewrite strips, or 0 if the class cannot shrink without end."""
+        return 0 if self.is_isolated or topic.cut == _EVERYTHING else topic.cut
+
+    def change(self, topic: Rewritten) -> int:
+        """Return the number of tokens by which a rewrite lengthens or shortens the topics, at most."""
+        return max(len(topic.add), self.shrinkage(topic)) if topic.cut else len(topic.add)
 
     def called(self, topic: Rewritten) -> Tokens:
         """Return an example of these topics after a topic rewrite."""
@@ -196,7 +248,7 @@ class Classes:
                 found = TopicClass(origin, shape, example, known=known)
                 self._follow(found, origins)
                 count += 1
-                looped += any(topic.cut > limits.straight for _, topic in found.steps)
+                looped += any(found.shrinkage(topic) > limits.straight for _, topic in found.steps)
                 if count > limits.classes or looped > limits.looped_classes:
                     raise TooLarge
                 yield found
@@ -227,6 +279,8 @@ class Classes:
         """
         if need.pattern is None:
             return True
+        if topic.is_fixed:
+            return self.sets.matches(whole(need.pattern), topic.add)
         decided = _by_prefix(found.prefix(topic), need.pattern)
         return bool(self._decided(found, self._carried(need.pattern, topic, found)) if decided is None else decided)
 
@@ -252,6 +306,25 @@ class Classes:
         return changed
 
     def _follow(self, found: TopicClass, origins: Iterable[int]) -> None:
+        """Fill in the steps of a topic class, and split off the topics that behave differently. Raises `TooLarge`."""
+        origins = [*origins]
+        self._record_steps(found, origins)
+        unlimited = self._unlimited(found) if self.relay.asks else {}
+        if self._has_fixed_topics:
+            # A topic that reaches a broker under one name in two ways has duplicates that the others lack.
+            for topic in coinciding(found.example, {**found.steps, **unlimited}):
+                if self._matches(found, Rewritten(), exactly(topic)):
+                    found.steps, found.deep, found.is_isolated = {}, set(), True
+                    self._follow(found, origins)
+                    return
+        if self.relay.asks:
+            self._keep_demanded(self.relay, found, unlimited)
+
+    @cached_property
+    def _has_fixed_topics(self) -> bool:
+        return any(entry.whole for entry in self.scope.entries())
+
+    def _record_steps(self, found: TopicClass, origins: Iterable[int]) -> None:
         """Record every forwarding step of the topic class. Raises `TooLarge`.
 
         If a filter matches only part of the class, that part is queued as a new class. Earlier results hold for both
@@ -267,7 +340,7 @@ class Classes:
             before = fewest.setdefault((broker, topic), [])
             if before and any(self._hops_at_most(one, hops) for one in before):
                 continue
-            looped += max(topic.cut, len(topic.add)) > self._limits.straight
+            looped += found.change(topic) > self._limits.straight
             if looped > self._limits.looped_names:
                 raise TooLarge
             before.append(hops)
@@ -281,7 +354,7 @@ class Classes:
                     continue
                 entry, after = one
                 passed.append(Passed(number, entry, after))
-                if max(len(after.add), after.cut) > self._limits.longest:
+                if found.change(after) > self._limits.longest:
                     found.deep.add((arc.head, after))
                 elif arc.forgets:
                     waiting.appendleft((arc.head, after, 0))
@@ -293,8 +366,6 @@ class Classes:
                     waiting.append((arc.head, after, self.relay.raised(arc, hops)))
             found.steps[broker, topic] = tuple(passed)
             self._split_by_subscriptions(found, broker, topic)
-        if self.relay.asks:
-            self._keep_demanded(self.relay, found, self._unlimited(found))
 
     def _hops_at_most(self, one: int, other: int) -> bool:
         """Return whether no hop counter in `one` exceeds the same counter in `other`."""
@@ -316,7 +387,7 @@ class Classes:
             passed = []
             for number in self.scope.arcs(broker, found.prefix(topic)):
                 one = self._pass(found, number, topic)
-                if one is not None and max(len(one[1].add), one[1].cut) <= self._limits.longest:
+                if one is not None and found.change(one[1]) <= self._limits.longest:
                     passed.append(Passed(number, *one))
                     waiting.append((self.relay.arcs[number].head, one[1]))
             steps[place] = tuple(passed)
@@ -380,17 +451,21 @@ class Classes:
         """Return whether a filter matches a class after a rewrite. If it matches a part, split that part off."""
         if pattern is None:
             return True
+        if topic.is_fixed:
+            return self.sets.matches(whole(pattern), topic.add)
         decided = _by_prefix(found.prefix(topic), pattern)
         return self._match_or_split(found, self._carried(pattern, topic, found)) if decided is None else decided
 
     def _rewrite(self, found: TopicClass, entry: Entry, topic: Rewritten) -> Rewritten:
         cut, add = topic
         strip = entry.strip
-        if entry.whole:
-            # The class contains only this topic.
-            return _shortest(found, len(found.example), entry.add)
         if not strip and not entry.add:
             return topic
+        if topic.is_fixed:
+            return Rewritten.fixed(entry.renamed(add, glued=self.relay.language.glued))
+        if entry.whole:
+            is_one_topic = found.is_isolated or (entry.pattern is not None and entry.pattern.is_topic)
+            return Rewritten.between(found.example, entry.add) if is_one_topic else Rewritten.fixed(entry.add)
         if strip:
             shared = min(len(strip), len(add))
             if strip[:shared] == add[:shared]:
@@ -398,7 +473,7 @@ class Classes:
                     add = add[len(strip) :]
                 elif self._may_strip(found, cut, strip[shared:], empties=bool(entry.add)):
                     cut, add = cut + len(strip) - shared, ()
-        return _shortest(found, cut, (*entry.add, *add))
+        return _shortest(found.example, cut, (*entry.add, *add))
 
     def _may_strip(self, found: TopicClass, cut: int, prefix: Tokens, *, empties: bool) -> bool:
         """Return whether `prefix` can be stripped from the topics after their first `cut` tokens.
@@ -542,8 +617,8 @@ class SubscriptionCounter:
         return found
 
 
-def _shortest(found: TopicClass, cut: int, add: Tokens) -> Rewritten:
+def _shortest(example: Tokens, cut: int, add: Tokens) -> Rewritten:
     """Normalise a rewrite by cancelling the tokens that it removes and then adds back."""
-    while cut and add and add[-1] == found.example[cut - 1]:
+    while cut and add and add[-1] == example[cut - 1]:
         cut, add = cut - 1, add[:-1]
     return Rewritten(cut, add)

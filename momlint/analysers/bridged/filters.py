@@ -5,12 +5,13 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator
 from typing import Final
 
-from momlint.analysers.bridged.form import Relay
+from momlint.analysers.bridged.form import Entry, Relay
 from momlint.analysers.bridged.outcomes import Outcomes
-from momlint.analysers.bridged.patterns import SEPARATORS, Constrained, Syntax, begins, exactly, whole
+from momlint.analysers.bridged.patterns import Constrained, begins, exactly, whole
 from momlint.analysers.bridged.usage import Usage
 from momlint.base.phrasing import listed
 from momlint.findings import Draft, Place, RelatedDraft
+from momlint.topology.syntaxes import SEPARATORS, Syntax
 
 
 def dead_filters(outcomes: Outcomes, locate: Callable[[Place], object] = lambda place: place) -> Iterator[Draft]:
@@ -28,12 +29,12 @@ def dead_filters(outcomes: Outcomes, locate: Callable[[Place], object] = lambda 
         for position, entry in unused.items():
             if entry.given is None or entry.deny or entry.place in reported:
                 continue
-            if relay.language.syntax in ("nats", "jms") and entry.given.filter == ">" and not entry.given.strip:
+            if relay.language.syntax in ("nats", "jms") and _is_catch_all(entry) and not entry.given.strip:
                 continue  # an implicit catch-all filter, which the user did not write
             if lines is None:
                 lines = {locate(one.place) for n, one in enumerate(arc.entries) if n not in unused and not one.deny}
                 last = arc.entries[-1]
-                if relay.language.syntax == "nats" and last.given and last.given.filter == ">":
+                if relay.language.syntax == "nats" and _is_catch_all(last):
                     lines.add(locate(last.place))  # Permissions and mappings expand to entries at this place.
             if locate(entry.place) in lines:
                 continue
@@ -43,7 +44,8 @@ def dead_filters(outcomes: Outcomes, locate: Callable[[Place], object] = lambda 
                 takes = "everything" if first.given is None else f"`{first.given.filter}`"
                 reported.add(entry.place)
                 is_two_way = locate(entry.place) in map(locate, _used_in_reverse(relay, usage, number))
-                is_harmless = is_two_way and not first.deny and (first.strip, first.add) == (entry.strip, entry.add)
+                renames_alike = (first.strip, first.add, first.whole) == (entry.strip, entry.add, entry.whole)
+                is_harmless = is_two_way and not first.deny and renames_alike
                 remedy = "limit it to the other direction" if is_two_way else "remove it"
                 yield Draft(
                     "MOM805",
@@ -70,6 +72,10 @@ def dead_filters(outcomes: Outcomes, locate: Callable[[Place], object] = lambda 
                     label="never used",
                     data={"filter": entry.given.filter},
                 )
+
+
+def _is_catch_all(entry: Entry) -> bool:
+    return entry.given is not None and entry.given.filter == ">" and entry.given.to is None
 
 
 def _used_in_reverse(relay: Relay, usage: Usage, number: int) -> Iterator[Place]:

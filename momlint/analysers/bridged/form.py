@@ -15,16 +15,17 @@ from dataclasses import dataclass
 from functools import cached_property
 from typing import NamedTuple
 
-from momlint.analysers.bridged.patterns import SEPARATORS, WILDCARDS, Language, Pattern, Syntax, Tokens
+from momlint.analysers.bridged.patterns import Language, Pattern, Tokens
 from momlint.findings import Place
-from momlint.topology.resolved import Broker, Guard, Link, Pass, Topology
+from momlint.topology.resolved import Broker, Guard, Link, LinkFilter, Topology
+from momlint.topology.syntaxes import SEPARATORS, Syntax, has_wildcards
 
 
 class Entry(NamedTuple):
     """A link's topic filter: forward topics that match `pattern`, remove the prefix `strip`, and prepend `add`.
 
     The first matching entry of an arc applies. With `deny`, it blocks the topic. `given` is the entry as written, or
-    None if the arc has no filters. With `whole`, the entry matches one topic and `add` is its complete new name.
+    None if the arc has no filters. With `whole`, `add` is the complete new name of every matching topic.
     """
 
     pattern: Pattern | None
@@ -32,8 +33,19 @@ class Entry(NamedTuple):
     add: Tokens
     deny: bool
     place: Place
-    given: Pass | None
+    given: LinkFilter | None
     whole: bool = False
+
+    def renamed(self, topic: Tokens, *, glued: bool) -> Tokens:
+        """Return the new name of a matching topic. The prefix is not stripped if the result would be empty."""
+        if self.whole:
+            return self.add
+        if self.strip and topic[: len(self.strip)] == self.strip:
+            rest = topic[len(self.strip) :]
+            empties = rest == () if glued else rest == ("",)
+            if (empties and self.add) or (rest and not empties):
+                topic = rest
+        return (*self.add, *topic)
 
 
 class Arc(NamedTuple):
@@ -250,47 +262,50 @@ def _is_glued(topology: Topology) -> bool:
 
     This is needed for Kafka topics, and when a prefix ends inside a level and applies to more than one topic.
     """
-    entries = [one for link in topology.links for one in link.passes or ()]
+    entries = [entry for link in topology.links for entry in link.filters or ()]
     interests = (*(topology.subscriptions or ()), *(topology.publications or ()))
     if any(broker.prefix and not broker.prefix.endswith(SEPARATORS[topology.syntax]) for broker in topology.brokers):
         return True
-    if "kafka" in {*(one.syntax for one in entries), *(one.syntax for one in interests)}:
+    if "kafka" in {*(entry.syntax for entry in entries), *(interest.syntax for interest in interests)}:
         return True
-    return any(_ends_within(topology, one) and _new_name(one.syntax or topology.syntax, one) is None for one in entries)
+    return any(
+        _ends_within(topology, entry) and _new_name(entry.syntax or topology.syntax, entry) is None for entry in entries
+    )
 
 
 def _has_dollar_topics(topology: Topology) -> bool:
     """Return whether an MQTT topology mentions topics that start with ``$``, which leading wildcards do not match."""
     if topology.syntax != "mqtt":
         return False
-    filters = [one.filter for link in topology.links for one in link.passes or ()]
-    filters += [
-        _unshared(one.filter, topology.syntax)
-        for one in (*(topology.subscriptions or ()), *(topology.publications or ()))
+    filters = [
+        text for link in topology.links for entry in link.filters or () for text in (entry.filter, entry.to or "")
     ]
-    return any(one.startswith("$") for one in (*filters, *(topic.name for topic in topology.topics)))
+    filters += [
+        _unshared(interest.filter, topology.syntax)
+        for interest in (*(topology.subscriptions or ()), *(topology.publications or ()))
+    ]
+    return any(text.startswith("$") for text in (*filters, *(topic.name for topic in topology.topics)))
 
 
-def _ends_within(topology: Topology, one: Pass) -> bool:
-    separator = SEPARATORS[one.syntax or topology.syntax]
-    return any(text and not text.endswith(separator) for text in (one.strip, one.add))
+def _ends_within(topology: Topology, given: LinkFilter) -> bool:
+    separator = SEPARATORS[given.syntax or topology.syntax]
+    return any(text and not text.endswith(separator) for text in (given.strip, given.add))
 
 
-def _new_name(syntax: Syntax, one: Pass) -> str | None:
+def _new_name(syntax: Syntax, given: LinkFilter) -> str | None:
     """Return the rewritten topic of an entry whose filter has no wildcard, or None if it has one."""
-    words = one.filter if syntax == "kafka" else one.filter.split(SEPARATORS[syntax])
-    if not WILDCARDS[syntax].isdisjoint(words):
+    if has_wildcards(given.filter, syntax):
         return None
-    cuts = one.strip and one.filter.startswith(one.strip) and (one.add or one.filter != one.strip)
-    return one.add + (one.filter[len(one.strip) :] if cuts else one.filter)
+    cuts = given.strip and given.filter.startswith(given.strip) and (given.add or given.filter != given.strip)
+    return given.add + (given.filter[len(given.strip) :] if cuts else given.filter)
 
 
 def _arcs(topology: Topology, language: Language, index: int, link: Link, counter: int) -> list[Arc]:
     if link.tail == link.head:
         return []
     entries: tuple[Entry, ...] = (Entry(None, (), (), False, link.place, None),)
-    if link.passes is not None:
-        entries = tuple(_entry(topology, language, one) for one in link.passes)
+    if link.filters is not None:
+        entries = tuple(_entry(topology, language, given) for given in link.filters)
     connection = f"connection {link.connection}" if link.connection is not None else f"link {index}"
     directions = [(link.tail, link.head)] if link.one_way else [(link.tail, link.head), (link.head, link.tail)]
     return [
@@ -313,14 +328,18 @@ def _arcs(topology: Topology, language: Language, index: int, link: Link, counte
     ]
 
 
-def _entry(topology: Topology, language: Language, one: Pass) -> Entry:
-    pattern = language.filter(one.filter, one.syntax)
-    if not language.glued and _ends_within(topology, one):
-        name = _new_name(one.syntax or topology.syntax, one)
+def _entry(topology: Topology, language: Language, given: LinkFilter) -> Entry:
+    pattern = language.filter(given.filter, given.syntax)
+    if given.to is not None:
+        return Entry(
+            pattern, (), language.tokens(given.to, given.to_syntax or given.syntax), False, given.place, given, True
+        )
+    if not language.glued and _ends_within(topology, given):
+        name = _new_name(given.syntax or topology.syntax, given)
         assert name is not None  # otherwise `_is_glued` would be true
-        return Entry(pattern, (), language.tokens(name, one.syntax), one.deny, one.place, one, whole=True)
-    strip, add = (language.prefix(text, one.syntax) for text in (one.strip, one.add))
-    return Entry(pattern, strip, add, one.deny, one.place, one)
+        return Entry(pattern, (), language.tokens(name, given.syntax), given.deny, given.place, given, whole=True)
+    strip, add = (language.prefix(text, given.syntax) for text in (given.strip, given.add))
+    return Entry(pattern, strip, add, given.deny, given.place, given)
 
 
 def _counters(topology: Topology) -> dict[str | None, int]:

@@ -11,7 +11,6 @@ from momlint.analysers.bridged.form import Entry, Need, Relay
 from momlint.analysers.bridged.graph import ClassOutcome
 from momlint.analysers.bridged.patterns import Constrained, Sets, Tokens, begins, whole
 from momlint.analysers.bridged.prefixes import PrefixIndex, prefix_after, prefix_of
-from momlint.analysers.bridged.repairs import renamed_by
 from momlint.analysers.bridged.scope import Scope
 
 #: This many neighbours of a subscriber are tried as publishers that a changed link could connect.
@@ -44,7 +43,7 @@ class LastHop:
                 continue
             topic = self._candidate(arc.entries[position], need)
             if topic and self._scope.first_match(number, topic, self._sets) == position:
-                name = renamed_by(arc.entries[position], topic, glued=relay.language.glued)
+                name = arc.entries[position].renamed(topic, glued=relay.language.glued)
                 if need.pattern is None or self._sets.matches(whole(need.pattern), name):
                     self._confirm(number, topic)
                     return True

@@ -15,19 +15,13 @@ from functools import lru_cache
 from typing import Final, Literal, NamedTuple, TypeAlias
 
 from momlint.base.regex import ALPHABET, expression_in
+from momlint.topology.syntaxes import SEPARATORS, Syntax
 
-Syntax: TypeAlias = Literal["mqtt", "amqp", "nats", "jms", "kafka"]
 Tokens: TypeAlias = tuple[str, ...]
 
-SEPARATORS: Final[dict[Syntax, str]] = {"mqtt": "/", "amqp": ".", "nats": ".", "jms": ".", "kafka": "."}
-#: The wildcards of each syntax.
-WILDCARDS: Final[dict[Syntax, frozenset[str]]] = {
-    "mqtt": frozenset("+#"),
-    "amqp": frozenset("*#"),
-    "nats": frozenset("*>"),
-    "jms": frozenset("*>"),
-    "kafka": frozenset("*?"),
-}
+#: Among character tokens, this stands for a separator character that is part of a level, like the slash in AMQP's
+#: ``a/b.c`` in an MQTT topology.
+_WITHIN_LEVEL: Final = "\ue000"
 #: The maximum number of automaton states searched for one topic set.
 MAX_STATES = 50_000
 
@@ -142,12 +136,15 @@ class Language:
     def tokens(self, topic: str, syntax: Syntax | None = None) -> Tokens:
         """Split a topic or prefix into tokens.
 
-        `syntax` overrides the topology's syntax. The same levels denote the same topic in every syntax.
+        `syntax` overrides the topology's syntax. The same levels denote the same topic in every syntax. A Kafka name
+        has no levels, and denotes the topic that the topology's syntax spells in the same way.
         """
-        separator = self.separator if syntax is None else SEPARATORS[syntax]
-        if self.glued:
-            return tuple(topic if syntax == "kafka" else topic.replace(separator, self.separator))
-        return tuple(topic.split(separator))
+        separator = self.separator if syntax is None or syntax == "kafka" else SEPARATORS[syntax]
+        if not self.glued:
+            return tuple(topic.split(separator))
+        if separator != self.separator:
+            topic = topic.replace(self.separator, _WITHIN_LEVEL).replace(separator, self.separator)
+        return tuple(topic)
 
     def prefix(self, text: str, syntax: Syntax | None = None) -> Tokens:
         """Split a prefix into tokens. Raises `ValueError` if tokens are levels and the prefix ends inside one."""
@@ -162,7 +159,7 @@ class Language:
 
     def text(self, tokens: Tokens) -> str:
         """Join tokens into a topic name."""
-        return "".join(tokens) if self.glued else self.separator.join(tokens)
+        return "".join(tokens).replace(_WITHIN_LEVEL, self.separator) if self.glued else self.separator.join(tokens)
 
     def filter(self, text: str, syntax: Syntax | None = None) -> Pattern:
         """Compile a filter into a pattern. `syntax` overrides the topology's syntax."""
@@ -224,7 +221,7 @@ def _pattern(syntax: Syntax, separator: str, glued: bool, text: str) -> Pattern:
         elif _one(syntax, word):
             items.append(Item("word") if glued else Item("any", first=first))
         elif glued:
-            items += [Item("is", letter) for letter in word]
+            items += [Item("is", letter) for letter in word.replace(separator, _WITHIN_LEVEL)]
         else:
             items.append(Item("is", word))
     ends.add(len(items))

@@ -12,7 +12,7 @@ from collections.abc import Iterator, Sequence
 from typing import Literal, NamedTuple, TypeAlias
 
 from momlint.analysers.bridged.form import Arc, Entry, Need, Relay, by_broker
-from momlint.analysers.bridged.patterns import Constraint, Pattern, Sets, Tokens, whole
+from momlint.analysers.bridged.patterns import Constraint, Pattern, Sets, Tokens, TooLarge, whole
 from momlint.findings import Place
 
 #: The search for one message stops after this many states.
@@ -113,7 +113,7 @@ class RepairSearch:
                     self.ins[arc.head].append(arc)
         self.longest = 2 * len(relay.names) + relay.most_hops + 2
         self.wholes: dict[Pattern, Constraint] = {}
-        self.distances: dict[tuple[int, Tokens], dict[int, int]] = {}
+        self.demands: dict[tuple[int, int, int, Tokens], bool] = {}
 
     def run(self, origin: int, topic: Tokens, needs: Sequence[Need]) -> dict[Need, tuple[Change, ...]]:
         """Return the changes for each subscription, as `repairs` does."""
@@ -201,7 +201,7 @@ class RepairSearch:
         entry = next((one for one in arc.entries if self._meets(one.pattern, at.topic)), None)
         if entry is None or entry.deny:
             return None
-        name = renamed_by(entry, at.topic, glued=self.relay.language.glued)
+        name = entry.renamed(at.topic, glued=self.relay.language.glued)
         asks = arc.demand_hops is not None and self.relay.asks
         return name if not asks or self._has_demand(arc, name) else None
 
@@ -224,7 +224,7 @@ class RepairSearch:
             change = self._change(kind, place, at, arc)
             yield _Step(self._advance(at, arc.head, kept, arc), (*changes, change))
             return
-        renamed = renamed_by(entry, at.topic, glued=self.relay.language.glued)
+        renamed = entry.renamed(at.topic, glued=self.relay.language.glued)
         if arc.demand_hops is not None and self.relay.asks and not self._has_demand(arc, renamed):
             changes.append(self._change("demand", arc.place, at, arc))
         yield _Step(self._advance(at, arc.head, renamed, arc), tuple(changes))
@@ -237,36 +237,35 @@ class RepairSearch:
 
         The path to the subscription must avoid the sending broker.
         """
-        key = arc.tail, topic
-        if key not in self.distances:
-            self.distances[key] = self._subscription_distances(topic, without=arc.tail)
-        away = self.distances[key].get(arc.head)
-        return away is not None and arc.demand_hops is not None and away < arc.demand_hops
+        assert arc.demand_hops is not None
+        key = arc.tail, arc.head, arc.demand_hops, topic
+        if key not in self.demands:
+            self.demands[key] = self._finds_subscription(*key)
+        return self.demands[key]
 
-    def _subscription_distances(self, topic: Tokens, without: int) -> dict[int, int]:
-        """Map each broker to its distance in links from the nearest known subscription to `topic`."""
+    def _finds_subscription(self, sender: int, receiver: int, links: int, topic: Tokens) -> bool:
+        """Follow a topic under its changing names for `links` links, counting the one to `receiver`."""
         relay = self.relay
-        carrying: list[Arc] = []
-        found: dict[int, int] = {}
-        for broker in range(len(relay.names)):
-            outs = [
-                arc
-                for arc in (relay.arcs[number] for number in relay.outs[broker])
-                if next((not one.deny for one in arc.entries if self._meets(one.pattern, topic)), False)
-            ]
-            carrying += [arc for arc in outs if arc.demand_hops is not None]
-            if broker != without and (
-                relay.topology.brokers[broker].external
-                or any(arc.demand_hops is None for arc in outs)
-                or any(need.broker == broker and self._meets(need.pattern, topic) for need in relay.wanted)
-            ):
-                found[broker] = 0
-        for away in range(1, len(relay.names)):
-            for arc in carrying:
-                near = found.get(arc.head) == away - 1 and arc.tail not in found and arc.tail != without
-                if near and arc.demand_hops is not None and away <= arc.demand_hops:
-                    found[arc.tail] = away
-        return found
+        ranges: dict[tuple[int, Tokens], int] = {}
+        waiting = [(receiver, topic, min(links, self.longest))]
+        for broker, name, left in waiting:
+            if broker == sender or left <= ranges.get((broker, name), 0):
+                continue
+            if len(ranges) > MAX_COPIES + len(relay.names):
+                raise TooLarge
+            ranges[broker, name] = left
+            needs = relay.wanted_at.get(broker, ())
+            if relay.topology.brokers[broker].external or any(self._meets(need.pattern, name) for need in needs):
+                return True
+            for arc in (relay.arcs[number] for number in relay.outs[broker]):
+                entry = next((entry for entry in arc.entries if self._meets(entry.pattern, name)), None)
+                if entry is None or entry.deny:
+                    continue
+                if arc.demand_hops is None:
+                    return True
+                renamed = entry.renamed(name, glued=relay.language.glued)
+                waiting.append((arc.head, renamed, min(left - 1, arc.demand_hops)))
+        return False
 
     def _kept(self, topic: Tokens, tail: int, head: int) -> Tokens:
         """Translate a topic from the prefix of broker `tail` to the prefix of broker `head`."""
@@ -278,7 +277,7 @@ class RepairSearch:
     def _renames(self, entry: Entry, arc: Arc) -> bool:
         """Return whether a link filter remaps topics beyond translating between the two brokers' prefixes."""
         given = entry.strip, entry.add
-        return given not in (((), ()), (self.relay.prefixes[arc.tail], self.relay.prefixes[arc.head]))
+        return entry.whole or given not in (((), ()), (self.relay.prefixes[arc.tail], self.relay.prefixes[arc.head]))
 
     def _change(self, kind: Kind, place: Place, at: _At, arc: Arc) -> Change:
         return Change(kind, place, arc.tail, arc.head, at.hops + 1, at.topic, arc)
@@ -303,19 +302,6 @@ def _spokes(neighbours: dict[int, set[int]]) -> set[int]:
     for broker, others in sorted(neighbours.items()):
         groups.setdefault(frozenset(others), []).append(broker)
     return {broker for group in groups.values() for broker in group[_MAX_ALIKE:]}
-
-
-def renamed_by(entry: Entry, topic: Tokens, *, glued: bool) -> Tokens:
-    """Apply a link filter's rewrite to a topic. The prefix is not stripped if the result would be empty."""
-    strip = entry.strip
-    if entry.whole:
-        return entry.add
-    if strip and topic[: len(strip)] == strip:
-        rest = topic[len(strip) :]
-        empties = rest == () if glued else rest == ("",)
-        if (empties and entry.add) or (rest and not empties):
-            topic = rest
-    return (*entry.add, *topic)
 
 
 def _entry_place(arc: Arc) -> Place:

@@ -20,18 +20,18 @@ class TopologyWriter(Writer):
     def remove_forwarding(self, site: Site) -> None:
         """Remove one direction or filter of a link, or the link if nothing else remains."""
         link = self.link(site)
-        passes = link.get("topics")
-        is_all = passes is None or not isinstance(passes.value, SequenceNode) or len(passes.value.children) == 1
+        filters = link.get("topics")
+        is_all = filters is None or not isinstance(filters.value, SequenceNode) or len(filters.value.children) == 1
         if site.outward is not None and link.get("between") is not None and (len(site.path) < 4 or is_all):
             self.turn(link, outward=not site.outward)
             return
-        if len(site.path) >= 4 and passes is not None and isinstance(passes.value, SequenceNode):
+        if len(site.path) >= 4 and filters is not None and isinstance(filters.value, SequenceNode):
             if link.get("between") is not None and site.outward is not None:
                 raise Unpatchable("the filter applies to both directions")
-            if len(passes.value.children) > 1:
+            if len(filters.value.children) > 1:
                 index = site.path[3]
                 assert isinstance(index, int)
-                self.patches.change_items(passes.value, [index])
+                self.patches.change_items(filters.value, [index])
                 return
         self.remove(site, [self.index(site)])
 
@@ -67,11 +67,11 @@ class TopologyWriter(Writer):
 
     def add_filter(self, site: Site, filter_: str) -> None:
         """Append a filter to the `topics` of a link."""
-        passes = self.link(site).get("topics")
-        if passes is None or not isinstance(passes.value, SequenceNode):
+        filters = self.link(site).get("topics")
+        if filters is None or not isinstance(filters.value, SequenceNode):
             raise self.unsupported(site)
-        last = len(passes.value.children) - 1
-        self.patches.change_items(passes.value, (), {last: [f"{{filter: {self.quote(filter_)}}}"]})
+        last = len(filters.value.children) - 1
+        self.patches.change_items(filters.value, (), {last: [f"{{filter: {self.quote(filter_)}}}"]})
 
     def both_ways(self, site: Site) -> None:
         """Replace the `from` and `to` keys of a link with `between`."""
@@ -92,17 +92,17 @@ class TopologyWriter(Writer):
 
     def move_before(self, site: Site, other: Site) -> None:
         """Move a single-line filter above another filter of the same link."""
-        passes = self.link(site).get("topics")
+        filters = self.link(site).get("topics")
         here, there = (one.path[3] if len(one.path) >= 4 else None for one in (site, other))
-        if site.path[:2] != other.path[:2] or passes is None or not isinstance(passes.value, SequenceNode):
+        if site.path[:2] != other.path[:2] or filters is None or not isinstance(filters.value, SequenceNode):
             raise self.unsupported(site)
         if not isinstance(here, int) or not isinstance(there, int) or here <= there:
             raise self.unsupported(site)
-        start, end = self.patches.place_of(passes.value.items[here])
+        start, end = self.patches.place_of(filters.value.items[here])
         text = self.patches.text.text[start:end]
         if "\n" in text or "&" in text:
             raise Unpatchable("the filter spans several lines or has an anchor")
-        self.patches.change_items(passes.value, [here], {there - 1: [text]})
+        self.patches.change_items(filters.value, [here], {there - 1: [text]})
 
     def end_prefix(self, site: Site, separator: str) -> None:
         """Append the separator to the `strip` and `add` prefixes."""

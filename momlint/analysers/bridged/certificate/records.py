@@ -96,7 +96,18 @@ def _digest(file: str) -> str:
 def _forwarding(relay: Relay) -> Sequence[object]:
     """Describe a topology's links and filters without file names and locations."""
     return [
-        (arc.tail, arc.head, arc.max_hops, arc.echoes, arc.unguarded, one.given and one.given.filter, *one[1:4])
+        (
+            arc.tail,
+            arc.head,
+            arc.max_hops,
+            arc.echoes,
+            arc.unguarded,
+            entry.given and entry.given.filter,
+            entry.strip,
+            entry.add,
+            entry.deny,
+            entry.whole,
+        )
         for arc in relay.arcs
-        for one in arc.entries
+        for entry in arc.entries
     ]

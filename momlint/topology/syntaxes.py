@@ -1,0 +1,26 @@
+"""Defines the separators and wildcards of each topic syntax."""
+
+from __future__ import annotations
+
+from typing import Final, Literal, TypeAlias
+
+from momlint.base.regex import expression_in
+
+Syntax: TypeAlias = Literal["mqtt", "amqp", "nats", "jms", "kafka"]
+
+SEPARATORS: Final[dict[Syntax, str]] = {"mqtt": "/", "amqp": ".", "nats": ".", "jms": ".", "kafka": "."}
+#: The wildcards of each syntax.
+WILDCARDS: Final[dict[Syntax, frozenset[str]]] = {
+    "mqtt": frozenset("+#"),
+    "amqp": frozenset("*#"),
+    "nats": frozenset("*>"),
+    "jms": frozenset("*>"),
+    "kafka": frozenset("*?"),
+}
+
+
+def has_wildcards(text: str, syntax: Syntax) -> bool:
+    """Return whether a filter has a wildcard, or is a Kafka regular expression."""
+    if syntax == "kafka":
+        return not WILDCARDS[syntax].isdisjoint(text) or expression_in(text) is not None
+    return not WILDCARDS[syntax].isdisjoint(text.split(SEPARATORS[syntax]))
