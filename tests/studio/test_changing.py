@@ -236,6 +236,7 @@ FILTERS = """\
         ([{"filter": "x/#", "add": "p/"}, {"filter": "z/#"}], [('"y/#"}            #', '"z/#"}            #')]),
         ([{"filter": "y/#"}], [('      - {filter: "x/#", add: p/}   # all of x\n', "")]),
         ([{"filter": "x/#", "add": "p/", "strip": "x/"}, {"filter": "y/#"}], [("add: p/}", "add: p/, strip: x/}")]),
+        ([{"filter": "x/#", "to": "p"}, {"filter": "y/#"}], [("add: p/}", "to: p}")]),
         (
             [{"filter": "q", "deny": True}, {"filter": "x/#", "add": "p/"}, {"filter": "y/#"}],
             [("    topics:\n", "    topics:\n      - {filter: q, deny: true}\n")],

@@ -123,10 +123,10 @@ def test_only_the_topology_files_of_a_folder_are_editable(tmp_path: Path) -> Non
     session = Session(str(tmp_path), Options(), inputs=[str(first), str(second), str(compose)])
     assert session.data()["studio"]["editable"] == [True, True, False]
     with pytest.raises(Refused, match="cannot edit broker configuration"):
-        session.change(ask(session, topology=2, do="add-broker", name="d"))
+        session.change(ask(session, estate=2, do="add-broker", name="d"))
     with pytest.raises(Refused, match="not part of the topology"):
         session.write(ask(session, file=str(compose), text=""))
-    session.change(ask(session, topology=1, do="change-broker", old="a", name="renamed"))
+    session.change(ask(session, estate=1, do="change-broker", old="a", name="renamed"))
     session.save(ask(session))
     assert first.read_text() == LINE
     assert "[renamed, b]" in second.read_text()
