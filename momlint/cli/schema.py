@@ -19,9 +19,10 @@ def schema_of(name: str) -> dict[str, Any]:
 
             return rule_schema()
         case "estate":
+            from momlint.products.registry import PRODUCTS
             from momlint.topology import json_schema
 
-            return json_schema()
+            return json_schema(PRODUCTS)
     from momlint.report import schema
 
     outputs = {

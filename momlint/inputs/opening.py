@@ -13,7 +13,7 @@ from momlint.base.read_cache import Parsed
 from momlint.inputs.kinds import TOPOLOGY, classify
 from momlint.inputs.model import Unit, Workspace
 from momlint.inputs.opened import Assumption, Opened
-from momlint.products.registry import kind_of
+from momlint.products.registry import PRODUCTS, kind_of
 from momlint.source.collector import collector_paused
 from momlint.source.readers import Reader, read_any
 from momlint.topology.load import LoadedTopology, Reject, load_source
@@ -103,5 +103,7 @@ def _open_topology(
             opened.assuming = partial(_open_topology, source, access, workspace, reader)
         return joined
 
-    opened.topologies = load_source(source, lambda name: reader(access.read(name), name), None, access, configure)
+    opened.topologies = load_source(
+        source, lambda name: reader(access.read(name), name), None, access, configure, PRODUCTS
+    )
     return opened

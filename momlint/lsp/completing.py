@@ -217,9 +217,10 @@ def _fits(route: Sequence[str | int], routes: Sequence[Route]) -> bool:
 
 @functools.cache
 def _schema() -> dict[str, Any]:
+    from momlint.products.registry import PRODUCTS
     from momlint.topology import json_schema
 
-    return json_schema()
+    return json_schema(PRODUCTS)
 
 
 def _schemas(path: Sequence[str | int]) -> list[dict[str, Any]]:

@@ -11,6 +11,7 @@ the YAML reader's codes.
 
 from __future__ import annotations
 
+from collections.abc import Iterable
 from typing import Any
 
 from momlint.topology.files import read_file
@@ -29,11 +30,11 @@ from momlint.topology.resolved import (
 )
 
 
-def json_schema() -> dict[str, Any]:
-    """Return the JSON Schema (draft 2020-12) of a topology document."""
+def json_schema(kinds: Iterable[str] = ()) -> dict[str, Any]:
+    """Return the JSON Schema (draft 2020-12) of a topology document, in which `kind` is one of `kinds`."""
     from momlint.topology.model import json_schema as make
 
-    return make()
+    return make(kinds)
 
 
 __all__ = [

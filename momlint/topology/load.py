@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Collection, Sequence
 from dataclasses import field, replace
 from typing import TYPE_CHECKING, Protocol, TypeAlias
 
@@ -15,7 +15,7 @@ from momlint.topology.files import directory, is_address, is_pattern, join, read
 from momlint.topology.quick import is_null
 from momlint.topology.resolve import Resolver
 from momlint.topology.resolved import Topology
-from momlint.topology.validate import SECTIONS, Checked, check_document
+from momlint.topology.validate import SECTIONS, Checked, check_document, check_kinds
 
 if TYPE_CHECKING:
     from momlint.source.link_traits import LinkTraits
@@ -130,18 +130,21 @@ def load_source(
     find: Callable[[str], Sequence[str]] | None = None,
     access: Access | None = None,
     configure: Configure | None = None,
+    kinds: Collection[str] | None = None,
 ) -> list[LoadedTopology]:
     """Load each non-empty YAML document of a file. Mistakes become problems, never exceptions.
 
     `access` limits includes, by default to the file's folder. `read` and `find` replace the reading and globbing of
-    included files. `configure` reads a manifest's configuration files. An empty file gives one result with a problem.
+    included files. `configure` reads a manifest's configuration files. `kinds` lists the products that a
+    broker's ``kind`` may name; None allows any. An empty file gives one result with a problem.
     """
     with collector_paused():
         if access is None:
             access = Access.of(source.file)
         files = _Files(access, read, find)
         loaded = [
-            _Load(source, number, document, files).run(configure) for number, document in enumerate(_filled(source))
+            _Load(source, number, document, files).run(configure, kinds)
+            for number, document in enumerate(_filled(source))
         ]
     if not loaded and not source.problems:
         empty = LoadedTopology(source, 0, access, sources=[source])
@@ -242,9 +245,12 @@ class _Load:
         # The real paths of the files in the current chain of includes.
         self.chain: list[str] = [files.access.identity(source.file)]
 
-    def run(self, configure: Configure | None) -> LoadedTopology:
+    def run(self, configure: Configure | None, kinds: Collection[str] | None) -> LoadedTopology:
         """Load the document, its includes and the configuration files that its brokers name."""
         self.add(self.loaded.source, self.document)
+        if kinds is not None:
+            for number, checked in enumerate(self.checked):
+                check_kinds(checked, self.loaded.documents[number][1].root, number, kinds)
         own = len(self.checked)
         brokers = (entry for one in self.checked if one.model for entry in (one.model.brokers or {}).values())
         is_manifest = any(entry is not None and entry.config for entry in brokers)

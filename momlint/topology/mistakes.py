@@ -112,6 +112,13 @@ class Mistakes:
             self.draft(place, f"{message} (and the same in {len(alike) - 1} more places)", help_, related)
         return self.drafts
 
+    def wrong_word(self, path: Path, words: Sequence[str]) -> Draft:
+        """Return the finding for a scalar that is not one of `words`."""
+        node = self.node_at(path)
+        assert isinstance(node, ScalarNode)
+        message = f"{self.label(path)} takes {' or '.join(words)}, not {shape(node)}{did_you_mean(node.text, words)}"
+        return Draft("MOM102", Place(self.document, self.as_written(path), "value"), message, slot(path).description)
+
     def is_misspelt(self, missing: tuple[str | int, ...], extras: Iterable[str]) -> bool:
         """Return whether one of the unknown fields is a misspelling of the missing field."""
         known = known_fields(missing[:-1])

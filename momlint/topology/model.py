@@ -8,7 +8,8 @@ keep their spelling. Only the numeric types parse that text as a number.
 """
 
 # pydantic reads annotations at run time; `from __future__ import annotations` would add an `eval` pass.
-from typing import Annotated, Any, Literal, get_args
+from collections.abc import Iterable
+from typing import Annotated, Any, Literal
 
 from pydantic import (
     BeforeValidator,
@@ -73,13 +74,6 @@ Latencies = Annotated[
 ]
 
 
-#: Products whose configuration files are read.
-NativeKind = Literal[
-    "mosquitto", "vernemq", "nanomq", "emqx", "rabbitmq", "nats", "activemq", "artemis", "mm2", "qpid", "rsmb"
-]
-KINDS: tuple[str, ...] = get_args(NativeKind)
-
-
 class GuardEntry(Model):
     """Loop prevention settings for a bridged topology."""
 
@@ -142,7 +136,7 @@ class BrokerEntry(Model):
     config: Path | None = Field(
         None, description="The broker's config file, relative to this file. Its bridges become links."
     )
-    kind: Annotated[NativeKind, Takes(" or ".join(KINDS))] | None = Field(
+    kind: Annotated[str, Takes("the name of a product")] | None = Field(
         None, description="The broker product of `config`. Detected from the file name and content if omitted."
     )
     version: Text | None = Field(
@@ -440,33 +434,10 @@ class IgnoreEntry(Model):
     )
 
 
-#: The codes that the config readers in `momlint.products` report.
-FileCode = Literal[
-    "MOM101",
-    "MOM103",
-    "MOM801",
-    "MOM802",
-    "MOM803",
-    "MOM805",
-    "MOM806",
-    "MOM808",
-    "MOM809",
-    "MOM810",
-    "MOM811",
-    "MOM812",
-    "MOM813",
-    "MOM814",
-    "MOM815",
-    "MOM816",
-    "MOM817",
-    "MOM818",
-]
-
-
 class FindingEntry(Model):
     """A finding from imported broker config files that the topology itself cannot express."""
 
-    code: Annotated[FileCode, Takes("the code of a rule about configuration files, such as MOM808")] = Field(
+    code: Annotated[str, Field(pattern="^MOM[0-9]{3}$"), Takes("the code of a rule, such as MOM808")] = Field(
         description="The code of the rule."
     )
     at: Text = Field(description="The file, the line and the column: edge.conf:5:21.")
@@ -602,14 +573,16 @@ class TopologyFile(Model):
     )
 
 
-def json_schema() -> dict[str, Any]:
+def json_schema(kinds: Iterable[str] = ()) -> dict[str, Any]:
     """Return the JSON Schema (draft 2020-12) of a topology document, for editors.
 
     The schema is slightly more permissive than the reader. An id may be a string, number or boolean, because JSON
-    Schema cannot see how a YAML scalar was written.
+    Schema cannot see how a YAML scalar was written. `kinds` lists the products that a broker's `kind` may name.
     """
     schema = TopologyFile.model_json_schema(by_alias=True, mode="validation")
     _drop_empty_defaults(schema)
+    if choices := sorted(kinds):
+        schema["$defs"]["BrokerEntry"]["properties"]["kind"]["anyOf"][0]["enum"] = choices
     return {
         "$schema": "https://json-schema.org/draft/2020-12/schema",
         "$id": "urn:momlint:estate:1",

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
 
+from momlint.base import resources
 from momlint.findings import Draft, Place
 from momlint.topology.resolve_bridged import resolve_bridged
 from momlint.topology.resolve_brokers import Brokers
@@ -15,7 +16,7 @@ from momlint.topology.resolve_context import Context
 from momlint.topology.resolve_fields import reject_bridged_fields, reject_routed_fields
 from momlint.topology.resolve_links import Links
 from momlint.topology.resolve_recovery import Recovery
-from momlint.topology.resolve_requirements import resolve_specs, resolve_tolerate
+from momlint.topology.resolve_requirements import report_unchecked_requirements, resolve_specs, resolve_tolerate
 from momlint.topology.resolve_routing import resolve_reaction, resolve_routing, resolve_takeover
 from momlint.topology.resolve_scenarios import Scenarios
 from momlint.topology.resolve_topics import Topics
@@ -94,6 +95,7 @@ class Resolver:
         resolve_bridged(context, brokers, topology)
         if protocol == "relay":
             reject_routed_fields(context)
+            report_unchecked_requirements(context, topology)
         elif not context.is_routing_unread():
             reject_bridged_fields(context, has_routers=has_routers)
         _report_imported_findings(context)
@@ -107,10 +109,19 @@ class Resolver:
 
 def _report_imported_findings(context: Context) -> None:
     """Report the findings that `momlint import` recorded in the `findings` section."""
-    for number, model in context.models:
-        for position, one in enumerate(model.findings or ()):
-            place = Place(number, ("findings", context.source_index(number, ("findings",), position)))
-            help_ = one.help or "fix the config file and import it again, or remove this entry"
-            context.drafts.append(
-                Draft(one.code, place, f"{one.at}: {one.message}", help_, label="recorded during import")
-            )
+    recorded = [
+        (Place(number, ("findings", context.source_index(number, ("findings",), position))), entry)
+        for number, model in context.models
+        for position, entry in enumerate(model.findings or ())
+    ]
+    codes = (
+        {path.rpartition("/")[2].partition("-")[0] for path in resources.names("rules", ".yaml")} if recorded else ()
+    )
+    for place, entry in recorded:
+        if entry.code in codes:
+            help_ = entry.help or "fix the config file and import it again, or remove this entry"
+            draft = Draft(entry.code, place, f"{entry.at}: {entry.message}", help_, label="recorded during import")
+        else:
+            code_place = Place(place.document, (*place.path, "code"), "value")
+            draft = Draft("MOM102", code_place, f"there is no rule {entry.code}", "`momlint rules` lists the codes")
+        context.drafts.append(draft)

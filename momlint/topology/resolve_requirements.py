@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from momlint.findings import Place
+from momlint.findings import Draft, Place
 from momlint.topology.resolve_context import Context
-from momlint.topology.resolved import Spec, Tolerate
+from momlint.topology.resolved import Spec, Tolerate, Topology
 
 
 def resolve_tolerate(context: Context) -> Tolerate | None:
@@ -38,3 +38,28 @@ def resolve_specs(context: Context) -> list[Spec]:
             else:
                 specs.append(Spec(entry.name, place, "ltl", entry.ltl))
     return specs
+
+
+def report_unchecked_requirements(context: Context, topology: Topology) -> None:
+    """Report MOM816 for each requirement of a bridged topology that no check reads, so that nothing is "Proved"."""
+
+    def report(section: str, message: str, help_: str) -> None:
+        context.drafts.append(Draft("MOM816", context.section_places[section], message, help_))
+
+    if topology.specs:
+        help_ = "state the deliveries under `publications` and `subscriptions`, and remove `specs`"
+        report("specs", "momlint does not check `specs` in a bridged topology", help_)
+    if topology.colours_declared:
+        help_ = "state the failures under `failures.tolerate`, and remove `colours`"
+        report("failures.colours", "momlint does not check `failures.colours` in a bridged topology", help_)
+    tolerate = topology.tolerate
+    if tolerate is not None and tolerate.groups:
+        message = "momlint does not check failures of `groups` in a bridged topology"
+        report("failures.tolerate", message, "tolerate `links` or `brokers` instead")
+    # The sites analyser checks `tolerate` against its own clients.
+    if tolerate is not None and (tolerate.links or tolerate.brokers) and "sites" not in context.section_places:
+        is_published = topology.publications or any(topic.publishers for topic in topology.topics)
+        is_subscribed = topology.subscriptions or any(topic.subscribers for topic in topology.topics)
+        if not (is_published and is_subscribed):
+            message = "momlint checks `failures.tolerate` only between declared publications and subscriptions"
+            report("failures.tolerate", message, "declare `publications` and `subscriptions`, or `topics`")

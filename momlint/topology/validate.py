@@ -6,7 +6,7 @@ others. Only the first round reports errors, so each mistake produces one findin
 
 from __future__ import annotations
 
-from collections.abc import Container, Iterable
+from collections.abc import Collection, Container, Iterable
 from dataclasses import field
 from typing import TYPE_CHECKING, Any, Final, NamedTuple, TypeAlias
 
@@ -119,6 +119,18 @@ def check_document(root: Node, document: int, *, included: bool) -> Checked:
         checked.lost.update(SECTIONS)
         return checked
     return _Check(root, document, included, checked).run()
+
+
+def check_kinds(checked: Checked, root: Node | None, document: int, kinds: Collection[str]) -> None:
+    """Report and drop each broker's `kind` that is not one of `kinds`. The models do not know the products."""
+    for name, broker in ((checked.model and checked.model.brokers) or {}).items():
+        if broker is not None and broker.kind is not None and broker.kind not in kinds:
+            from momlint.topology.mistakes import Mistakes
+
+            assert isinstance(root, MappingNode)
+            checked.drafts.append(Mistakes(root, document).wrong_word(("brokers", name, "kind"), sorted(kinds)))
+            checked.incomplete.add("brokers")
+            broker.kind = None
 
 
 class _Check:
