@@ -10,8 +10,11 @@ from momlint.base.labels import reserve
 from momlint.formats.containers import Container
 from momlint.formats.filesystem import ContainerFiles, Mount
 from momlint.formats.model import Project, Service
-from momlint.formats.strings import Located
+from momlint.formats.strings import Located, concatenate
 from momlint.source.values import Scalar
+
+AMAZON_MQ_DOMAIN = r"\.mq\.(?:[\w-]{1,40}|\$\{[^{}]*\})\.(?:amazonaws\.com|on\.aws|\$\{[^{}]*\})"
+_AFTER_ID = re.compile(rf"(?<=\.computed)(?:-[12])?{AMAZON_MQ_DOMAIN}")
 
 
 def symbolic_host(name: str) -> str:
@@ -36,3 +39,9 @@ def add_service(
     networks = {project.file: frozenset(host.lower() for host in hosts if host)}
     project.services.append(Service(unique, container, ContainerFiles(mounts, "/", access), networks))
     return project.services[-1]
+
+
+def with_symbolic_hosts(text: Located) -> Located:
+    """Shorten each host name that is built from an Amazon MQ broker's id to that id, which is a symbolic host."""
+    bounds = [0, *(bound for match in _AFTER_ID.finditer(text) for bound in match.span()), len(text)]
+    return concatenate(map(text.cut, bounds[::2], bounds[1::2]))

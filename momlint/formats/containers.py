@@ -4,15 +4,18 @@ from __future__ import annotations
 
 import re
 from collections.abc import Mapping, Sequence
-from typing import NamedTuple
+from typing import TYPE_CHECKING, NamedTuple
 
 from momlint.source.origin import Sourced
 from momlint.source.template_variables import PLACEHOLDER
 from momlint.source.values import Scalar, Value
 
+if TYPE_CHECKING:
+    from momlint.formats.resources import Resource
+
 
 class Request(NamedTuple):
-    """A call to the RabbitMQ management API or the Kafka Connect API.
+    """A call to the management API of a product.
 
     Command-line tools, Terraform resources and operator resources are translated to the calls that they make. `method`
     is upper-case. `path` holds the decoded segments without a prefix such as ``api``: ``policies``, ``/``, ``all``.
@@ -59,6 +62,8 @@ class Container(NamedTuple):
     is_scripted: bool = False
     #: Whether the container stands for several replicas that form one cluster.
     is_replicated: bool = False
+    #: The resources that declare a managed service, which has no config file. Its adapter sets them.
+    resources: Sequence[Resource] = ()
 
     @property
     def repository(self) -> str:

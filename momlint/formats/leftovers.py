@@ -7,10 +7,11 @@ from collections.abc import Iterable
 
 from momlint.findings import Problem
 from momlint.formats import unread
+from momlint.formats.known_products import Products
 from momlint.source.decoding import Text
 
 
-def leftovers(file: str, text: Text, used: Iterable[tuple[int, int]]) -> list[Problem]:
+def leftovers(file: str, text: Text, used: Iterable[tuple[int, int]], products: Products) -> list[Problem]:
     """Return the unread link definitions outside the `used` ranges of offsets."""
     parts, position = [], 0
     for start, end in sorted(used):
@@ -18,4 +19,4 @@ def leftovers(file: str, text: Text, used: Iterable[tuple[int, int]]) -> list[Pr
             blank = re.sub(r"[^\r\n]+", lambda line: " " * len(line[0]), text.text[max(start, position) : end])
             parts += [text.text[position:start], blank]
             position = end
-    return unread.find(file, "".join([*parts, text.text[position:]]).encode(errors="replace"))
+    return unread.find(file, "".join([*parts, text.text[position:]]).encode(errors="replace"), products)

@@ -7,11 +7,11 @@ from dataclasses import dataclass, field
 from typing import NamedTuple
 
 from momlint.findings import Problem
-from momlint.formats.containers import Container, Request
+from momlint.formats.containers import Container
+from momlint.formats.setups import Setup
 from momlint.source.decoding import Text
 from momlint.source.files import Files
 from momlint.source.origin import Origin, Sourced
-from momlint.source.values import Scalar
 
 
 class BuildStep(NamedTuple):
@@ -57,32 +57,6 @@ class Service:
     build: Sequence[BuildStep] = ()
     #: The first labels of the host names whose domain is unknown.
     first_labels: frozenset[str] = frozenset()
-
-
-@dataclass(slots=True)
-class Setup:
-    """API calls to one running broker, which may belong to another project or run outside the repository.
-
-    `product` is the broker's kind. `container` is the name after ``docker exec`` or ``kubectl exec``. Otherwise `host`
-    and `port` are the address of the API, as seen from the service `caller`, or from the user's machine if that is
-    empty. Without a container or host, the calls go to the local broker. A broker that the repository does not start is
-    named `name`, or after its address, and also answers to `aliases`. `problems` are the calls that were not evaluated.
-    A `container` that ends with ``*`` is the result of a search, so it must match a service of the repository.
-    """
-
-    product: str
-    at: Scalar
-    requests: list[Request] = field(default_factory=list)
-    container: str = ""
-    host: str = ""
-    port: int | None = None
-    caller: str = ""
-    name: str = ""
-    aliases: frozenset[str] = frozenset()
-    problems: list[Problem] = field(default_factory=list)
-    #: The project that ``docker compose exec`` selects: its name, and its file or folder relative to the root.
-    compose_name: str = ""
-    compose_path: str = ""
 
 
 @dataclass(slots=True)

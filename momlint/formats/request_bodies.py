@@ -1,13 +1,10 @@
-"""Reads values and hosts from the bodies of management API requests."""
+"""Reads values and keys from the bodies of management API requests."""
 
 from __future__ import annotations
 
-import re
-from collections.abc import Sequence
+from collections.abc import Iterator
 
-from momlint.base.hosts import is_loopback
-from momlint.formats.containers import Request
-from momlint.source.values import Table, Value
+from momlint.source.values import Scalar, Table, Value
 
 
 def plain_value(value: Value) -> object:
@@ -17,12 +14,10 @@ def plain_value(value: Value) -> object:
     return [plain_value(entry) for entry in value] if isinstance(value, list) else value and value.value
 
 
-def uri_hosts(text: str) -> set[str]:
-    """Return the hosts of the AMQP URIs in a text, except for loopback addresses."""
-    hosts = re.findall(r"""amqps?://(?:[^@/'\s]*@)?+([^:/?'"\\\s]+)""", text)
-    return {host.lower() for host in hosts if not is_loopback(host)}
-
-
-def remote_hosts(requests: Sequence[Request]) -> set[str]:
-    """Return the other hosts that the links in RabbitMQ requests connect to."""
-    return uri_hosts(repr([plain_value(one.body) for one in requests]))
+def keys_in(value: Value) -> Iterator[str]:
+    """Yield the keys of a request body and of its nested settings. An unknown body yields its placeholder."""
+    if isinstance(value, Table):
+        yield from value
+        yield from (key for inner in ("definition", "arguments", "config") for key in keys_in(value.get(inner)))
+    elif isinstance(value, Scalar):
+        yield value.value

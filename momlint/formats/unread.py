@@ -10,8 +10,11 @@ from functools import cache
 from momlint.findings import Problem
 from momlint.formats import compose
 from momlint.formats.keywords import Keywords
-from momlint.formats.signatures import SIGNATURES, Signature
+from momlint.formats.known_products import Products
+from momlint.formats.shared_signatures import all_signatures
+from momlint.formats.signatures import Signature
 from momlint.source.decoding import Text, decode
+from momlint.source.gaps import gap
 
 MAX_PROBLEMS = 3
 
@@ -41,7 +44,7 @@ _IGNORED = re.compile(
 #: Schemas describe settings without applying them.
 _SCHEMA = r"""(?m)\A\s*\{\s*"\$schema"\s*:\s*"https?://json-schema|^ {0,4}"?(?:openapi|swagger|asyncapi)"? *:"""
 #: A file without a suffix is a script if it has a shebang or a line that starts with a known command.
-_SCRIPT = r"(?m)\A#!|^[ \t]*+(?:[\w./]*/)?(?:sudo|docker|kubectl|curl|exec|echo|cat|rabbitmq\w+|nats|gnatsd|RUN)\b"
+_SCRIPT = r"(?m)\A#!|^[ \t]*+(?:[\w./]*/)?(?:sudo|docker|kubectl|curl|exec|echo|cat|RUN|%s)\b"
 #: A line that only prints text, such as a usage message.
 _PRINTED = r"""(?im)^[ \t@]*(?:echo|printf|print|write-host)\b[^\n|>;&`]*$"""
 
@@ -84,7 +87,14 @@ def may_matter(name: str) -> bool:
     return _kind(os.path.basename(name).lower()) is not None
 
 
-def find(name: str, data: bytes, *, built: bool = False, only_commands: bool = False) -> list[Problem]:
+def is_ignored(name: str) -> bool:
+    """Return whether a file is a document or a test, whatever its suffix is."""
+    return _IGNORED.match(os.path.basename(name).lower()) is not None
+
+
+def find(
+    name: str, data: bytes, products: Products, *, built: bool = False, only_commands: bool = False
+) -> list[Problem]:
     """Return up to `MAX_PROBLEMS` places in a file that could define links. Messages never quote the file.
 
     `built` marks a Dockerfile that a Compose project builds. Its flags, variables and copied texts are already read.
@@ -94,15 +104,17 @@ def find(name: str, data: bytes, *, built: bool = False, only_commands: bool = F
     kind = _kind(base)
     if kind is None or (0 in data[:1024] and not data.startswith((b"\xff\xfe", b"\xfe\xff"))):
         return []
-    keywords = _keywords(None if built else kind).found_in(data.replace(b"\0", b"").lower() + os.fsencode(base))
+    keywords = _keywords(None if built else kind, products).found_in(
+        data.replace(b"\0", b"").lower() + os.fsencode(base)
+    )
     if not keywords:
         return []
-    candidates = [one for one in SIGNATURES if not keywords.isdisjoint(one.keywords)]
+    candidates = [signature for signature in all_signatures(products) if not keywords.isdisjoint(signature.keywords)]
     has_secret = kind == "yaml" and _SECRET in keywords
     text = decode(data)[0]
-    if _is_description(name, text.text):
+    if _is_description(name, text.text, products):
         return []
-    kind = "compose" if compose.detect(name, data) else kind
+    kind = "compose" if compose.detect(name, data, products) else kind
     code = _without_comments(name, kind, text.text)
     title = _title(name, kind, code)
     whole = code
@@ -114,22 +126,22 @@ def find(name: str, data: bytes, *, built: bool = False, only_commands: bool = F
             offset = _search(signature, name, kind, code if signature.has_reader else whole)
             if offset is not None:
                 found[signature.help] = (offset, signature)
-    places = sorted(found.values()) or (_encoded(name, code) if has_secret else [])
+    places = sorted(found.values()) or (_encoded(name, code, products) if has_secret else [])
     return [problem_at(name, title, text, *place) for place in places[:MAX_PROBLEMS]]
 
 
 @cache
-def _keywords(kind: str | None) -> Keywords:
+def _keywords(kind: str | None, products: Products) -> Keywords:
     """Return the keywords for one kind of file, or for all kinds. A YAML file may turn out to be a Compose file."""
-    signatures = [one for one in SIGNATURES if kind in (None, "yaml", *one.kinds)]
-    return Keywords([_SECRET, *(keyword for one in signatures for keyword in one.keywords)])
+    signatures = [signature for signature in all_signatures(products) if kind in (None, "yaml", *signature.kinds)]
+    return Keywords([_SECRET, *(keyword for signature in signatures for keyword in signature.keywords)])
 
 
-def _is_description(name: str, text: str) -> bool:
+def _is_description(name: str, text: str, products: Products) -> bool:
     """Return whether a file is a schema, or is prose without a suffix."""
     name = os.path.basename(name).lower()
     if "." not in name and not name.endswith("file"):
-        return re.search(_SCRIPT, text) is None
+        return re.search(_SCRIPT % products.unread.programs, text) is None
     return bool(re.search(_SCHEMA, text[:2_000])) or set(re.findall(r"\nkind: (\w+)", text)) == {
         "CustomResourceDefinition"
     }
@@ -166,12 +178,12 @@ def _search(signature: Signature, name: str, kind: str, code: str) -> int | None
     return match.end() - len(match[0].lstrip())
 
 
-def _encoded(name: str, code: str) -> list[tuple[int, Signature]]:
+def _encoded(name: str, code: str, products: Products) -> list[tuple[int, Signature]]:
     """Search the Base64 values of Kubernetes Secrets."""
     for match in re.finditer(r"""(?m)^ +([\w.-]+): *["']?([A-Za-z0-9+/]{24,}={0,2})["' ]*$""", code):
         if len(match[2]) % 4 == 0:
             content = _without_comments(name, "template", binascii.a2b_base64(match[2]).decode("latin-1"))
-            for signature in SIGNATURES:
+            for signature in all_signatures(products):
                 if "template" in signature.kinds and _search(signature, match[1], "template", content) is not None:
                     return [(match.start(1), signature)]
     return []
@@ -187,7 +199,7 @@ def _title(name: str, kind: str, code: str) -> str:
 
 
 def problem_at(name: str, title: str, text: Text, offset: int, signature: Signature) -> Problem:
-    """Return the MOM816 for a signature that matches at an offset."""
+    """Return the gap for a signature that matches at an offset."""
     word = re.match(r"[^\s:=]*", text.text[offset : offset + 60])
     span = text.span(offset, offset + max(word.end() if word else 0, 1))
-    return Problem("MOM816", span, f"momlint does not read {signature.what} in this {title}", signature.help, file=name)
+    return gap(span, f"momlint does not read {signature.what} in this {title}", signature.help, file=name)

@@ -11,9 +11,10 @@ from momlint.base.read_cache import Parsed, caching, once_per_run
 from momlint.base.versions import CURRENT, Version
 from momlint.formats.env_variables import parse_env
 from momlint.formats.model import Project, Service
+from momlint.formats.registry import FORMATS
 from momlint.formats.scripts.containers import evaluate_containers
-from momlint.inputs.kinds import FORMATS
 from momlint.inputs.model import Workspace
+from momlint.inputs.packagings import known_products
 from momlint.products.context import Context
 from momlint.products.example_values import mark_examples
 from momlint.products.form import NativeFile
@@ -71,9 +72,9 @@ def read_projects(format_: str, files: Sequence[str], workspace: Workspace) -> l
     access = workspace.access(files[0]).with_roots([*dict.fromkeys(map(workspace.root_of, files))][1:])
     access.excludes = workspace.excludes
     with caching():  # All services share one search for image builds.
-        projects: list[Project] = load(entry.read)(files, access, workspace.variables, **options)
+        projects: list[Project] = load(entry.read)(files, access, workspace.variables, known_products(), **options)
     for project in projects:
-        evaluate_containers(project, workspace.variables, is_compose=format_ == "compose")
+        evaluate_containers(project, workspace.variables, known_products(), is_compose=format_ == "compose")
     return projects
 
 

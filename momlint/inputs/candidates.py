@@ -12,8 +12,9 @@ from functools import partial
 from momlint.base.hosts import is_loopback
 from momlint.base.read_cache import real_path
 from momlint.formats.model import Project, Service
+from momlint.formats.registry import DOCUMENT
 from momlint.inputs.brokers import BROKERS, read_loose, read_service
-from momlint.inputs.kinds import DOCUMENT, TOPOLOGY
+from momlint.inputs.kinds import TOPOLOGY
 from momlint.inputs.model import LooseFile, Package, Workspace, attempt, enclosing_folders
 from momlint.inputs.packages import read_packages
 from momlint.products.endpoints import Endpoint, PeerKey, Placement, Resolution

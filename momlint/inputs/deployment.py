@@ -14,6 +14,7 @@ from momlint.inputs.brokers import BROKERS, PROJECTS, read_loose, read_projects,
 from momlint.inputs.model import Deployment, LooseFile, Package, Workspace
 from momlint.inputs.opened import Assumption, Opened
 from momlint.inputs.optional_fragments import has_optional_fragments, without_optional_fragments
+from momlint.inputs.packagings import known_products
 from momlint.inputs.routers import networks
 from momlint.products.comments import LineComments
 from momlint.products.endpoints import PeerKey, Resolution
@@ -142,7 +143,9 @@ def _packaging(
         data = as_utf8(workspace.access(file).read(file))
         texts[file] = decode(data)[0]
         if file not in deployment.harmless:
-            problems += find_in_input(file, data, built=any(file in project.texts for project in projects))
+            problems += find_in_input(
+                file, data, known_products(), built=any(file in project.texts for project in projects)
+            )
     sources = [_source(file, text) for file, text in texts.items()]
     if sources:
         yield LoadedTopology(sources[0], index, workspace.access(sources[0].file), problems=problems, sources=sources)

@@ -14,11 +14,13 @@ from dataclasses import replace
 from momlint.base.components import connected
 from momlint.base.labels import VARIANT_WORDS, reserve
 from momlint.base.read_cache import real_path
+from momlint.formats.registry import FORMATS
 from momlint.inputs.candidates import Candidate, collect, resolve
 from momlint.inputs.edges import Peers, joined_slots, own_folder
 from momlint.inputs.ignored import IGNORED
-from momlint.inputs.kinds import FORMATS, UNREAD
+from momlint.inputs.kinds import UNREAD
 from momlint.inputs.model import Deployment, LooseFile, Package, Workspace, attempt, enclosing_folders
+from momlint.inputs.packagings import known_products
 from momlint.products.endpoints import Endpoint, Resolution
 from momlint.products.form import NativeFile
 from momlint.products.naming import COMMON_WORDS, host_names_of, stem_of, unique_names
@@ -182,7 +184,7 @@ def _has_gaps(file: str, workspace: Workspace) -> bool:
     """Return whether a packaging file sets up links in a way that its reader does not cover."""
     from momlint.formats.documents.unread import find_in_input
 
-    return attempt(lambda: find_in_input(file, workspace.access(file).read(file)), workspace) != []
+    return attempt(lambda: find_in_input(file, workspace.access(file).read(file), known_products()), workspace) != []
 
 
 def _with_unread(deployments: Sequence[Deployment], unread: Sequence[str]) -> list[Deployment]:

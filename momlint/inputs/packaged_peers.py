@@ -8,8 +8,9 @@ from collections import defaultdict
 from collections.abc import Mapping, Sequence
 
 from momlint.base.read_cache import real_path
+from momlint.formats.registry import FORMATS
 from momlint.inputs.candidates import collect, resolve
-from momlint.inputs.kinds import FORMATS, classify
+from momlint.inputs.kinds import classify
 from momlint.inputs.model import Workspace
 from momlint.network.locations import TOP
 from momlint.products.endpoints import PeerKey, Resolution

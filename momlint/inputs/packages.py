@@ -7,8 +7,8 @@ from collections.abc import Iterator, Mapping, Sequence
 from functools import partial
 
 from momlint.formats.model import Project
+from momlint.formats.registry import FORMATS
 from momlint.inputs.brokers import PROJECTS, read_projects
-from momlint.inputs.kinds import FORMATS
 from momlint.inputs.model import Package, Workspace, attempt
 
 

@@ -4,18 +4,22 @@ from __future__ import annotations
 
 import os
 from collections.abc import Mapping, Sequence
-from typing import NamedTuple
+from typing import TYPE_CHECKING, NamedTuple
 
+from momlint.base.loading import load
 from momlint.formats.model import Project
-from momlint.formats.request_bodies import plain_value, remote_hosts, uri_hosts
-from momlint.inputs.kinds import DOCUMENT
+from momlint.formats.registry import DOCUMENT
+from momlint.formats.request_bodies import plain_value
 from momlint.inputs.model import Package, Workspace, attempt, enclosing_folders
 from momlint.inputs.packages import read_packages
+from momlint.inputs.packagings import known_products
 from momlint.inputs.setup_targets import attachments
-from momlint.inputs.setups import defines_links
 from momlint.products.endpoints import Endpoint
 from momlint.source.template_variables import unknown_names
 from momlint.source.utf8 import as_utf8
+
+if TYPE_CHECKING:
+    from momlint.formats.documents import DocumentReader
 
 
 class Instructions(NamedTuple):
@@ -28,38 +32,30 @@ class Instructions(NamedTuple):
 def instructions(
     documents: Sequence[str], projects: Mapping[Package, Project], endpoints: Sequence[Endpoint], workspace: Workspace
 ) -> Instructions:
-    """Select the documents that link nearby RabbitMQ brokers which no other file links."""
+    """Select the documents that link nearby brokers which no other file links."""
     found = Instructions({}, set())
-    for file in documents:
-        brokers = [one for one in endpoints if one.native.kind == "rabbitmq" and _is_near(file, one)]
+    for file, described in ((file, described) for file in documents for described in known_products().documents):
+        brokers = [one for one in endpoints if one.native.kind == described.product and _is_near(file, one)]
         if not brokers or os.path.basename(file).lower().startswith(("changelog", "changes", "history")):
             continue
+        reader: DocumentReader = load(described.reader)
         text = _text(file, workspace)
         several = [one for one in brokers if any(one.slot == it.slot and one.name != it.name for it in brokers)]
+        names_broker = not reader.hosts_in(text).isdisjoint(_host_names(several))
         if any(one.native.links or one.native.peers for one in brokers):
-            if _adds_federation(text, several):
+            if names_broker and reader.adds_links(text, [broker.native.server for broker in several]):
                 found.unread.add(file)
             continue
-        if not several and "federation-upstream" not in text:
-            continue  # A shovel within one broker is usually a maintenance step.
+        if not several and not reader.needs_second_broker(text):
+            continue  # A link within one broker is usually a maintenance step.
         for package, project in read_packages({file: DOCUMENT}, workspace).items():
-            if project and _configures(package, {**projects, package: project}, brokers, workspace):
+            if project and _configures(package, {**projects, package: project}, brokers, reader, workspace):
                 found.projects[package] = project
                 break
         else:
-            if uri_hosts(text) & _host_names(several):
+            if names_broker:
                 found.unread.add(file)
     return found
-
-
-def _adds_federation(text: str, brokers: Sequence[Endpoint]) -> bool:
-    """Return whether a document federates brokers that other files link only with shovels."""
-    if "federation-upstream" not in text or not uri_hosts(text) & _host_names(brokers):
-        return False
-    from momlint.products.rabbitmq.model import Rabbit
-
-    servers = [one.native.server for one in brokers if isinstance(one.native.server, Rabbit)]
-    return any(one.shovels for one in servers) and not any(one.federations for one in servers)
 
 
 def _text(file: str, workspace: Workspace) -> str:
@@ -78,15 +74,19 @@ def _host_names(brokers: Sequence[Endpoint]) -> set[str]:
 
 
 def _configures(
-    document: Package, projects: Mapping[Package, Project], brokers: Sequence[Endpoint], workspace: Workspace
+    document: Package,
+    projects: Mapping[Package, Project],
+    brokers: Sequence[Endpoint],
+    reader: DocumentReader,
+    workspace: Workspace,
 ) -> bool:
     """Return whether a document makes lasting links only between `brokers`, and sets each of them once."""
     setups = projects[document].setups
     requests = [request for setup in setups for request in setup.requests]
     bodies = repr([plain_value(one.body) for one in requests])
-    if not any(map(defines_links, requests)) or not remote_hosts(requests) <= _host_names(brokers):
+    if not any(setup.defines_links for setup in setups) or not reader.hosts_in(bodies) <= _host_names(brokers):
         return False
-    if "queue-length" in bodies or any(one.method == "DELETE" for one in requests):
+    if any(map(reader.is_temporary, requests)):
         return False
     if any(unknown_names(part.value) for one in requests for part in one.path):
         return False
@@ -99,6 +99,6 @@ def _configures(
     links = [
         (target, *(part.value for part in request.path))
         for number, target in targets.items()
-        for request in filter(defines_links, setups[number].requests)
+        for request in filter(setups[number].api.defines_links, setups[number].requests)
     ]
     return {*targets.values()} <= {(one.slot, one.name) for one in brokers} and len({*links}) == len(links)

@@ -9,7 +9,6 @@ from collections.abc import Mapping, Sequence
 from momlint.formats.model import Project
 from momlint.formats.request_bodies import plain_value
 from momlint.inputs.model import Attachment, Package
-from momlint.inputs.setups import defines_links
 
 #: The links that one file sets or deletes (None), by service and API path.
 _Effects = dict[tuple[str, ...], object]
@@ -25,7 +24,7 @@ def orders(attachments: Sequence[Attachment], projects: Mapping[Package, Project
         setup = projects[attachment.source].setups[attachment.number]
         is_ordered = setup.caller or os.path.basename(attachment.source.file)[:1].isdigit()
         for request in () if is_ordered else setup.requests:
-            if request.method == "DELETE" or (request.method == "PUT" and defines_links(request)):
+            if request.method == "DELETE" or (request.method == "PUT" and setup.api.defines_links(request)):
                 key = attachment.service, *(part.value for part in request.path)
                 effects[attachment.source][key] = plain_value(request.body) if request.method == "PUT" else None
     found = {}

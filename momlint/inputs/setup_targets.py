@@ -11,8 +11,8 @@ from typing import NamedTuple
 
 from momlint.base.hosts import is_loopback
 from momlint.base.labels import reserve
-from momlint.formats.model import Project, Service, Setup
-from momlint.formats.request_bodies import plain_value, remote_hosts
+from momlint.formats.model import Project, Service
+from momlint.formats.setups import Setup
 from momlint.inputs.brokers import read_service
 from momlint.inputs.model import Attachment, Package, Workspace, attempt, enclosing_folders
 from momlint.products.naming import COMMON_WORDS, stem_of
@@ -159,7 +159,7 @@ class _Services:
         if published := [one for one in targets if setup.port in one.service.published]:
             return published
         brokers = [one for one in targets if self._runs(one, setup)]
-        if setup.port not in (None, 15672):
+        if setup.port not in (None, setup.api.port):
             return []
         words = _words(stem_of(file)) | _words(os.path.basename(enclosing_folders(file)[0]))
         named = [one for one in brokers if _words(one.service.name) and _words(one.service.name) <= words]
@@ -179,14 +179,11 @@ def _names(service: Service) -> set[str]:
 
 
 def _downstreams(brokers: Sequence[_Target], setup: Setup) -> list[_Target]:
-    """Return the brokers that are not a set-up's upstreams, unless a URI may select another local virtual host."""
-    upstreams = [one for one in setup.requests if "federation-upstream" in (part.value for part in one.path[1:2])]
-    if any(re.search(r"://[^/']*/", repr(plain_value(one.body))) for one in upstreams):
+    """Return the brokers of one project that are not a set-up's upstreams."""
+    if len({broker.package.file for broker in brokers}) > 1:
         return []
-    if len({one.package.file for one in brokers}) > 1:
-        return []
-    hosts = remote_hosts(upstreams)
-    return [one for one in brokers if hosts.isdisjoint(_names(one.service))]
+    hosts = setup.api.upstream_hosts(setup.requests)
+    return [broker for broker in brokers if hosts.isdisjoint(_names(broker.service))]
 
 
 def _is_in_namespace(service: Service, setup: Setup) -> bool:
@@ -209,9 +206,9 @@ def _new_brokers(
         name = setup.name if not (setup.host or setup.container) or unknown_names(address) else setup.compose_name
         name = name or setup.compose_path * bool(attachment.candidates)
         scope = source if is_apart else os.path.dirname(source.file)
-        groups[scope, setup.product, address, setup.port or 15672, name, setup.container and setup.aliases].append(
-            (attachment, setup)
-        )
+        groups[
+            scope, setup.product, address, setup.port or setup.api.port, name, setup.container and setup.aliases
+        ].append((attachment, setup))
     taken = {package: {one.name for one in project.services} for package, project in projects.items()}
     for group in groups.values():
         for members in _by_machine(group):
@@ -222,23 +219,21 @@ def _new_brokers(
 
 def _by_machine(group: Sequence[tuple[Attachment, Setup]]) -> list[list[tuple[Attachment, Setup]]]:
     """Separate local scripts that each set up whole links, because each of them may run on another machine."""
-    whole = {attachment.source for attachment, setup in group if _is_local(setup) and _has_remote_link(setup)}
+    whole = {
+        attachment.source
+        for attachment, setup in group
+        if _is_local(setup) and setup.api.has_whole_link(setup.requests)
+    }
     parts: dict[Package | None, list[tuple[Attachment, Setup]]] = defaultdict(list)
     for attachment, setup in group:
         parts[attachment.source if len(whole) > 1 and attachment.source in whole else None].append((attachment, setup))
     return [*parts.values()]
 
 
-def _has_remote_link(setup: Setup) -> bool:
-    kinds = {part.value for one in setup.requests for part in one.path[:2]}
-    is_whole = "shovel" in kinds or {"federation-upstream", "policies"} <= kinds
-    return is_whole and bool(remote_hosts(setup.requests))
-
-
 def _broker_name(setup: Setup, file: str) -> str:
     if setup.name or not _is_local(setup):
         return setup.name or re.sub(r"[^\w.-]+", "-", setup.container or setup.host).strip("-") or setup.product
-    if setup.port not in (None, 15672):
+    if setup.port not in (None, setup.api.port):
         return f"localhost-{setup.port}"
     words = [word for word in re.findall(r"[^\W_]+", stem_of(file).lower()) if word not in _TOOL_WORDS]
     folders = (os.path.basename(one) for one in enclosing_folders(file)[:2])

@@ -10,15 +10,11 @@ from momlint.base.access import Access
 from momlint.base.hosts import is_loopback
 from momlint.base.phrasing import listed
 from momlint.findings import Problem
-from momlint.formats.containers import Container, Request
+from momlint.formats.containers import Container
 from momlint.formats.filesystem import ContainerFiles
-from momlint.formats.model import Project, Service, Setup
-from momlint.formats.request_bodies import plain_value
+from momlint.formats.model import Project, Service
+from momlint.formats.setups import Setup
 from momlint.inputs.model import Attachment, Package
-
-_AMQP_PORT = 5672
-#: By convention, RabbitMQ's management port is this much above its AMQP port.
-_MANAGEMENT_OFFSET = 10_000
 
 
 def with_setups(
@@ -53,7 +49,7 @@ def _unmanaged(name: str, setup: Setup, setups: Sequence[Setup], access: Access)
     ports = {one.port for one in setups if one.host == setup.host and one.port}
     if setup.port and setup.host and (len(ports) > 1 or is_loopback(setup.host)):
         # Several brokers may share this machine, so the port identifies them.
-        service.published = {setup.port - _MANAGEMENT_OFFSET: _AMQP_PORT}
+        service.published = setup.api.published_ports(setup.port)
         service.extra_hosts = dict.fromkeys((setup.host, "localhost", "127.0.0.1"), "host-gateway")
         names.discard(setup.host)
     service.networks = {"": frozenset(one.lower() for one in names if one and not is_loopback(one))}
@@ -63,15 +59,8 @@ def _unmanaged(name: str, setup: Setup, setups: Sequence[Setup], access: Access)
     return service
 
 
-def defines_links(request: Request) -> bool:
-    """Return whether a request can create a link between brokers."""
-    kind = request.path[0].value if request.path else ""
-    is_federated = kind == "policies" and "federation-upstream" in repr(plain_value(request.body))
-    return request.method != "DELETE" and (is_federated or kind in ("parameters", "definitions", "connectors"))
-
-
 def _ambiguity(attachment: Attachment, setup: Setup) -> Iterator[Problem]:
-    if attachment.candidates and any(map(defines_links, setup.requests)):
+    if attachment.candidates and setup.defines_links:
         yield setup.at.problem(
             f"this call may configure any of the brokers {listed(attachment.candidates)}",
             "address one broker, for example with `docker compose exec SERVICE` or with its host name",

@@ -2,49 +2,10 @@
 
 from __future__ import annotations
 
-import enum
+from momlint.findings import Problem
+from momlint.source.gaps import Effect, Gap, gap
 
-from momlint.base.records import dataclass
-from momlint.findings import Data, Problem, Related, Severity, Span
-
-
-class Effect(enum.Flag):
-    """What a gap may do to the network."""
-
-    #: It may add or change any route.
-    ROUTE = enum.auto()
-    #: An address may lead to another broker than the one that was checked.
-    ADDRESS = enum.auto()
-    #: It may widen a filter. Reading again with wide filters covers every value.
-    FILTER = enum.auto()
-    #: A topic was checked with sample values.
-    TOPIC = enum.auto()
-    #: It may change the number of copies. Repairs stay safe.
-    COUNT = enum.auto()
-
-
-@dataclass(frozen=True, slots=True)
-class Gap(Problem):
-    """A problem that makes the result incomplete. Create it with `gap`, which selects the rule."""
-
-    effect: Effect = Effect.ROUTE
-
-
-def gap(
-    span: Span,
-    message: str,
-    help_: str = "",
-    related: tuple[Related, ...] = (),
-    file: str | None = None,
-    label: str = "",
-    data: Data | None = None,
-    severity: Severity | None = None,
-    *,
-    effect: Effect = Effect.ROUTE,
-) -> Gap:
-    """Create a gap. An uncertain address is reported as MOM815, and any other gap as MOM816."""
-    code = "MOM815" if Effect.ADDRESS in effect else "MOM816"
-    return Gap(code, span, message, help_, related, file, label, data or {}, severity, effect=effect)
+__all__ = ["Effect", "Gap", "gap", "has_effect", "is_unread", "may_hide_route"]
 
 
 def has_effect(problem: Problem, effect: Effect) -> bool:

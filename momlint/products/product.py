@@ -48,6 +48,8 @@ class Product(NamedTuple):
     launch: str | None = None
     comments: tuple[str, ...] = ("#",)
     images: str = ""
+    #: Names the `momlint.formats.packaging.Packaging` record, which tells the formats about the product.
+    packaging: str = ""
 
 
 def has(data: bytes, pattern: bytes) -> bool:

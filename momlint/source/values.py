@@ -9,6 +9,7 @@ from typing import NamedTuple, TypeAlias
 
 from momlint.findings import Problem, Span
 from momlint.source.decoding import Text
+from momlint.source.gaps import gap
 from momlint.source.inside import inside
 from momlint.source.nodes import ScalarNode
 from momlint.source.origin import Sourced
@@ -81,8 +82,8 @@ class Scalar(NamedTuple):
         return Sourced(self.value, self.source.file, self.source.text, self.span)
 
     def problem(self, message: str, help_: str) -> Problem:
-        """Return an incomplete-input problem at this string."""
-        return Problem("MOM816", self.span, message, help_, file=self.source.file)
+        """Return a gap at this string."""
+        return gap(self.span, message, help_, file=self.source.file)
 
     def unknown(self, what: str) -> Problem:
         """Return the problem that `what` depends on the unset variable in this string."""

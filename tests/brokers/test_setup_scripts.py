@@ -1,5 +1,7 @@
 """Runs set-up scripts against a real RabbitMQ, and compares its export with what momlint reads from the scripts."""
 
+from __future__ import annotations
+
 import json
 import shutil
 import subprocess
@@ -12,6 +14,7 @@ from momlint.formats.containers import Container
 from momlint.formats.filesystem import ContainerFiles
 from momlint.formats.request_bodies import plain_value
 from momlint.formats.scripts.projects import read
+from momlint.inputs.packagings import known_products
 from momlint.products.context import Context
 from momlint.products.rabbitmq.model import rabbit
 from momlint.products.reading import read_container
@@ -83,7 +86,7 @@ def test_the_export_equals_what_momlint_reads(tool, broker, monkeypatch):
         pytest.skip(f"{tool} is not installed")
     monkeypatch.chdir(SCRIPTS)
     variables, access = {"PORT": str(broker.port)}, Access(".")
-    (project,) = read([f"{tool}.sh"], access, variables)
+    (project,) = read([f"{tool}.sh"], access, variables, known_products())
     assert project.problems + [one for setup in project.setups for one in setup.problems] == []
     requests = [one for setup in project.setups for one in setup.requests]
     container = Container(requests[0].at.sourced(), "rabbitmq", (), (), {}, (), (), "rabbitmq", requests)

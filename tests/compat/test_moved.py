@@ -16,7 +16,7 @@ from momlint.compat.moved import MOVED_MODULES, current_name
 #: The modules of commit 491d104.
 OLD_MODULES = Path(__file__).with_name("modules_491d104.txt").read_text(encoding="utf-8").split()
 #: The old modules that no longer exist under any name.
-REMOVED: frozenset[str] = frozenset()
+REMOVED = frozenset({"momlint.inputs.formats.kubernetes.registry"})
 #: Modules that need an optional dependency may fail to import it.
 OPTIONAL = (
     "lsprotocol",

@@ -17,8 +17,8 @@ import yaml
 from momlint.analysers.routed.overlay import build_overlay
 from momlint.analysers.routed.overlay import super_paths as super_paths_of
 from momlint.cli import main
+from momlint.formats.registry import FORMATS
 from momlint.inputs.discover import kind_on_disk
-from momlint.inputs.kinds import FORMATS
 from momlint.source import read_source
 from momlint.topology import load_source
 from tests.examples.oracle import EXAMPLES, Topology, read, super_paths

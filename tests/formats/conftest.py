@@ -4,6 +4,8 @@ from pathlib import Path
 
 import pytest
 
+from tests.inputs.conftest import repository  # noqa: F401
+
 
 @pytest.fixture(autouse=True)
 def _empty_folder(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:

@@ -8,6 +8,7 @@ from momlint.base.access import Access
 from momlint.formats.compose import detect
 from momlint.formats.compose.projects import read
 from momlint.formats.model import Project, Service
+from momlint.inputs.packagings import known_products
 
 
 def write(files: dict[str, str]) -> None:
@@ -19,10 +20,10 @@ def write(files: dict[str, str]) -> None:
 def projects(files: dict[str, str], **variables: str) -> list[Project]:
     """Write and read the files. Also check that each project's own Compose files give the same project."""
     write(files)
-    detected = [name for name, content in files.items() if detect(name, content.encode())]
-    found = read(detected, Access("."), variables)
+    detected = [name for name, content in files.items() if detect(name, content.encode(), known_products())]
+    found = read(detected, Access("."), variables, known_products())
     for project in found:
-        again = read([name for name in detected if name in project.texts], Access("."), variables)
+        again = read([name for name in detected if name in project.texts], Access("."), variables, known_products())
         assert _outline(project) in map(_outline, again)
     return found
 

@@ -1,5 +1,7 @@
 """Ansible inventories, playbooks and roles."""
 
+from __future__ import annotations
+
 import random
 from pathlib import Path
 
@@ -10,6 +12,7 @@ from momlint.formats.ansible.inventory import Inventory
 from momlint.formats.ansible.playbooks import Run
 from momlint.formats.ansible.projects import read
 from momlint.formats.ansible.repository import Repository
+from momlint.inputs.packagings import known_products
 from momlint.source.jinja.sandbox import Sandbox
 from tests.budget import ALL
 from tests.inputs.support import check, codes, inspect, run, verdict, write
@@ -31,7 +34,7 @@ VAULT = "$ANSIBLE_VAULT;1.1;AES256"
 
 def test_rendering_equals_the_recorded_output_of_ansible(monkeypatch):
     monkeypatch.chdir(ORACLE)
-    files = Repository(Access("."))
+    files = Repository(Access("."), known_products())
     result = Run(files, Inventory(files, ["inventory/hosts"]), Sandbox(), {})
     result.playbook("site.yml")
     written = {Path(path).name: one.text for host in result.hosts.values() for path, one in host.files.items()}
@@ -198,7 +201,7 @@ def test_mutations_keep_problems_inside_their_files():
         start, other = generator.randrange(len(text)), generator.randrange(len(text))
         insert = generator.choice([text[other : other + 9], "", "[]", "{}", "\0", "{{ x }}", "\n", "~", "9" * 30])
         write({name: text[:start] + insert + text[start + generator.randrange(9) :]})
-        for project in read(["site.yml"], Access("."), {}):
+        for project in read(["site.yml"], Access("."), {}, known_products()):
             assert all(one.span.start.line <= len(project.texts[one.file].starts) for one in project.problems)
         write({name: text})
 

@@ -13,6 +13,7 @@ import pytest
 
 from momlint.base.access import Access
 from momlint.formats.compose.projects import read
+from momlint.inputs.packagings import known_products
 from tests.formats.support import environment, write
 
 SERVICES = 8
@@ -123,7 +124,7 @@ def test_services_match_docker_compose(compose: str, seed: int) -> None:
     assert result.returncode == 0, result.stderr
     # Compose escapes dollar signs again in its output.
     config = json.loads(result.stdout.replace("$$", "$"))
-    (project,) = read(["compose.yaml"], Access("."), VARIABLES)
+    (project,) = read(["compose.yaml"], Access("."), VARIABLES, known_products())
     assert project.problems == []
     assert {service.name for service in project.services} == set(config["services"])
     for service in project.services:

@@ -11,6 +11,7 @@ import pytest
 from momlint.base.access import Access
 from momlint.formats.compose import detect
 from momlint.formats.compose.projects import read
+from momlint.inputs.packagings import known_products
 from tests.formats.support import environment, projects, write
 
 BASE = "services:\n  hub: {image: a}\n  edge: {image: a}\n"
@@ -42,7 +43,7 @@ def outline(files: dict[str, str], **variables: str) -> list[str]:
     ],
 )
 def test_detection(name: str, content: str, expected: bool) -> None:
-    assert detect(name, content.encode()) is expected
+    assert detect(name, content.encode(), known_products()) is expected
 
 
 @pytest.mark.parametrize(
@@ -64,7 +65,7 @@ def test_second_file_is_a_variant_or_a_project(name: str, content: str, expected
 @pytest.mark.parametrize("listed", ["compose.yml", "./compose.override.yml"])
 def test_automatic_override_applies_when_only_one_file_is_listed(listed: str) -> None:
     write({"compose.yml": BASE, "compose.override.yml": PARTIAL})
-    (project,) = read([listed], Access("."), {})
+    (project,) = read([listed], Access("."), {}, known_products())
     assert (project.file, project.variant, environment(project.services[0])) == ("compose.yml", "", {"A": "b"})
 
 
@@ -112,7 +113,9 @@ def test_external_network_joins_the_nearest_project_that_creates_it() -> None:
 
 def test_unsaved_text_replaces_the_file() -> None:
     write({"compose.yml": BASE})
-    (project,) = read(["compose.yml"], Access(".").instead({os.path.realpath("compose.yml"): EXTRA.encode()}), {})
+    (project,) = read(
+        ["compose.yml"], Access(".").instead({os.path.realpath("compose.yml"): EXTRA.encode()}), {}, known_products()
+    )
     assert [service.name for service in project.services] == ["extra"]
 
 
@@ -170,5 +173,5 @@ def test_values_of_any_type_give_services_or_a_problem() -> None:
         if random.random() < 0.3:
             document[random.choice(["include", "networks", "configs", "name"])] = random.choice(values)
         write({"stack.yml": json.dumps(document)})
-        (project,) = read(["stack.yml"], Access("."), {})
+        (project,) = read(["stack.yml"], Access("."), {}, known_products())
         assert project.services or project.problems, document

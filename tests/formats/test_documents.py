@@ -2,7 +2,7 @@
 
 import pytest
 
-from momlint.formats.documents.projects import MAX_CHARACTERS
+from momlint.products.rabbitmq.packaging.documents import MAX_CHARACTERS
 from tests.inputs.support import check, codes, inspect, run, write
 from tests.inputs.test_setups import COMPOSE, HEAD, ctl, curl
 

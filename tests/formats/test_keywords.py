@@ -1,15 +1,18 @@
 """Compares the keyword search with plain substring tests."""
 
+from __future__ import annotations
+
 import random
 
 from momlint.formats import keywords
-from momlint.formats.signatures import SIGNATURES
+from momlint.formats.shared_signatures import all_signatures
+from momlint.inputs.packagings import known_products
 
 
 def test_it_finds_the_same_keywords_as_substring_tests(monkeypatch):
     monkeypatch.setattr(keywords, "_CHUNK", 30)
     monkeypatch.setattr(keywords, "_MAX_REMEMBERED", 2_000)
-    wanted = [keyword for one in SIGNATURES for keyword in one.keywords]
+    wanted = [keyword for one in all_signatures(known_products()) for keyword in one.keywords]
     parts = [part for one in wanted for part in one.split(b"&")]
     search, rng = keywords.Keywords(wanted), random.Random(0)
     for _ in range(200):

@@ -1,11 +1,14 @@
 """Which manifests are checked together."""
 
+from __future__ import annotations
+
 from random import Random
 
 import pytest
 
 from momlint.base.access import Access
 from momlint.formats.kubernetes.projects import read
+from momlint.inputs.packagings import known_products
 from tests.formats.manifests import GAP, LOOP, broker, config_map, dump, links, service, workload
 from tests.inputs.support import check, codes, inspect, write
 
@@ -73,7 +76,9 @@ def test_project_is_the_same_when_read_from_its_own_files(seed):
     write(files)
 
     def projects(names):
-        return {(one.file, one.variant): set(one.texts) for one in read(sorted(names), Access("."), {})}
+        return {
+            (one.file, one.variant): set(one.texts) for one in read(sorted(names), Access("."), {}, known_products())
+        }
 
     found = projects(files)
     assert {file for file, text in files.items() if "mosquitto" in text} <= set().union(*found.values())

@@ -5,9 +5,9 @@ import json
 import pytest
 
 from momlint.formats.containers import Container
-from momlint.formats.scripts import rabbitmqadmin, rabbitmqctl
 from momlint.products.context import Context
 from momlint.products.rabbitmq.model import rabbit
+from momlint.products.rabbitmq.packaging import rabbitmqadmin, rabbitmqctl
 from momlint.products.reading import read_container
 from tests.inputs.support import check, codes, write
 from tests.products.memory_files import MemoryFiles

@@ -1,5 +1,7 @@
 """Checks that mutated scripts cause no internal error, alone or as an entrypoint."""
 
+from __future__ import annotations
+
 import random
 import re
 from pathlib import Path
@@ -11,6 +13,7 @@ from momlint.formats.compose import projects as compose
 from momlint.formats.scripts import projects as scripts
 from momlint.formats.scripts.containers import evaluate_containers
 from momlint.formats.scripts.shell import state
+from momlint.inputs.packagings import known_products
 from tests.budget import ALL
 from tests.formats.test_shell_evaluation import CASES, PRELUDE
 from tests.inputs.support import check, write
@@ -44,8 +47,8 @@ def test_a_mutated_script_causes_no_internal_error(tmp_path, monkeypatch):
         if seed % 25 == 0:
             assert check().failures == [], seed
         elif seed % 2:
-            (project,) = compose.read(["compose.yaml"], Access("."), {})
-            evaluate_containers(project, {}, is_compose=True)
+            (project,) = compose.read(["compose.yaml"], Access("."), {}, known_products())
+            evaluate_containers(project, {}, known_products(), is_compose=True)
             assert project.services[0].container.command, seed
         else:
-            assert all(one.file == "a.sh" for one in scripts.read(["a.sh"], Access("."), {})), seed
+            assert all(one.file == "a.sh" for one in scripts.read(["a.sh"], Access("."), {}, known_products())), seed

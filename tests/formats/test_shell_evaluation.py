@@ -1,5 +1,7 @@
 """Compares the shell evaluator with Bash, and tests its limits."""
 
+from __future__ import annotations
+
 import shutil
 import subprocess
 from pathlib import Path
@@ -8,6 +10,7 @@ import pytest
 
 from momlint.base.access import Access
 from momlint.formats.scripts.projects import run_script
+from momlint.inputs.packagings import known_products
 from momlint.source.decoding import Text
 from momlint.source.values import Scalar, Source
 
@@ -22,7 +25,7 @@ def _in_empty_folder(tmp_path, monkeypatch):
 
 def evaluate(script):
     Path("case.sh").write_text(script)
-    return run_script(Scalar("", Source("case.sh", Text(script), ".")), Access("."), {})
+    return run_script(Scalar("", Source("case.sh", Text(script), ".")), Access("."), {}, known_products())
 
 
 @pytest.mark.parametrize("case", CASES, ids=range(len(CASES)))

@@ -7,6 +7,7 @@ from base64 import b64encode
 import pytest
 
 from momlint.formats.unread import find, may_matter
+from momlint.inputs.packagings import known_products
 
 BRIDGE = "connection up\naddress hub:1883\nremote_password hunter2\ntopic # both 0\n"
 SHOVEL = """rabbitmqctl set_parameter shovel a '{"src-uri": "amqp://u:hunter2@a"}'"""
@@ -82,7 +83,7 @@ SILENT = [
 def test_link_definition_is_reported(name: str, text: str, line: int, words: str) -> None:
     assert may_matter(name)
     for data in (text.encode(), text.replace("\n", "\r\n").encode("utf-16")):
-        (problem,) = find(name, data)
+        (problem,) = find(name, data, known_products())
         assert (problem.code, problem.file, problem.span.start.line) == ("MOM816", name, line)
         assert words in problem.message
         assert "hunter2" not in repr(problem)
@@ -90,10 +91,10 @@ def test_link_definition_is_reported(name: str, text: str, line: int, words: str
 
 @pytest.mark.parametrize(("name", "text"), SILENT, ids=[case[0] for case in SILENT])
 def test_unrelated_file_is_silent(name: str, text: str) -> None:
-    assert find(name, text.encode()) == []
+    assert find(name, text.encode(), known_products()) == []
 
 
 def test_built_dockerfile_reports_only_commands_that_are_not_read() -> None:
     data = f"FROM nats:2\nRUN {SHOVEL}\nCMD --routes nats://b\nCOPY <<END /a.conf\n{BRIDGE}END\n".encode()
-    assert [problem.span.start.line for problem in find("Dockerfile", data)] == [2, 5]
-    assert [problem.span.start.line for problem in find("Dockerfile", data, built=True)] == [2]
+    assert [problem.span.start.line for problem in find("Dockerfile", data, known_products())] == [2, 5]
+    assert [problem.span.start.line for problem in find("Dockerfile", data, known_products(), built=True)] == [2]

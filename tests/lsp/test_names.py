@@ -14,8 +14,8 @@ from momlint.base.access import Access
 from momlint.findings import Place
 from momlint.fixing.refactor.names import uses
 from momlint.fixing.refactor.renaming import Refused, rename
+from momlint.formats.registry import FORMATS
 from momlint.inputs.discover import kind_on_disk
-from momlint.inputs.kinds import FORMATS
 from momlint.inputs.opening import Opened, open_bytes
 from momlint.lint import FleetServices, Options, lint_opened, merge
 from momlint.source.patching import Patches

@@ -4,8 +4,10 @@ from __future__ import annotations
 
 import re
 
+from momlint.formats.known_products import Products
 
-def detect(name: str, data: bytes) -> bool:
+
+def detect(name: str, data: bytes, _products: Products) -> bool:
     """Return whether a file is a playbook or the main task file of a role."""
     return is_playbook(data) or (is_role_entry(name) and re.search(rb"(?m)^ *- +[\w.]+:", data) is not None)
 

@@ -8,9 +8,9 @@ import posixpath
 import re
 
 from momlint.formats.ansible.model import Host, Installed, Task, undecided
-from momlint.formats.ansible.repository import BROKER_WORD, VAULT
+from momlint.formats.ansible.repository import VAULT
 from momlint.formats.filesystem import container_path
-from momlint.products.registry import kind_of, without_template_suffix
+from momlint.formats.known_products import Products
 from momlint.source.jinja.filters import to_bool
 from momlint.source.jinja.parsing import OPTION_NAME, whole_file
 from momlint.source.jinja.rendering import Piece, Renderer
@@ -28,18 +28,14 @@ _LINKS = re.compile(
 )
 
 
-def product_of(path: str, text: str) -> str | None:
+def product_of(path: str, text: str, products: Products) -> str | None:
     """Return the product that a file on a host configures."""
-    name = posixpath.basename(without_template_suffix(path))
-    if name in ("rabbitmq.conf", "rabbitmq.config") or re.search(
-        r"rabbit.*/(?:advanced\.config|conf\.d/.*\.conf)$", path
-    ):
-        return "rabbitmq"
-    if re.search(r"mosquitto.*\.d/[^/]*\.conf$", path):
-        return "mosquitto"
-    if re.fullmatch(r"(?:nats(?:-server)?|gnatsd)\.conf", name):
-        return "nats"
-    return kind_of(re.sub(r"\.cfg$", ".conf", name), text.encode("utf-8", "replace"))
+    name = posixpath.basename(products.without_template_suffix(path))
+    for kind in filter(products.ansible.installations.__contains__, products.kinds):
+        names, paths = products.ansible.installations[kind].names, products.ansible.installations[kind].paths
+        if (names and re.fullmatch(names, name)) or (paths and re.search(paths, path)):
+            return kind
+    return products.kind_of(re.sub(r"\.cfg$", ".conf", name), text.encode("utf-8", "replace"))
 
 
 def apply(task: Task, host: Host) -> bool:
@@ -54,11 +50,13 @@ def apply(task: Task, host: Host) -> bool:
         return _edit(task, host, path)
     if "content" in task.arguments:
         content = task.arguments["content"]
-        matters = _matters(path, content.value if isinstance(content, Scalar) else "", host)
+        matters = _matters(task, path, content.value if isinstance(content, Scalar) else "", host)
         return matters and _install(task, host, path, Installed(task.at, _inline(task, "content")))
     name = task.argument("src")
     sources = _sources(task, name.value, path, is_folder=destination.endswith(("/", ".d")))
-    if not sources and (product_of(path, "") or (unknown_name(destination) and _is_broker_folder(path))):
+    if not sources and (
+        product_of(path, "", task.repository.products) or (unknown_name(destination) and _is_broker_folder(task, path))
+    ):
         unknown = unknown_name(name.value)
         missing = name.problem("the source of this broker config is not in the repository", "correct `src`")
         task.repository.report(undecided(name.with_value(unknown)) if unknown else missing)
@@ -66,22 +64,24 @@ def apply(task: Task, host: Host) -> bool:
     for target, file in sources.items():
         # A destination without a suffix may be an existing folder.
         inside = posixpath.join(target, posixpath.basename(file))
-        chosen = inside if _is_broker_folder(inside) else target
-        if _CONFIG.search(chosen) and _matters(chosen, task.repository.preview(file), host):
+        chosen = inside if _is_broker_folder(task, inside) else target
+        if _CONFIG.search(chosen) and _matters(task, chosen, task.repository.preview(file), host):
             _install(task, host, chosen, Installed(task.at, _content(task, file)))
     return True
 
 
-def _is_broker_folder(path: str) -> bool:
+def _is_broker_folder(task: Task, path: str) -> bool:
     folder = posixpath.dirname(path).removesuffix("/conf.d").removesuffix("/config")
-    return BROKER_WORD.fullmatch(posixpath.basename(folder)) is not None
+    return task.repository.broker_word.fullmatch(posixpath.basename(folder)) is not None
 
 
-def _matters(path: str, text: str, host: Host) -> bool:
+def _matters(task: Task, path: str, text: str, host: Host) -> bool:
     if not _CONFIG.search(path) or _OTHER_PROGRAM.search(path):
         return False
     is_named = any(posixpath.basename(path) in one.text for one in host.files.values())
-    return is_named or bool(BROKER_WORD.search(path) or product_of(path, re.sub(r"\{\{.{0,200}?\}\}", "1", text)))
+    if is_named or task.repository.broker_word.search(path):
+        return True
+    return product_of(path, re.sub(r"\{\{.{0,200}?\}\}", "1", text), task.repository.products) is not None
 
 
 def _sources(task: Task, name: str, path: str, *, is_folder: bool) -> dict[str, str]:
@@ -138,7 +138,7 @@ def _install(task: Task, host: Host, path: str, file: Installed) -> bool:
 
 def _edit(task: Task, host: Host, path: str) -> bool:
     """Append a line or block. Report any other edit that could change a link."""
-    if path not in host.files and not product_of(path, ""):
+    if path not in host.files and not product_of(path, "", task.repository.products):
         return False
     before = host.files.get(path, Installed(task.at, [], appended=True))
     name = next((one for one in ("block", "content", "line", "replace") if one in task.arguments), "")

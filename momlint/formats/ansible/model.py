@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+from collections import defaultdict
 from dataclasses import dataclass, field
 from fnmatch import fnmatchcase
 from typing import NamedTuple
@@ -34,7 +35,13 @@ class Host:
 
     addresses: set[str] = field(default_factory=set)
     files: dict[str, Installed] = field(default_factory=dict)
-    requests: list[Request] = field(default_factory=list)
+    #: The API calls to each product.
+    requests: dict[str, list[Request]] = field(default_factory=lambda: defaultdict(list))
+
+    @property
+    def request_count(self) -> int:
+        """Return the number of API calls."""
+        return sum(map(len, self.requests.values()))
 
 
 class Task(NamedTuple):

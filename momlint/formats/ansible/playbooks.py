@@ -7,11 +7,12 @@ from collections import defaultdict
 from collections.abc import Iterator, Mapping
 from typing import NamedTuple
 
-from momlint.formats.ansible import file_modules, rabbitmq_modules
+from momlint.base.loading import load
+from momlint.formats.ansible import file_modules
 from momlint.formats.ansible.includes import candidates, load_variables, report_missing, report_missing_include
 from momlint.formats.ansible.inventory import Inventory
 from momlint.formats.ansible.model import Host, Task
-from momlint.formats.ansible.repository import BROKER_WORD, Repository, as_list, tables
+from momlint.formats.ansible.repository import Repository, as_list, tables
 from momlint.formats.ansible.task_syntax import FREE_FORM, arguments_of, loop_items
 from momlint.formats.ansible.variables import Fixed, HostVariables, Layer, Variables, extra_value, fixed
 from momlint.source.jinja.limits import MAX_DEPTH, TooLarge
@@ -21,7 +22,7 @@ from momlint.source.values import Scalar, Table, Value, folder_of, join
 
 _INCLUDES = ("include", "include_tasks", "import_tasks")
 _ROLES = ("include_role", "import_role")
-_MODULES = {*_INCLUDES, *_ROLES, "set_fact", "include_vars", *file_modules.MODULES, *rabbitmq_modules.MODULES}
+_MODULES = {*_INCLUDES, *_ROLES, "set_fact", "include_vars", *file_modules.MODULES}
 _ROLE_KEYWORDS = ("role", "name", "vars", "when", "tags", "become")
 
 
@@ -47,6 +48,8 @@ class Run:
         self.roles: set[str] = set()
         self.other_tasks: dict[int, Table] = {}
         self._repository = repository
+        self._api_modules = {name: modules for modules in repository.products.ansible.modules for name in modules.names}
+        self._modules = {*_MODULES, *self._api_modules}
         self._inventory = inventory
         self._sandbox = sandbox
         self._extra = {name: Fixed(extra_value(text)) for name, text in extra.items()}
@@ -74,7 +77,7 @@ class Run:
         """Run a role with its defaults, on a host that is named after it. Raise `TooLarge` at a limit."""
         name = os.path.basename(os.path.abspath(folder))
         self._role(folder, _Frame(name, (folder,)))
-        if (host := self.hosts.get(name)) and (host.files or host.requests):
+        if (host := self.hosts.get(name)) and (host.files or host.request_count):
             self._report_missing_includes(name)
 
     def _enter(self, depth: int) -> None:
@@ -124,7 +127,7 @@ class Run:
 
     def _play_on(self, play: Table, frame: _Frame) -> None:
         host, variable_files = self.hosts[frame.host], []
-        before = {**host.files}, len(host.requests)
+        before = {**host.files}, host.request_count
         for entry in as_list(play.get("vars_files")):
             task = self._task("vars_files", play.at["vars_files"], Table(), frame)
             names = [one.with_value(task.variables.text(one)) for one in as_list(entry) if isinstance(one, Scalar)]
@@ -141,7 +144,7 @@ class Run:
         self._tasks(play.get("tasks"), frame)
         self._tasks(play.get("post_tasks"), frame)
         self._skip(play.get("handlers"))
-        if (host.files, len(host.requests)) != before:  # The play configures a broker.
+        if (host.files, host.request_count) != before:  # The play configures a broker.
             for task, names in variable_files:
                 report_missing(task, names)
             self._report_missing_includes(frame.host)
@@ -198,7 +201,7 @@ class Run:
         for entry in tables(entries):
             self._sandbox.budget.spend()
             frame = outer._replace(variables=(*outer.variables, *tables(entry.get("vars"))), depth=outer.depth + 1)
-            key = next((key for key in entry if key.rpartition(".")[2] in _MODULES), None)
+            key = next((key for key in entry if key.rpartition(".")[2] in self._modules), None)
             with self._repository.reporting():
                 if key:
                     self._call(entry, key, frame)
@@ -239,8 +242,9 @@ class Run:
             for name, value in task.arguments.items():
                 self._facts[frame.host][name] = Fixed(Unknown(name) if task.doubt else task.variables.evaluate(value))
             self._hostvars.loaded.pop(frame.host, None)
-        elif task.module in rabbitmq_modules.MODULES:
-            rabbitmq_modules.apply(task, self.hosts[self._addressed(task.argument("login_host").value) or host])
+        elif modules := self._api_modules.get(task.module):
+            addressed = self.hosts[self._addressed(task.argument("login_host").value) or host]
+            load(modules.apply)(task, addressed.requests[modules.product])
         elif not file_modules.apply(task, self.hosts[host]):
             self._skip(entry)
 
@@ -257,7 +261,7 @@ class Run:
             # Files that are included by name are not alternatives for this include.
             files = [one for one in files if os.path.basename(one) not in name.source.text.text + name.source.file]
             files = [one for one in files if not os.path.basename(one).startswith("main.") and not task.doubt]
-        elif not files and BROKER_WORD.search(name.source.file + name.value):
+        elif not files and self._repository.broker_word.search(name.source.file + name.value):
             self._repository.report(name.problem("this task file is not in the repository", "correct its path"))
         for file in files:
             self._tasks(self._repository.document(file), frame._replace(parameters=(*frame.parameters, task.arguments)))

@@ -14,18 +14,18 @@ from momlint.formats.ansible.file_modules import product_of
 from momlint.formats.ansible.inventory import Inventory, find_inventories
 from momlint.formats.ansible.model import Host
 from momlint.formats.ansible.playbooks import Run, imported_playbook
-from momlint.formats.ansible.repository import BROKER_WORD, Repository, tables
+from momlint.formats.ansible.repository import Repository, tables
 from momlint.formats.ansible.services import add_services
+from momlint.formats.known_products import Products
 from momlint.formats.model import Project
-from momlint.products.registry import may_be_native
 from momlint.source.jinja.limits import TooLarge
 from momlint.source.jinja.sandbox import Sandbox
 from momlint.source.values import Invalid, Scalar, Table, folder_of, join, walk
 
 
-def read(files: Sequence[str], access: Access, variables: Mapping[str, str]) -> list[Project]:
+def read(files: Sequence[str], access: Access, variables: Mapping[str, str], products: Products) -> list[Project]:
     """Read playbooks and the main task files of roles. `variables` act as Ansible's extra variables."""
-    search = Repository(access)
+    search = Repository(access, products)
     roles = {file for file in files if is_role_entry(file) and not is_playbook(access.read(file))}
     playbooks = sorted(set(files) - roles)
     imported = {imported_playbook(play, search) for file in playbooks for play in tables(search.document(file))}
@@ -37,13 +37,13 @@ def read(files: Sequence[str], access: Access, variables: Mapping[str, str]) -> 
     projects: list[Project] = []
     used: set[str] = set()
     for (main, inventory), entries in groups.items():
-        repository = Repository(access)
+        repository = Repository(access, products)
         runs = _run(repository, inventory, entries, variables)
         used |= {os.path.realpath(role) for run in runs.values() for role in run.roles}
         projects += _projects(main, repository, runs)
     for file in sorted(roles):
         if os.path.realpath(join(file, "../..")) not in used:
-            repository = Repository(access)
+            repository = Repository(access, products)
             projects += _projects(file, repository, _run(repository, (), [file], variables, is_role=True))
     return projects
 
@@ -69,12 +69,14 @@ def _run(
 
 def _projects(main: str, repository: Repository, runs: dict[str, Run]) -> Iterator[Project]:
     covers = _covered(repository, runs)
-    is_relevant = covers or any(BROKER_WORD.search(file + text.text) for file, text in repository.texts.items())
+    is_relevant = covers or any(
+        repository.broker_word.search(file + text.text) for file, text in repository.texts.items()
+    )
     for variant, hosts in _variants(runs):
         project = Project(main, variant, texts=repository.texts, covers=set(covers), environment_file=main)
         for name, host in hosts.items():
             with repository.reporting():
-                add_services(project, name, host, repository.access)
+                add_services(project, name, host, repository.access, repository.products)
         if project.services:
             project.covers |= repository.texts.keys() - _with_unread_links(repository, runs)
         if project.services or is_relevant:
@@ -96,7 +98,8 @@ def _variants(runs: dict[str, Run]) -> Iterator[tuple[str, dict[str, Host]]]:
             for name, host in runs[playbook].hosts.items():
                 hosts[name].addresses |= host.addresses
                 hosts[name].files |= host.files
-                hosts[name].requests += host.requests
+                for kind, requests in host.requests.items():
+                    hosts[name].requests[kind] += requests
         yield chosen and os.path.relpath(os.path.splitext(chosen)[0], os.path.commonpath(rivals) or "."), hosts
 
 
@@ -106,7 +109,10 @@ def _covered(repository: Repository, runs: dict[str, Run]) -> set[str]:
     sources = "\n".join(line for text in repository.texts.values() for line in re.findall(r"\bsrc[:=].*", text.text))
     files = (file for one in folders for part in ("templates", "files") for file in repository.walk(join(one, part)))
     named = (file for file in files if file not in repository.copied and os.path.basename(file) in sources)
-    configs = {file for file in named if may_be_native(file) and product_of(file, repository.preview(file))}
+    products = repository.products
+    configs = {
+        file for file in filter(products.may_be_config, named) if product_of(file, repository.preview(file), products)
+    }
     # After a problem, a task may have been missed and not skipped.
     return repository.installed | (set() if repository.problems else configs)
 
@@ -114,16 +120,16 @@ def _covered(repository: Repository, runs: dict[str, Run]) -> set[str]:
 def _with_unread_links(repository: Repository, runs: dict[str, Run]) -> set[str]:
     """Return the files that may define links in a skipped task, or in a command line that a variable holds."""
     skipped = (task for run in runs.values() for task in run.other_tasks.values())
-    return {file for task in skipped if (file := _with_links(task))} | {
+    return {file for task in skipped if (file := _with_links(task, repository.products))} | {
         file
         for file, text in repository.texts.items()
-        if unread.find(file, text.text.encode("utf-8", "replace"), only_commands=True)
+        if unread.find(file, text.text.encode("utf-8", "replace"), repository.products, only_commands=True)
     }
 
 
-def _with_links(task: Table) -> str | None:
+def _with_links(task: Table, products: Products) -> str | None:
     """Return the file of a task that was not evaluated, if the task could define links."""
     first = next(iter(task.at.values()))
     end = max((one.end for _, one in walk(task)), default=0)
     text = first.source.text.text[first.start : end].encode("utf-8", "replace")
-    return first.source.file if unread.find("task.yml", text) else None
+    return first.source.file if unread.find("task.yml", text, products) else None

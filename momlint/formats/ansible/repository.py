@@ -10,14 +10,11 @@ from contextlib import contextmanager
 from momlint.base.access import Access, reason
 from momlint.findings import Problem
 from momlint.formats.filesystem import exists
+from momlint.formats.known_products import Products
 from momlint.source.decoding import Text, decode
 from momlint.source.value_parsing import parse_values
 from momlint.source.values import Invalid, Scalar, Source, Table, Value, folder_of, join
 
-BROKER_WORD = re.compile(
-    r"(?i)mosquitto|mqtt|emqx|nanomq|vernemq|(?<![a-z])g?nats|rabbit(?:mq)?|activemq|artemis|mm2|mirror.?maker"
-    r"|(?:qd|sk)router|qpid.dispatch|skupper.router"
-)
 VAULT = "$ANSIBLE_VAULT"
 _SUFFIXES = ("", ".yml", ".yaml", ".json")
 
@@ -25,8 +22,11 @@ _SUFFIXES = ("", ".yml", ".yaml", ".json")
 class Repository:
     """The files that one project has read, and their problems."""
 
-    def __init__(self, access: Access) -> None:
+    def __init__(self, access: Access, products: Products) -> None:
         self.access = access
+        self.products = products
+        #: Matches a word that names a broker.
+        self.broker_word = re.compile(products.ansible.words, re.IGNORECASE)
         self.texts: dict[str, Text] = {}
         self.problems: list[Problem] = []
         #: The files and templates that tasks put on a broker's host.
@@ -118,12 +118,12 @@ class Repository:
         bases += [*(join(parent, "roles") for parent in parents), folders[-1]]
         paths = [join(base, one) for one in (name.value, name.value.rpartition(".")[2]) for base in bases]
         # A role's own test playbook uses the name under which the role is published.
-        paths += [one for one in parents if BROKER_WORD.search(name.value) and os.path.isdir(join(one, "meta"))]
+        paths += [one for one in parents if self.broker_word.search(name.value) and os.path.isdir(join(one, "meta"))]
         for path in paths:
             is_other = path not in folders[:-1] or os.path.basename(path) == name.value
             if is_other and any(self.children(join(path, part)) for part in ("tasks", "meta", "defaults", "vars")):
                 return join(folders[-1], os.path.relpath(path, folders[-1])) if os.path.isabs(path) else path
-        if BROKER_WORD.search(name.value) and not re.search("exporter|client|2mqtt", name.value):
+        if self.broker_word.search(name.value) and not re.search("exporter|client|2mqtt", name.value):
             help_ = "install it in the `roles` folder next to the playbook"
             self.report(name.problem(f"the role `{name.value}` is not in the repository", help_))
         return None

@@ -1,13 +1,25 @@
-"""Reads the Amazon MQ brokers and ECS tasks of CloudFormation templates. `projects.read` is the entry point."""
+"""Reads the ECS tasks and generic resources of CloudFormation templates. `projects.read` is the entry point."""
+
+from __future__ import annotations
 
 import re
 
 from momlint.formats.ecs import mentions_broker
+from momlint.formats.known_products import Products
 
-_RESOURCE = rb"""\bType["']?\s*:\s*["']?AWS::(?:AmazonMQ::(?:Broker|Configuration)|ECS::TaskDefinition)"""
+TASK = "AWS::ECS::TaskDefinition"
 
 
-def detect(_name: str, data: bytes) -> bool:
-    """Return whether a file is a template with an Amazon MQ broker or configuration, or a task that may run one."""
-    is_relevant = b"AWS::AmazonMQ::" in data or (b"AWS::ECS::TaskDefinition" in data and mentions_broker(data))
-    return is_relevant and b"Resources" in data and re.search(_RESOURCE, data) is not None
+def detect(_name: str, data: bytes, products: Products) -> bool:
+    """Return whether a file is a template with a resource that has an adapter, or a task that may run a broker."""
+    if b"Resources" not in data:
+        return False
+    types = [type_.encode() for type_ in adapted_types(products)]
+    is_relevant = any(map(data.__contains__, types)) or (TASK.encode() in data and mentions_broker(data, products))
+    pattern = rb"""\bType["']?\s*:\s*["']?(?:%s)""" % b"|".join([TASK.encode(), *types])
+    return is_relevant and re.search(pattern, data) is not None
+
+
+def adapted_types(products: Products) -> list[str]:
+    """Return the resource types that have an adapter."""
+    return [type_ for adapter in products.aws.adapters for type_ in adapter.types]

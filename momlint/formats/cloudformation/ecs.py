@@ -31,7 +31,7 @@ _KINDS = {
 def add_ecs(project: Project, resources: Table, stack: Stack, access: Access) -> list[tuple[int, int]]:
     """Add the containers of a template. Return the ranges of offsets that they account for."""
     declared = list(_declared(resources, stack, project))
-    if not add_tasks(project, declared, access):
+    if not add_tasks(project, declared, access, stack.products):
         return []
     tasks = (resources[one.address] for one in declared if is_evaluated(one))
     return [(one.start, one.end) for task in tasks for _, one in walk(task)]

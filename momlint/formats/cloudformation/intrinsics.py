@@ -6,14 +6,13 @@ import re
 from collections.abc import Mapping, Sequence
 from typing import TypeAlias
 
-from momlint.formats.amazon_mq import ENDPOINTS
-from momlint.formats.config_services import symbolic_host
+from momlint.base.loading import load
+from momlint.formats.known_products import Products
+from momlint.formats.resources import Attribute, Attributes, Resource
 from momlint.formats.strings import Located, concatenate, inserted, placeholder, separated
 from momlint.source.slicing import Slicer
 from momlint.source.values import Invalid, Scalar, Table, Value
 
-BROKER = "AWS::AmazonMQ::Broker"
-CONFIGURATION = "AWS::AmazonMQ::Configuration"
 #: Limits of one template. A step evaluates one value, or produces one piece of a string.
 MAX_STEPS = 1_000_000
 MAX_DEPTH = 64
@@ -32,8 +31,10 @@ def long_form(tag: Scalar, value: Value) -> Value:
 class Stack:
     """A template with the parameter values of ``--var``. Methods raise `Invalid` for a malformed function."""
 
-    def __init__(self, template: Table, variables: Mapping[str, str]) -> None:
-        self._template, self._variables = template, variables
+    def __init__(self, template: Table, variables: Mapping[str, str], products: Products) -> None:
+        self._template, self._variables, self.products = template, variables, products
+        #: The text that has gone into the attributes of generic resources.
+        self.used: list[Scalar] = []
         self._steps = self._depth = 0
 
     def evaluate(self, value: Value) -> Result:
@@ -63,11 +64,28 @@ class Stack:
         """Evaluate a named condition to ``true``, ``false`` or a placeholder."""
         return self.string(self._template.table("Conditions").get(name.value), name) or self._unknown(name.value, name)
 
+    def resource(self, name: str) -> Resource:
+        """Return a generic resource without its condition."""
+        resources = self._template.table("Resources")
+        entry = resources.table(name)
+        return Resource(entry.string("Type"), name, resources.at[name], self._attributes(entry.table("Properties")))
+
     def spend(self, steps: int, at: Scalar) -> None:
         """Count evaluation steps. Raise `Invalid` beyond the limit."""
         self._steps += steps
         if self._steps > MAX_STEPS:
             raise Invalid(at, f"its evaluation takes more than {MAX_STEPS:,} steps")
+
+    def _attributes(self, table: Table) -> Attributes:
+        return Attributes(table.at, lambda name: self._attribute(self.evaluate(table[name])))
+
+    def _attribute(self, result: Result) -> Attribute:
+        if isinstance(result, Table):
+            return self._attributes(result)
+        if isinstance(result, list):
+            return tuple(map(self._attribute, result))
+        self.used += result.pieces if result else ()
+        return result
 
     def _function(self, at: Scalar, arguments: Sequence[Value]) -> Result:
         match at.value.removeprefix("Fn::"), arguments:
@@ -139,12 +157,12 @@ class Stack:
         if name in self._template.table("Parameters"):
             return self._parameter(name, at)
         resource, _, attribute = name.partition(".")
-        kind, host = self._template.table("Resources").table(resource).string("Type"), symbolic_host(resource)
-        if kind == BROKER and attribute in (*ENDPOINTS, "IpAddresses"):
-            # An active broker and its standby share their state, so they count as one broker.
-            return [inserted(ENDPOINTS.get(attribute, "{}").format(host), at)] * 2
-        if kind in (BROKER, CONFIGURATION) and attribute in ("", "Id"):
-            return inserted(host, at)
+        type_ = self._template.table("Resources").table(resource).string("Type")
+        for adapter in self.products.aws.adapters:
+            if adapter.computed and type_ in adapter.types:
+                value = load(adapter.computed)(self.resource(resource), attribute)
+                if value is not None:
+                    return [inserted(item, at) for item in value] if isinstance(value, list) else inserted(value, at)
         return self._unknown(name, at)
 
     def _parameter(self, name: str, at: Scalar) -> Result:

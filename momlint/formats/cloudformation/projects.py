@@ -1,44 +1,40 @@
-"""Builds a project for each CloudFormation template with ActiveMQ brokers or ECS tasks."""
+"""Builds a project for each CloudFormation template with ECS tasks, or with resources that have an adapter."""
 
 from __future__ import annotations
 
-import base64
 from collections.abc import Mapping, Sequence
-from typing import NamedTuple
+from dataclasses import replace
 
 from momlint.base.access import Access
-from momlint.formats.amazon_mq import Broker, add_brokers
+from momlint.formats.cloudformation import TASK, adapted_types
 from momlint.formats.cloudformation.ecs import add_ecs
-from momlint.formats.cloudformation.intrinsics import BROKER, CONFIGURATION, Stack, long_form
-from momlint.formats.config_services import symbolic_host
+from momlint.formats.cloudformation.intrinsics import Stack, long_form
 from momlint.formats.ecs import has_broker_image
 from momlint.formats.filesystem import open_source
+from momlint.formats.known_products import Products
 from momlint.formats.leftovers import leftovers
 from momlint.formats.model import Project
-from momlint.formats.strings import Located, inserted, placeholder, unknown_value
+from momlint.formats.resource_sets import ResourceSet
+from momlint.formats.resources import Resource
+from momlint.formats.strings import unknown_value
 from momlint.source import value_parsing
 from momlint.source.json_values import parse_json
 from momlint.source.values import Invalid, Scalar, Source, Table, walk
 
-_ASSOCIATION = "AWS::AmazonMQ::ConfigurationAssociation"
 
-
-class _Resource(NamedTuple):
-    name: Scalar
-    properties: Table
-
-
-def read(files: Sequence[str], access: Access, variables: Mapping[str, str]) -> list[Project]:
+def read(files: Sequence[str], access: Access, variables: Mapping[str, str], products: Products) -> list[Project]:
     """Return a project for each template."""
     projects = []
     for file in files:
         source = open_source(file, access)
         project = Project(file, texts={file: source.text}, covers={file})
         try:
-            _Reader(project, _parse(source), variables).read(access)
+            template = _parse(source)
+            _read(project, template, Stack(template, variables, products), access)
         except Invalid as error:
-            is_broker = "AWS::AmazonMQ::" in source.text.text or has_broker_image(source.text.text)
-            project.problems += [error.problem] if is_broker else leftovers(file, source.text, [])
+            text = source.text.text
+            is_broker = any(type_ in text for type_ in adapted_types(products)) or has_broker_image(text, products)
+            project.problems += [error.problem] if is_broker else leftovers(file, source.text, [], products)
         projects.append(project)
     return projects
 
@@ -52,78 +48,28 @@ def _parse(source: Source) -> Table:
     return template.table("resources") if isinstance(template.get("resources"), Table) else template
 
 
-class _Reader:
-    def __init__(self, project: Project, template: Table, variables: Mapping[str, str]) -> None:
-        self.project, self.stack = project, Stack(template, variables)
-        self.resources = template.table("Resources")
-        self.used: list[tuple[int, int]] = []
+def _read(project: Project, template: Table, stack: Stack, access: Access) -> None:
+    entries, text = template.table("Resources"), project.texts[project.file]
+    types = {
+        name: type_.value
+        for name, entry in entries.items()
+        if isinstance(entry, Table) and isinstance(type_ := entry.get("Type"), Scalar)
+    }
+    read: list[Scalar] = []
+    for adapter in stack.products.aws.adapters:
+        names = [name for name, type_ in types.items() if type_ in adapter.types]
+        ResourceSet([_resource(name, entries.table(name), stack) for name in names], project, access).pass_to(adapter)
+        read += (value for name in names for _, value in walk(entries[name]))
+    used = [(value.start, value.end) for value in (*read, *stack.used)]
+    if TASK in text.text:
+        used += add_ecs(project, entries, stack, access)
+    project.problems += leftovers(project.file, text, used, stack.products)
 
-    def read(self, access: Access) -> None:
-        project = self.project
-        brokers, configs = self._all(BROKER), self._all(CONFIGURATION)
-        chosen = {host: self._configuration_id(one) for host, one in brokers.items()}
-        referenced = {*chosen.values(), *map(self._configuration_id, self._all(_ASSOCIATION, created=False).values())}
-        declared = set(map(symbolic_host, self.resources))
-        for one in self._all(_ASSOCIATION).values():
-            host = str(self._property(one, "Broker"))
-            if host in declared and host not in brokers:
-                continue  # The broker runs RabbitMQ, or its condition is false.
-            brokers.setdefault(host, one)
-            chosen[host] = self._configuration_id(one)
-        data = {host: self._data(one) for host, one in configs.items()}
-        running = []
-        for host, one in brokers.items():
-            missing = placeholder(chosen[host].unknown or "a resource outside this template", one.name)
-            running.append(Broker(one.name, [host], data.get(chosen[host], missing) if chosen[host] else None))
-        unused = [Broker(one.name, [], data[host]) for host, one in configs.items() if host not in referenced]
-        add_brokers(project, running, unused, access)
-        self.used += [(piece.start, piece.end) for config in data.values() for piece in config.pieces]
-        if "AWS::ECS::TaskDefinition" in project.texts[project.file].text:
-            self.used += add_ecs(project, self.resources, self.stack, access)
-        project.problems += leftovers(project.file, project.texts[project.file], self.used)
 
-    def _all(self, kind: str, *, created: bool = True) -> dict[str, _Resource]:
-        """Return the ActiveMQ resources of one type, by reference. `created` applies their conditions."""
-        found = {}
-        for name, entry in self.resources.items():
-            if (
-                not isinstance(entry, Table)
-                or not isinstance(entry.get("Type"), Scalar)
-                or entry.string("Type") != kind
-            ):
-                continue
-            self.used += [(one.start, one.end) for _, one in walk(entry)]
-            resource = _Resource(self.resources.at[name], entry.table("Properties"))
-            if self._property(resource, "EngineType").lower() != "rabbitmq" and (
-                not created or self._exists(entry, kind)
-            ):
-                found[symbolic_host(name)] = resource
-        return found
-
-    def _exists(self, entry: Table, kind: str) -> bool:
-        name = entry.scalar("Condition")
-        if name is None:
-            return True
-        truth = self.stack.condition(name)
-        if truth.unknown and kind == _ASSOCIATION:
-            self.project.problems.append(unknown_value(name, "this condition", truth.unknown))
-            return False
-        return truth != "false"
-
-    def _property(self, resource: _Resource, name: str) -> Located:
-        return self.stack.string(resource.properties.get(name), resource.properties.at.get(name, resource.name))
-
-    def _configuration_id(self, resource: _Resource) -> Located:
-        written = resource.properties.get("Configuration")
-        value = self.stack.evaluate(written)
-        return self.stack.string(value.get("Id") if isinstance(value, Table) else written, resource.name)
-
-    def _data(self, resource: _Resource) -> Located:
-        data = self._property(resource, "Data")
-        if "<" in data or data.unknown or not data:
-            return data
-        # Findings point at the resource's name, so that no excerpt shows the encoded text.
-        try:
-            return inserted(base64.b64decode("".join(data.split()), validate=True).decode(), resource.name)
-        except ValueError:
-            return placeholder("text that is not valid Base64", resource.name)
+def _resource(name: str, entry: Table, stack: Stack) -> Resource:
+    resource, condition = stack.resource(name), entry.scalar("Condition")
+    if condition is None:
+        return resource
+    truth = stack.condition(condition)
+    doubt = unknown_value(condition, "this condition", truth.unknown) if truth.unknown else None
+    return replace(resource, exists=truth != "false", doubt=doubt)

@@ -5,6 +5,8 @@ from __future__ import annotations
 import os
 import re
 
+from momlint.formats.known_products import Products
+
 _NAME = r"(?:^|[._-])compose(?:[._-].*)?\.ya?ml$"
 _FIG = r"fig(?:[._-].*)?\.ya?ml"
 _SECTIONS = frozenset(b"version name include services networks volumes configs secrets models".split())
@@ -13,7 +15,7 @@ _FOREIGN = frozenset((b"momlint", b"jobs", b"steps", b"apiVersion"))
 _SERVICE_KEY = rb"""[ {,]["']?(?:image|build|extends|volumes|environment|env_file|command|configs|ports)["']? *:"""
 
 
-def detect(name: str, data: bytes) -> bool:
+def detect(name: str, data: bytes, _products: Products) -> bool:
     """Return whether a file is a Compose file, judging by its name or its content."""
     name = os.path.basename(name).lower()
     if not name.endswith((".yml", ".yaml")):

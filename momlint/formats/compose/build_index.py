@@ -15,15 +15,12 @@ from momlint.formats.compose.build_commands import Build
 from momlint.formats.compose.build_files import KEYWORD, NAME, builds_in
 from momlint.formats.compose.dockerfile import default_name, is_dockerfile
 from momlint.formats.filesystem import exists, open_source
+from momlint.formats.known_products import Products
 from momlint.formats.searched_folders import is_searched
-from momlint.products.registry import PRODUCTS
 from momlint.source.values import Invalid, Source, folder_of, join
 
 #: The search opens no further folder after this many names.
 MAX_NAMES = 20_000
-
-BROKER_WORD = re.compile("|".join((*PRODUCTS, "mq", "rabbit", "broker", "mirror")))
-PRODUCT_WORD = re.compile("|".join((*PRODUCTS, "kafka")))
 
 
 class Stated(NamedTuple):
@@ -36,15 +33,15 @@ class Stated(NamedTuple):
 _INDEXES: Parsed[dict[str, list[Stated]]] = Parsed()
 
 
-def builds_below(folder: str, access: Access) -> dict[str, list[Stated]]:
+def builds_below(folder: str, access: Access, products: Products) -> dict[str, list[Stated]]:
     """Return the builds below a folder by `short_name`. The result is empty if no Dockerfile mentions a broker."""
     index = _INDEXES.get(folder, access.most)
     if index is None:
         index = defaultdict(list)
         files = [*_files(folder)]
-        if any(mentions_product(file, access) for file in files if is_dockerfile(file)):
+        if any(mentions_product(file, access, products) for file in files if is_dockerfile(file)):
             for file in files:
-                for build in _read(file, access):
+                for build in _read(file, access, products):
                     index[short_name(build.image)].append(Stated(build, file))
         _INDEXES.put(folder, access.most, index)
     return index
@@ -55,10 +52,15 @@ def short_name(image: str) -> str:
     return re.split("[:@]", image.rpartition("/")[2])[0]
 
 
-def mentions_product(dockerfile: str, access: Access) -> bool:
+def has_product_word(text: str, products: Products) -> bool:
+    """Return whether the text of a Dockerfile names a broker product."""
+    return re.search(f"{products.kind_pattern}|{products.images.dockerfile_words}", text.lower()) is not None
+
+
+def mentions_product(dockerfile: str, access: Access, products: Products) -> bool:
     """Return whether a Dockerfile is readable and names a broker product."""
     try:
-        return PRODUCT_WORD.search(access.read(dockerfile).decode("latin-1").lower()) is not None
+        return has_product_word(access.read(dockerfile).decode("latin-1"), products)
     except OSError:
         return False
 
@@ -74,22 +76,22 @@ def _files(top: str) -> Iterator[str]:
         yield from (join(folder, name) for name in sorted(names) if NAME.fullmatch(name) or is_dockerfile(name))
 
 
-def _read(file: str, access: Access) -> Iterator[Build]:
+def _read(file: str, access: Access, products: Products) -> Iterator[Build]:
     # Without this file the image stays unknown, which the product's reader reports.
     with contextlib.suppress(OSError, Invalid):
         if KEYWORD.search(access.read(file)) and not access.excludes(file):
             source = open_source(file, access)
-            builds = [*builds_in(source)] or _hub_build(source, access)
+            builds = [*builds_in(source)] or _hub_build(source, access, products)
             yield from filter(None, (_located(one, file, access) for one in builds))
 
 
-def _hub_build(source: Source, access: Access) -> list[Build]:
+def _hub_build(source: Source, access: Access, products: Products) -> list[Build]:
     """Return the folder's own build if its Dockerfile extends a broker and a README links to one Docker Hub page."""
     pages = set(re.findall(r"hub\.docker\.com/r/([\w.-]+/[\w.-]+)", source.text.text))
     if len(pages) != 1 or not source.file.endswith(".md"):
         return []
     bases = re.findall(rb"(?im)^FROM +([^\s:]+)", access.read(join(source.folder, "Dockerfile")))
-    is_broker = bases and bases[-1] in (b"rabbitmq", b"nats", b"eclipse-mosquitto")
+    is_broker = bases and bases[-1].decode("latin-1") in products.images.entrypoints
     return [Build(f"{pages.pop()}:${{TAG}}", ".")] if is_broker else []
 
 

@@ -11,21 +11,18 @@ from momlint.findings import Problem
 from momlint.formats.compose.build_commands import substitute
 from momlint.formats.compose.dockerfile import Instruction, exec_form
 from momlint.formats.filesystem import Mount
+from momlint.formats.known_products import Products
 from momlint.formats.model import BuildStep
+from momlint.formats.packaging import Generator
 from momlint.source.values import Scalar, join
 
 CONFIG_NAME = re.compile(r"(?<![\w.-])[\w.-]+\.(?:conf|cfg|config|hocon|json|properties|xml)\b")
 _WRITES = re.compile(r"\b(?:sed|awk|perl|envsubst|cp|mv|rm|ln|tee|patch|xmlstarlet|jq)\s|>")
 _EDITS_IN_PLACE = re.compile(r"\b(?:sed|perl)\b.{0,1000}? -(?:[a-zE]{0,3}i|-in-place)")
 _GENERATES = re.compile(r"\b(?:curl|wget|python[\d.]*|ruby|node|j2|envtpl|gomplate|dockerize)\s")
-_CREATES_ARTEMIS = re.compile(r"""\bartemis["',\s]+create\b""")
-_CHANGES_INSTANCE = re.compile(
-    r"(?:broker|\*)\.xml|\.py\b|\b(?:cp|mv) [^;&|]{0,300}[\w}]/etc/?(?![^\s;])"
-    r"|(?:xargs|-exec) [^;&|]{0,50}(?:sed|perl) "
-)
-_INSTALLS_MOSQUITTO = re.compile(r"\bapt(?:-get)? [^;&|]{0,100}install [^;&|]{0,1000}(?<!\S)mosquitto(?![\w-])")
+_INSTALLS = r"\bapt(?:-get)? [^;&|]{0,100}install [^;&|]{0,1000}(?<!\S)%s(?![\w-])"
 #: The effect of a link or an API call depends on the running container. `find` and `xargs` hide the edited file.
-_UNSUPPORTED = re.compile(r"\b(?:ln|find|xargs)\s|rabbitmq(?:ctl|admin)|/api/")
+_UNSUPPORTED = re.compile(r"\b(?:ln|find|xargs)\s|/api/")
 
 
 def command_of(arguments: Scalar) -> list[Scalar]:
@@ -34,21 +31,26 @@ def command_of(arguments: Scalar) -> list[Scalar]:
     return [arguments.with_value("/bin/sh"), arguments.with_value("-c"), arguments] if words is None else words
 
 
-def creates_instance(steps: Sequence[BuildStep]) -> bool:
-    """Return whether a step runs ``artemis create``. Any later step may change the generated ``broker.xml``."""
-    return any(_CREATES_ARTEMIS.search(" ".join(word.value for word in one.command)) for one in steps)
+def generator_in(steps: Sequence[BuildStep], products: Products) -> Generator | None:
+    """Return the generator that one of the steps runs. Any later step may change the generated config."""
+    lines = (" ".join(word.value for word in step.command) for step in steps)
+    return next(filter(None, (_generator(line, products) for line in lines)), None)
 
 
 def edit_command(
-    instruction: Instruction, copies: Sequence[Mount], variables: Mapping[str, str], *, has_instance: bool
+    instruction: Instruction,
+    copies: Sequence[Mount],
+    variables: Mapping[str, str],
+    generator: Generator | None,
+    products: Products,
 ) -> list[Scalar]:
     """Return the command of a ``RUN`` that may write a config file and can be evaluated, or else no words."""
     at, script = instruction.arguments, _script(instruction)
     called = re.findall(r"""(?:^|&&|[;\n]|\b(?:ba)?sh )[ "\[]*+(?:[\w./${}-]*/)?([\w.-]+\.sh)\b""", script)
     may_write = _written_names(script, copies, variables) or any(_is_copied(name, copies) for name in called)
-    if not (may_write or has_instance or _CREATES_ARTEMIS.search(script)):
+    if not (may_write or generator or _generator(script, products)):
         return []
-    if _UNSUPPORTED.search(script) or "mount" in instruction.flags:
+    if _UNSUPPORTED.search(script) or re.search(products.tool_pattern, script) or "mount" in instruction.flags:
         return []
     if not instruction.heredocs:
         return command_of(at)
@@ -59,24 +61,30 @@ def edit_command(
 
 
 def unread_edit(
-    instruction: Instruction, copies: Sequence[Mount], variables: Mapping[str, str], *, has_instance: bool
+    instruction: Instruction, copies: Sequence[Mount], variables: Mapping[str, str], generator: Generator | None
 ) -> tuple[Problem, ...]:
     """Return the problem to report if a ``RUN`` that may change or move a copied config file is not evaluated."""
     script = _script(instruction)
     name = next((one for one in _written_names(script, copies, variables) if _is_copied(one, copies)), None)
-    if name is None and not (has_instance and _CHANGES_INSTANCE.search(script)):
+    if name is None and generator and re.search(generator.changes, script):
+        name = os.path.basename(generator.config)
+    if name is None:
         return ()
-    message = f"this `RUN` instruction may change or move `{name or 'broker.xml'}`, and momlint does not run it"
+    message = f"this `RUN` instruction may change or move `{name}`, and momlint does not run it"
     return (instruction.arguments.problem(message, "copy or mount the finished file at its final path"),)
 
 
-def installed_files(instruction: Instruction) -> Iterator[Mount]:
-    """Yield the configuration of Debian's Mosquitto package, reduced to its only routing setting."""
+def installed_files(instruction: Instruction, products: Products) -> Iterator[Mount]:
+    """Yield the config files of the Debian packages that a ``RUN`` installs."""
     at = instruction.arguments
-    if _INSTALLS_MOSQUITTO.search(at.value):
-        for name, text in (("mosquitto.conf", "include_dir /etc/mosquitto/conf.d\n"), ("conf.d/README", "\n")):
+    for package, (folder, files) in products.images.packages.items():
+        for name, text in files.items() if re.search(_INSTALLS % re.escape(package), at.value) else ():
             # An unlisted file is read only if a command names it. Many images install the package for other reasons.
-            yield Mount(f"/etc/mosquitto/{name}", at, f"{at.source.file}#{name}", at.with_value(text), listed=False)
+            yield Mount(f"{folder}/{name}", at, f"{at.source.file}#{name}", at.with_value(text), listed=False)
+
+
+def _generator(script: str, products: Products) -> Generator | None:
+    return next((generator for generator in products.scripts.generators if re.search(generator.command, script)), None)
 
 
 def _is_copied(name: str, copies: Sequence[Mount]) -> bool:

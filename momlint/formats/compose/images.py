@@ -9,18 +9,18 @@ from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field, replace
 
 from momlint.findings import Problem
-from momlint.formats.compose.build_index import PRODUCT_WORD
+from momlint.formats.compose.build_index import has_product_word
 from momlint.formats.compose.build_steps import (
     CONFIG_NAME,
     command_of,
-    creates_instance,
     edit_command,
+    generator_in,
     installed_files,
     unread_edit,
 )
 from momlint.formats.compose.dockerfile import Instruction, default_name, exec_form, instructions
 from momlint.formats.compose.interpolation import interpolate
-from momlint.formats.compose.published import OFFICIAL, known_build
+from momlint.formats.compose.published import is_official, known_build
 from momlint.formats.compose.sources import Sources
 from momlint.formats.filesystem import ContainerFiles, Ignored, Mount, below, container_path, exists, host_mount
 from momlint.formats.model import BuildStep
@@ -31,8 +31,6 @@ MAX_STEPS = 50
 #: The longest chain of local base images, and the number of stages in a Dockerfile that can have one.
 MAX_PARENTS = 4
 
-#: ActiveMQ's start script takes its config folder from these variables, so their values do not matter.
-_ACTIVEMQ_FOLDER = re.compile(r"/\$\{ACTIVEMQ_(?:(?:HOME|BASE)\}/conf|CONF\})(?:/[\w.-]+)?")
 _ARCHIVES = (".tar", ".tar.gz", ".tgz", ".tar.bz2", ".tar.xz")
 
 
@@ -200,7 +198,7 @@ class _Builder:
             self._apply(trigger)
 
     def _parent(self, name: Scalar) -> Image:
-        if OFFICIAL.fullmatch(name.value) or max(len(self._chain), self._count + 1) > MAX_PARENTS:
+        if is_official(name.value, self._sources.products) or max(len(self._chain), self._count + 1) > MAX_PARENTS:
             return Image(name.value)
         return replace(named_image(name, self._sources, self._chain), arguments={})
 
@@ -211,7 +209,8 @@ class _Builder:
             raise Invalid(at, f"`{instruction.keyword}` needs a source and a destination")
         *sources, destination = words
         target = container_path(image.working_dir, destination.value)
-        is_standard = "activemq" in image.base and _ACTIVEMQ_FOLDER.fullmatch(target)
+        folders = self._sources.products.images.config_folders.items()
+        is_standard = any(word in image.base and re.fullmatch(folder, target) for word, folder in folders)
         if (path := at.with_value(target)).unset and CONFIG_NAME.search(at.value) and not is_standard:
             message = f"the destination of this config file depends on `${{{path.unset}}}`, which has no value"
             image.problems += (at.problem(message, "set the variable with `ENV` or `ARG` in the Dockerfile"),)
@@ -289,13 +288,13 @@ class _Builder:
 
     def _add_step(self, instruction: Instruction) -> None:
         image, at = self._image, instruction.arguments
-        copied = ContainerFiles(image.copies, "/", self._sources.access)
-        image.copies += tuple(one for one in installed_files(instruction) if not copied.hides(one.target))
+        copied, products = ContainerFiles(image.copies, "/", self._sources.access), self._sources.products
+        image.copies += tuple(file for file in installed_files(instruction, products) if not copied.hides(file.target))
         variables = image.arguments | {name: value.value for name, value in image.environment.items()}
-        created = creates_instance(image.steps)
-        problems = unread_edit(instruction, image.copies, variables, has_instance=created)
-        command = [word.sourced() for word in edit_command(instruction, image.copies, variables, has_instance=created)]
-        if not command or not PRODUCT_WORD.search(f"{image.base} {self._content.value}".lower()):
+        generator = generator_in(image.steps, products)
+        problems = unread_edit(instruction, image.copies, variables, generator)
+        command = [word.sourced() for word in edit_command(instruction, image.copies, variables, generator, products)]
+        if not command or not has_product_word(f"{image.base} {self._content.value}", products):
             image.problems += problems
             return
         if len(image.steps) == MAX_STEPS:

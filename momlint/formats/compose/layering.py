@@ -5,14 +5,17 @@ from __future__ import annotations
 from momlint.formats.compose.images import Image, named_image
 from momlint.formats.compose.sources import Sources
 from momlint.formats.filesystem import ContainerFiles, Paths
+from momlint.formats.known_products import Products
 from momlint.formats.model import Project, Service
 from momlint.source.generated import embedded
 from momlint.source.values import Scalar
 
 
-def add_image(project: Project, service: Service, files: ContainerFiles, name: Scalar) -> ContainerFiles:
+def add_image(
+    project: Project, service: Service, files: ContainerFiles, name: Scalar, products: Products
+) -> ContainerFiles:
     """Put the image `name` below a service's `files`, command and environment. Return the service's new files."""
-    sources = Sources(files.access)
+    sources = Sources(files.access, products)
     image, container = named_image(name, sources), service.container
     if image == Image(name.value):
         return files

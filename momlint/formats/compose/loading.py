@@ -13,6 +13,7 @@ from momlint.formats.compose.interpolation import interpolate, interpolate_table
 from momlint.formats.compose.merging import merge, normalise
 from momlint.formats.compose.sources import Sources
 from momlint.formats.filesystem import exists
+from momlint.formats.known_products import Products
 from momlint.source.decoding import Text
 from momlint.source.value_parsing import parse
 from momlint.source.values import Invalid, Scalar, Source, Table, folder_of, join, table_of
@@ -29,12 +30,14 @@ class Model:
     variables of each included service. `included` and `extended` record the other files and services that were used.
     """
 
-    def __init__(self, files: Sequence[str], access: Access, overrides: Mapping[str, str], start: str = "") -> None:
+    def __init__(
+        self, files: Sequence[str], access: Access, overrides: Mapping[str, str], products: Products, start: str = ""
+    ) -> None:
         self.files = tuple(files)
         self.folder = folder_of(files[0])
         self.start = start or self.folder
         self.overrides = overrides
-        self.sources = Sources(access)
+        self.sources = Sources(access, products)
         self.problems: list[Problem] = []
         self.variables = dict(overrides)
         self.scopes: dict[str, Mapping[str, str]] = {}

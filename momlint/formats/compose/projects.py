@@ -9,19 +9,20 @@ from collections.abc import Mapping, Sequence
 from momlint.base.access import Access
 from momlint.formats.compose import profiles, replicas, selection
 from momlint.formats.compose.services import read_services
+from momlint.formats.known_products import Products
 from momlint.formats.model import Project
 from momlint.source.origin import Origin
 from momlint.source.values import Invalid
 
 
-def read(files: Sequence[str], access: Access, variables: Mapping[str, str]) -> list[Project]:
+def read(files: Sequence[str], access: Access, variables: Mapping[str, str], products: Products) -> list[Project]:
     """Return the projects that the Compose `files` define. `variables` take precedence over the repository's values.
 
     A malformed file gives a project with a problem and no services. Reading only the Compose files in the `texts` of
     a project gives that project again, possibly among others.
     """
     projects = []
-    for file, variant, model in selection.select(files, access, variables):
+    for file, variant, model in selection.select(files, access, variables, products):
         origins: dict[str, Origin] = {}
         problems = list(dict.fromkeys(model.problems))
         try:

@@ -6,27 +6,27 @@ import os
 import re
 
 from momlint.formats.compose.build_commands import Build
-from momlint.formats.compose.build_index import BROKER_WORD, Stated, builds_below, mentions_product, short_name
+from momlint.formats.compose.build_index import Stated, builds_below, mentions_product, short_name
 from momlint.formats.compose.sources import Sources
+from momlint.formats.known_products import Products
 from momlint.source.values import Scalar, Table, join, table_of
 
-#: A build replaces one of these public images only for the files in its own folder.
-OFFICIAL = re.compile(r"(?:rabbitmq|nats|emqx|eclipse-mosquitto)(?:[:@].*)?")
 #: An unset variable does not stand for these namespaces, because a repository cannot push to them.
-_VENDORS = re.compile(r"(?:.*/)?(?:library|apache|bitnami(?:legacy)?|emqx|vernemq|synadia|confluentinc|artemiscloud)")
+_VENDORS = r"(?:.*/)?(?:library|apache|bitnami(?:legacy)?|%s)"
 _UNKNOWN = re.compile(r"\$\{\w*\}")
 
 
 def known_build(image: Scalar, sources: Sources) -> Table | None:
     """Return the Compose `build` section of a broker's image, if the nearest files state one way to build it."""
     name, folder, access = short_name(image.value), image.source.folder, sources.access
+    products = sources.products
     if not name or "$" in name:
         return None
     root = access.root_for(image.source.file)
     root = root if os.path.isabs(image.source.file) else join("", os.path.relpath(root))
     # The folder has its own search, because the search of a large repository may not reach it.
     found = _matching(image, folder, sources)
-    if OFFICIAL.fullmatch(image.value):
+    if is_official(image.value, products):
         found = [one for one in found if one.file in (join(folder, "Makefile"), join(folder, "build.sh"))]
     elif not found and os.path.dirname(root) != root:
         found = _matching(image, root, sources)
@@ -35,7 +35,8 @@ def known_build(image: Scalar, sources: Sources) -> Table | None:
     best = [one for one, rank in zip(found, ranks, strict=True) if rank == highest]
     if len({one.build[1:] for one in best}) != 1 or not best[0].build.context:
         return None
-    if not BROKER_WORD.search(image.value) and not mentions_product(best[0].build.dockerfile, access):
+    is_named = re.search(f"mq|broker|{products.kind_pattern}|{products.images.name_words}", image.value)
+    if not is_named and not mentions_product(best[0].build.dockerfile, access, products):
         return None
     try:
         sources.open(best[0].file)
@@ -44,9 +45,15 @@ def known_build(image: Scalar, sources: Sources) -> Table | None:
     return _section(best[0].build, image)
 
 
+def is_official(image: str, products: Products) -> bool:
+    """Return whether an image is public. A build replaces such an image only for the files in its own folder."""
+    return re.fullmatch(f"(?:{products.images.official})(?:[:@].*)?", image) is not None
+
+
 def _matching(image: Scalar, folder: str, sources: Sources) -> list[Stated]:
-    stated = builds_below(folder, sources.access).get(short_name(image.value), ()) if sources.access.has(folder) else ()
-    if _VENDORS.fullmatch(namespace := _parts(image.value)[0]):
+    access, products = sources.access, sources.products
+    stated = builds_below(folder, access, products).get(short_name(image.value), ()) if access.has(folder) else ()
+    if re.fullmatch(_VENDORS % products.images.vendors, namespace := _parts(image.value)[0]):
         stated = [one for one in stated if _parts(one.build.image)[0] == namespace]
     return [one for one in stated if all(map(_may_equal, _parts(one.build.image), _parts(image.value)))]
 

@@ -13,8 +13,6 @@ from momlint.source.origin import Sourced
 
 MAX_EXPANDED = 32
 
-#: Each replica of these products is a broker. The replicas of other products may form a cluster that acts as one.
-_SEPARATE = re.compile(r"mosquitto|nats|nanomq|activemq|artemis")
 _TEMPLATE = re.compile(r"(?i)\{\{ *\.(Task\.Slot|Service\.Name|Task\.Name|Task\.ID) *\}\}")
 
 
@@ -30,7 +28,7 @@ def expand(model: Model, services: list[Service]) -> Iterator[Service]:
         words = " ".join([container.image_name, *(one.value for one in (*container.entrypoint, *container.command))])
         slots = range(1, int(count.value) + 1 if re.fullmatch(r"[0-9]{1,3}", count.value) else 0)
         is_free = service.name not in shared and all(f"{service.name}-{one}" not in model.services for one in slots)
-        if 0 < len(slots) <= MAX_EXPANDED and is_free and _SEPARATE.search(words):
+        if 0 < len(slots) <= MAX_EXPANDED and is_free and re.search(model.sources.products.images.separate, words):
             yield from (_replica(model.name, service, slot) for slot in slots)
         else:
             message = f"`{service.name}` runs {count.value} replicas, but momlint checks it as one broker"

@@ -14,7 +14,7 @@ from momlint.formats.compose.env_files import read_env
 from momlint.formats.compose.loading import Model
 from momlint.formats.compose.sources import Sources
 from momlint.formats.filesystem import exists
-from momlint.products.registry import PRODUCTS
+from momlint.formats.known_products import Products
 from momlint.source.values import Invalid, Scalar, Table, folder_of, join
 
 #: The names that Compose looks for, in its order of preference.
@@ -37,16 +37,17 @@ class Selection(NamedTuple):
     model: Model
 
 
-def select(files: Sequence[str], access: Access, variables: Mapping[str, str]) -> list[Selection]:
+def select(files: Sequence[str], access: Access, variables: Mapping[str, str], products: Products) -> list[Selection]:
     """Return the combinations of files that Compose would be started with."""
-    return _Selector(sorted({join("", file) for file in files}), access, variables).run()
+    return _Selector(sorted({join("", file) for file in files}), access, variables, products).run()
 
 
 class _Selector:
-    def __init__(self, files: list[str], access: Access, variables: Mapping[str, str]) -> None:
+    def __init__(self, files: list[str], access: Access, variables: Mapping[str, str], products: Products) -> None:
         self._files = files
         self._access = access
         self._variables = variables
+        self._products = products
         self._models: dict[tuple[tuple[str, ...], str], Model] = {}
         self._defaults: dict[str, tuple[str, ...]] = {}
         self._roots: defaultdict[str, list[str]] = defaultdict(list)
@@ -71,7 +72,7 @@ class _Selector:
     def _load(self, files: tuple[str, ...], start: str = "") -> Model:
         key = (files, start or folder_of(files[0]))
         if key not in self._models:
-            self._models[key] = Model(files, self._access, self._variables, start)
+            self._models[key] = Model(files, self._access, self._variables, self._products, start)
         return self._models[key]
 
     def _folders(self, file: str) -> Iterator[str]:
@@ -95,7 +96,9 @@ class _Selector:
     def _listed(self, folder: str) -> tuple[str, ...]:
         """Return the files in ``COMPOSE_FILE``, if the first of them exists."""
         try:
-            found = read_env(Sources(self._access).open(join(folder, ".env")), {"PWD": ".", **self._variables}, [])
+            found = read_env(
+                Sources(self._access, self._products).open(join(folder, ".env")), {"PWD": ".", **self._variables}, []
+            )
         except (OSError, Invalid):
             found = {}  # `Model` reports a `.env` file that exists but cannot be read.
         values = {name: at.value for name, at in found.items()} | dict(self._variables)
@@ -169,7 +172,10 @@ def _broker_claims(model: Model) -> Iterator[str]:
     for name in model.services:
         service = _keys(model.services, name)
         image, ports = service.get("image"), service.get("ports")
-        if any(word in f"{name} {image.value if isinstance(image, Scalar) else ''}" for word in PRODUCTS):
+        if any(
+            word in f"{name} {image.value if isinstance(image, Scalar) else ''}"
+            for word in model.sources.products.kinds
+        ):
             yield name
             yield from (one.value for one in ports if isinstance(one, Scalar)) if isinstance(ports, list) else ()
 

@@ -5,7 +5,6 @@ from __future__ import annotations
 import re
 
 from momlint.findings import Problem
-from momlint.formats.commands import starts_broker
 from momlint.formats.compose.env_files import read_env
 from momlint.formats.compose.images import Image, build_image
 from momlint.formats.compose.loading import Model
@@ -13,6 +12,7 @@ from momlint.formats.compose.mounts import mounts_of
 from momlint.formats.compose.networks import connect, replicas
 from momlint.formats.containers import Container
 from momlint.formats.filesystem import ContainerFiles, Paths
+from momlint.formats.known_products import Products
 from momlint.formats.model import Service
 from momlint.source.generated import embedded
 from momlint.source.origin import Origin
@@ -80,7 +80,11 @@ def _service(model: Model, name: str, builder: Table, origins: dict[str, Origin]
         ],
     )
     # One of several files could also override a value that another file sets.
-    if env_problems and (len(definition.table("env_file")) > 1 or container.is_built or _uses_environment(container)):
+    if env_problems and (
+        len(definition.table("env_file")) > 1
+        or container.is_built
+        or _uses_environment(container, model.sources.products)
+    ):
         problems += env_problems
     service = Service(name, container, files, problems=problems, environment_known=not env_problems, build=image.steps)
     volumes = definition.table("volumes")
@@ -92,11 +96,13 @@ def _service(model: Model, name: str, builder: Table, origins: dict[str, Origin]
     return service
 
 
-def _uses_environment(container: Container) -> bool:
+def _uses_environment(container: Container, products: Products) -> bool:
     """Return whether a variable can affect a container even if its configuration file does not refer to it."""
     words = [word.value for word in (*container.entrypoint, *container.command)]
-    is_direct = not words or words[0].startswith("-") or starts_broker(words)
-    is_stock = re.fullmatch(r"(?:docker\.io/)?(?:library/)?(?:nats|eclipse-mosquitto)", container.repository)
+    is_direct = not words or words[0].startswith("-") or products.starts_broker(words)
+    is_stock = re.fullmatch(
+        rf"(?:docker\.io/)?(?:library/)?(?:{products.images.ignore_environment})", container.repository
+    )
     return not (is_stock and is_direct) or any(path.endswith("/docker-entrypoint.sh") for path in container.paths)
 
 

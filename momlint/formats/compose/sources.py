@@ -7,6 +7,7 @@ import errno
 from momlint.base.access import Access
 from momlint.findings import Problem
 from momlint.formats.compose.checkout import in_checkout
+from momlint.formats.known_products import Products
 from momlint.source.decoding import Text, decode
 from momlint.source.values import Scalar, Source, folder_of
 
@@ -14,8 +15,9 @@ from momlint.source.values import Scalar, Source, folder_of
 class Sources:
     """The files that one project has opened."""
 
-    def __init__(self, access: Access) -> None:
+    def __init__(self, access: Access, products: Products) -> None:
         self.access = access
+        self.products = products
         self.texts: dict[str, Text] = {}
 
     def open(self, file: str, folder: str | None = None) -> Source:

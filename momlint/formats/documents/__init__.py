@@ -1,18 +1,52 @@
-"""Recognises documents, such as a README, with commands that link RabbitMQ brokers."""
+"""Finds the documents, such as a README, with commands that link brokers. The product reads the commands."""
 
 from __future__ import annotations
 
 import re
+from collections.abc import Mapping, Sequence
+from typing import TYPE_CHECKING, Protocol
 
-SUFFIXES = (".md", ".txt", ".rst", ".adoc", "readme")
-LINK_COMMAND = (
-    r"\b(?:rabbitmq(?:ctl|admin)|curl)\b(?:\\\r?\n|.){0,600}?"
-    r"(?:set_parameter\b(?:\\\r?\n|.){0,100}?\s|component=|/api/parameters/)[\"']?(?:federation-upstream|shovel)\b"
-    r"|/api/parameters/(?:federation-upstream|shovel)/|\brabbitmqadmin\b.{0,300}?\b(?:shovels|federation) declare_"
-)
+from momlint.base.access import Access
+from momlint.base.loading import load
+from momlint.formats.containers import Request
+from momlint.formats.known_products import Products
+from momlint.formats.packaging import Documents
+
+if TYPE_CHECKING:
+    from momlint.formats.model import Project
 
 
-def detect(_name: str, data: bytes) -> bool:
-    """Return whether a document has a command that declares a shovel or a federation upstream."""
-    has_uri = b"amqp://" in data or b"amqps://" in data
-    return has_uri and re.search(LINK_COMMAND.encode(), data) is not None
+class DocumentReader(Protocol):
+    """Reads the set-up instructions for one product, and tells them from examples."""
+
+    def read(self, file: str, access: Access, variables: Mapping[str, str], products: Products) -> Project | None:
+        """Return the project of a document, or None unless all its commands were evaluated."""
+
+    def hosts_in(self, text: str) -> set[str]:
+        """Return the remote hosts in the broker addresses of a text."""
+
+    def needs_second_broker(self, text: str) -> bool:
+        """Return whether a text has a kind of link that cannot be a maintenance step within one broker."""
+
+    def adds_links(self, text: str, servers: Sequence[object]) -> bool:
+        """Return whether a text has a kind of link that these linked brokers lack."""
+
+    def is_temporary(self, request: Request) -> bool:
+        """Return whether a request removes an object, or creates a link that removes itself."""
+
+
+def detect(_name: str, data: bytes, products: Products) -> bool:
+    """Return whether a document has a command that declares a link."""
+    return any(has_command(data, documents) for documents in products.documents)
+
+
+def read(files: Sequence[str], access: Access, variables: Mapping[str, str], products: Products) -> list[Project]:
+    """Return a project for each document whose commands were all evaluated."""
+    readers: list[DocumentReader] = [load(documents.reader) for documents in products.documents]
+    projects = (reader.read(file, access, variables, products) for file in files for reader in readers)
+    return [project for project in projects if project]
+
+
+def has_command(data: bytes, documents: Documents) -> bool:
+    """Return whether a document has a command that declares a link of one product."""
+    return any(map(data.__contains__, documents.keywords)) and re.search(documents.command.encode(), data) is not None

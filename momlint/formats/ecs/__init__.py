@@ -3,21 +3,25 @@
 `projects.read` reads JSON files. Terraform and CloudFormation convert their resources and call `tasks.add_tasks`.
 """
 
+from __future__ import annotations
+
 import re
 
-_BROKER = rb"(?i)mq|nats|mosquitto|artemis|kafka|mm2|qdrouter|skupper"
+from momlint.formats.known_products import Products
 
 
-def mentions_broker(data: bytes) -> bool:
+def mentions_broker(data: bytes, products: Products) -> bool:
     """Return whether a text is worth searching for the containers of brokers."""
-    return re.search(_BROKER, data) is not None
+    return re.search(f"(?i)mq|{products.aws.task_words}".encode(), data) is not None
 
 
-def has_broker_image(text: str) -> bool:
+def has_broker_image(text: str, products: Products) -> bool:
     """Return whether a file that could not be parsed names the image of a broker."""
-    return mentions_broker(" ".join(re.findall(r'(?i)\bimage"? *[:=]([^,\n]*)', text)).encode(errors="replace"))
+    return mentions_broker(
+        " ".join(re.findall(r'(?i)\bimage"? *[:=]([^,\n]*)', text)).encode(errors="replace"), products
+    )
 
 
-def detect(_name: str, data: bytes) -> bool:
+def detect(_name: str, data: bytes, products: Products) -> bool:
     """Return whether a JSON file is a task definition that may run a broker."""
-    return b'"containerDefinitions"' in data and b'"image"' in data and mentions_broker(data)
+    return b'"containerDefinitions"' in data and b'"image"' in data and mentions_broker(data, products)

@@ -7,7 +7,8 @@ from collections.abc import Iterator
 from typing import NamedTuple
 
 from momlint.formats.config_services import symbolic_host
-from momlint.formats.ecs.resources import REFERENCE, AwsResource, Resources, integer, known, tables
+from momlint.formats.ecs.resources import AwsResource, Resources, integer, known, tables
+from momlint.formats.resources import REFERENCE
 from momlint.source.values import Scalar, Table, Value
 
 _UNKNOWN_DOMAIN = "${domain}"

@@ -7,16 +7,18 @@ from collections.abc import Mapping, Sequence
 
 from momlint.base.access import Access
 from momlint.formats.ecs import has_broker_image
-from momlint.formats.ecs.resources import REFERENCE, AwsResource, known, normalised, tables
+from momlint.formats.ecs.resources import AwsResource, known, normalised, tables
 from momlint.formats.ecs.tasks import add_tasks, is_evaluated
 from momlint.formats.filesystem import open_source
+from momlint.formats.known_products import Products
 from momlint.formats.leftovers import leftovers
 from momlint.formats.model import Project
+from momlint.formats.resources import REFERENCE
 from momlint.source.json_values import parse_json
 from momlint.source.values import Invalid, Scalar, Source, Table
 
 
-def read(files: Sequence[str], access: Access, variables: Mapping[str, str]) -> list[Project]:
+def read(files: Sequence[str], access: Access, variables: Mapping[str, str], products: Products) -> list[Project]:
     """Return a project for each file."""
     projects = []
     for file in files:
@@ -24,11 +26,11 @@ def read(files: Sequence[str], access: Access, variables: Mapping[str, str]) -> 
         project = Project(file, texts={file: source.text}, covers={file})
         try:
             task = _task(source, variables)
-            if not (task and add_tasks(project, [task], access) and is_evaluated(task)):
-                project.problems += leftovers(file, source.text, [])
+            if not (task and add_tasks(project, [task], access, products) and is_evaluated(task)):
+                project.problems += leftovers(file, source.text, [], products)
         except Invalid as error:
-            is_broker = has_broker_image(source.text.text)
-            project.problems += [error.problem] if is_broker else leftovers(file, source.text, [])
+            is_broker = has_broker_image(source.text.text, products)
+            project.problems += [error.problem] if is_broker else leftovers(file, source.text, [], products)
         projects.append(project)
     return projects
 

@@ -9,6 +9,7 @@ from dataclasses import dataclass, field
 
 from momlint.findings import Problem
 from momlint.formats.model import Project
+from momlint.formats.resources import REFERENCE
 from momlint.formats.strings import Located
 from momlint.source.decoding import Text
 from momlint.source.values import Scalar, Source, Table, Value, walk
@@ -33,7 +34,6 @@ _SYNONYMS = {
     "repositoryname": "name",
 }
 _NAMES = {name: name for name in _PROPERTIES.split()} | _SYNONYMS
-REFERENCE = re.compile(r"\$\{([\w.-]+)\}")
 
 
 def property_name(key: str) -> str:

@@ -15,16 +15,12 @@ from momlint.formats.ecs import has_broker_image, mentions_broker
 from momlint.formats.ecs.containers import service_of
 from momlint.formats.ecs.host_names import HostName, host_names, with_attributes
 from momlint.formats.ecs.resources import AwsResource, Resources, integer, known, tables
+from momlint.formats.known_products import BrokerSummary, Products
 from momlint.formats.model import Project, Service
-from momlint.products.context import Context
-from momlint.products.form import NativeFile
-from momlint.products.reading import read_container
 from momlint.source.values import Invalid, Scalar, Table, walk
 
 MAX_REPLICAS = 32
 MAX_CONTAINERS = 2_000
-#: The replicas of these products form one cluster, which acts as one broker.
-_CLUSTERED = ("rabbitmq", "emqx", "vernemq", "mm2")
 
 
 class _Workload(NamedTuple):
@@ -35,7 +31,7 @@ class _Workload(NamedTuple):
     names: Sequence[HostName]
 
 
-def add_tasks(project: Project, declared: Iterable[AwsResource], access: Access) -> bool:
+def add_tasks(project: Project, declared: Iterable[AwsResource], access: Access, products: Products) -> bool:
     """Add all containers if one of them configures a broker, and return whether it does. May raise `Invalid`.
 
     The project then accounts for each task that `is_evaluated`.
@@ -43,7 +39,7 @@ def add_tasks(project: Project, declared: Iterable[AwsResource], access: Access)
     resources = Resources(declared)
     workloads = list(_workloads(resources))
     hosts = {one.name for workload in workloads for one in workload.names}
-    reader = _Reader(project, partial(with_attributes, resources=resources, hosts=hosts), access)
+    reader = _Reader(project, partial(with_attributes, resources=resources, hosts=hosts), access, products)
     for workload in workloads:
         reader.add(workload)
     if reader.has_broker:
@@ -75,8 +71,9 @@ def _workloads(resources: Resources) -> Iterator[_Workload]:
 
 
 class _Reader:
-    def __init__(self, project: Project, fill: Callable[[Scalar], Scalar], access: Access) -> None:
+    def __init__(self, project: Project, fill: Callable[[Scalar], Scalar], access: Access, products: Products) -> None:
         self._network, self._fill, self._access = project.file, fill, access
+        self._products = products
         self._taken = {one.name for one in project.services}
         self.services: list[Service] = []
         self.problems: list[Problem] = []
@@ -84,24 +81,29 @@ class _Reader:
 
     def add(self, workload: _Workload) -> None:
         task, owner, _ = workload
+        products = self._products
         count = integer(owner.properties, "desiredcount")
         if count == 0:
             return
         services = self._replica(workload, owner.name.value, workload.names)
-        brokers = [(one, native) for one in services if (native := _broker(one))]
-        for broker, native in brokers:
-            if _is_configured(broker, native):
+        brokers = [
+            (service, summary)
+            for service in services
+            if (summary := products.broker_in(service.container, service.files))
+        ]
+        for broker, summary in brokers:
+            if _is_configured(broker, summary):
                 self.has_broker = True
-            elif not native.problems:
+            elif not summary.has_problems:
                 message = "the broker's configuration is inside a custom image"
                 broker.problems.append(task.name.problem(message, "state the configuration in the task definition"))
         read = {one.name for broker, _ in brokers for one in (broker, *broker.init)}
         others = (one for service in services for one in (service, *service.init) if one.name not in read)
-        self.problems += [problem for one in others for problem in _unread_links(one)]
-        if not is_evaluated(task) and not brokers and _may_run_broker(task):
+        self.problems += [problem for one in others for problem in _unread_links(one, products)]
+        if not is_evaluated(task) and not brokers and _may_run_broker(task, products):
             message = "the containers of this task definition are not fully known"
             self.problems.append(task.name.problem(message, "pass the missing values with `--var`"))
-        if any(native.kind not in _CLUSTERED for _, native in brokers):
+        if any(not re.search(products.images.clustered, summary.kind) for _, summary in brokers):
             self.problems += _count_problems(owner)
             # A connection reaches one replica, and the first stands for all.
             for number in range(2, min(count or 1, MAX_REPLICAS) + 1):
@@ -163,25 +165,20 @@ def _aliases(definition: Table, siblings: Sequence[Table]) -> frozenset[str]:
     return frozenset(["/", *(link[-1] for link in links if link[0] == name)])
 
 
-def _broker(service: Service) -> NativeFile | None:
-    environment = {name: one.value for name, one in service.container.environment.items()}
-    return read_container(service.container, Context(service.name, service.files, environment))
-
-
-def _is_configured(service: Service, native: NativeFile) -> bool:
+def _is_configured(service: Service, summary: BrokerSummary) -> bool:
     """Return false for a private image that starts unchanged. Its configuration is checked where it is built."""
     container = service.container
     is_private = "dkr.ecr." in container.image or container.image.startswith("${")
-    return not is_private or any((container.entrypoint, container.command, service.init, [*native.addresses()]))
+    return not is_private or any((container.entrypoint, container.command, service.init, summary.has_remote_addresses))
 
 
-def _may_run_broker(task: AwsResource) -> bool:
+def _may_run_broker(task: AwsResource, products: Products) -> bool:
     texts = [task.name, *(one for path, one in walk(task.properties) if path[-1] in ("family", "image"))]
-    is_named = mentions_broker(" ".join(one.value for one in texts).encode(errors="replace"))
-    return is_named or any(has_broker_image(one.value) for _, one in walk(task.properties))
+    is_named = mentions_broker(" ".join(one.value for one in texts).encode(errors="replace"), products)
+    return is_named or any(has_broker_image(one.value, products) for _, one in walk(task.properties))
 
 
-def _unread_links(service: Service) -> list[Problem]:
+def _unread_links(service: Service, products: Products) -> list[Problem]:
     """Search a container that no product reads for signs of links."""
     container, at = service.container, service.container.service
     command = " ".join(word.value for word in (*container.entrypoint, *container.command))
@@ -190,7 +187,7 @@ def _unread_links(service: Service) -> list[Problem]:
     variables = (f"{name}={one.value}\n{one.value}" for name, one in container.environment.items())
     text = "\n".join([f"image: {container.image}", command, *variables]).encode(errors="replace")
     message = f"momlint does not read the container `{service.name}`, which may define links"
-    found = unread.find("task.yaml", text) or unread.find("task.sh", text)
+    found = unread.find("task.yaml", text, products) or unread.find("task.sh", text, products)
     return [Scalar.of(at).problem(message, one.help) for one in found[:1]]
 
 

@@ -9,8 +9,9 @@ from collections.abc import Iterator
 from momlint.base.access import Access
 from momlint.formats.filesystem import exists, open_source
 from momlint.formats.helm import CHART
+from momlint.formats.known_products import Products
 from momlint.formats.kubernetes.objects import tables
-from momlint.formats.kubernetes.relevance import PRODUCT, has_broker_resource, mentions_broker
+from momlint.formats.kubernetes.relevance import has_broker_resource, mentions_broker
 from momlint.formats.kubernetes.screening import may_concern_broker
 from momlint.source.value_parsing import parse
 from momlint.source.values import Invalid, Scalar, Table, folder_of, join
@@ -18,8 +19,6 @@ from momlint.source.values import Invalid, Scalar, Table, folder_of, join
 MAX_FILES = 5_000
 MAX_BYTES = 50_000_000
 _MAX_DEPTH = 32
-#: The NATS chart is absent, because its values are read without rendering.
-_BROKER_CHART = r"mosquitto|emqx|nanomq|vernemq|hivemq|activemq(?:-artemis)?"
 
 
 class Chart:
@@ -28,8 +27,8 @@ class Chart:
     `error` says why the chart cannot be rendered. `absent` names the dependencies that Helm would have to download.
     """
 
-    def __init__(self, file: str, access: Access) -> None:
-        self.file, self.access = file, access
+    def __init__(self, file: str, access: Access, products: Products) -> None:
+        self.file, self.access, self.products = file, access, products
         self.name = Scalar("", open_source(file, access))
         self.is_library = False
         self.files = {CHART: file}
@@ -37,7 +36,9 @@ class Chart:
         self.absent: list[Scalar] = []
         self.error: Invalid | None = None
         self._entries = 0
-        self._nats_keys: list[str] = []
+        #: The source of each chart whose values are read without rendering, and the keys of such dependencies.
+        self._sources = {chart.name: chart.source for chart in products.kubernetes.values_charts}
+        self._values_keys: list[str] = []
         try:
             self._add(folder_of(file), "")
         except Invalid as error:
@@ -57,23 +58,24 @@ class Chart:
 
     def defines_broker(self) -> bool:
         """Return whether the chart starts or configures a broker that only rendering shows."""
-        if any(re.fullmatch(_BROKER_CHART, name) for name in (self.name.value, *self.dependencies)):
+        if any(re.fullmatch(self.products.kubernetes.charts, name) for name in (self.name.value, *self.dependencies)):
             return True
-        return not self.is_nats and any(mentions_broker(text) or has_broker_resource(text) for text in self._code())
+        code = () if self.has_values_reader else self._code()
+        return any(mentions_broker(text, self.products) or has_broker_resource(text, self.products) for text in code)
 
     @property
-    def is_nats(self) -> bool:
-        """Return whether this is the official NATS chart."""
-        return self.name.value == "nats" and "github.com/nats-io/k8s" in self.name.source.text.text
+    def has_values_reader(self) -> bool:
+        """Return whether a product reads this chart's values without rendering it."""
+        return self.name.value in self._sources and self._sources[self.name.value] in self.name.source.text.text
 
     def names_product(self) -> bool:
         """Return whether the chart or one of its dependencies is named after a broker."""
-        return any(re.fullmatch(PRODUCT, name) for name in (self.name.value, *self.dependencies))
+        return any(re.fullmatch(self.products.kubernetes.names, name) for name in (self.name.value, *self.dependencies))
 
     def may_define_broker(self) -> bool:
         """Return whether the chart is worth rendering."""
         return (
-            bool(re.search(PRODUCT, " ".join(self.files)))
+            bool(re.search(self.products.kubernetes.names, " ".join(self.files)))
             or self.names_product()
             or any(self._code())
             or self.defines_broker()
@@ -81,13 +83,14 @@ class Chart:
 
     def _code(self) -> Iterator[str]:
         """Yield the templates and default values that may concern a broker, without comments."""
+        skipped = tuple(f"charts/{name}/" for name in self._sources)
         for path, file in self.files.items():
             is_code = re.search(r"(?:^|/)(?:templates/(?!tests/|NOTES)|values\.yaml$)", path)
-            if is_code and not path.startswith("charts/nats/") and exists(self.access, file):
+            if is_code and not path.startswith(skipped) and exists(self.access, file):
                 data = self.access.read(file)
-                if may_concern_broker(data):
+                if may_concern_broker(data, self.products):
                     text = re.sub(r"(?m)^[ \t]*#.*", "", data.decode("utf-8", "replace"))
-                    keys = "|".join(self._nats_keys)
+                    keys = "|".join(self._values_keys)
                     yield re.sub(rf"(?m)^(?:{keys}):.*(?:\n(?!\S).*)*+", "", text) if keys else text
 
     def _add(self, folder: str, prefix: str) -> None:
@@ -105,8 +108,8 @@ class Chart:
             if name is None or not re.fullmatch(r"\w[\w.-]*", name.value):
                 continue
             self.dependencies.append(name.value)
-            if name.value == "nats":
-                self._nats_keys.append(re.escape(dependency.string("alias") or "nats"))
+            if name.value in self._sources:
+                self._values_keys.append(re.escape(dependency.string("alias") or name.value))
             place = f"{prefix}charts/{name.value}"
             if not repository or any(path.startswith((f"{place}/", f"{place}-")) for path in self.files):
                 continue

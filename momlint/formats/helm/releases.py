@@ -12,6 +12,7 @@ from momlint.base.access import Access
 from momlint.formats.filesystem import exists, open_source
 from momlint.formats.helm import CHART
 from momlint.formats.helm.charts import Chart
+from momlint.formats.known_products import Products
 from momlint.formats.kubernetes.objects import DEFAULT_NAMESPACE
 from momlint.formats.kubernetes.rendering.output import add_rendered
 from momlint.formats.kubernetes.rendering.programs import RenderError, run
@@ -27,6 +28,7 @@ def read(
     files: Sequence[str],
     access: Access,
     variables: Mapping[str, str],
+    products: Products,
     *,
     render: bool = False,
     values: Sequence[str] = (),
@@ -34,7 +36,7 @@ def read(
     """Return a project for each chart that is not a dependency of another one."""
     projects = []
     dependencies: set[str] = set()
-    for chart in sorted((Chart(file, access) for file in files), key=lambda one: (-len(one.files), one.file)):
+    for chart in sorted((Chart(file, access, products) for file in files), key=lambda one: (-len(one.files), one.file)):
         if chart.file in dependencies or chart.is_library:
             continue
         dependencies.update(file for path, file in chart.files.items() if path.startswith("charts/"))
@@ -48,7 +50,7 @@ def read(
             help_ = "pass `--render` to run `helm template`, and `--values FILE` to select values"
             project.problems.append(chart.name.problem("this Helm chart was not rendered", help_))
             projects.append(project)
-        elif chart.is_nats:
+        elif chart.has_values_reader:
             project.covers.update(file for path, file in chart.files.items() if path.startswith("files/"))
             projects.append(project)
     return projects
@@ -97,7 +99,9 @@ def _render(project: Project, chart: Chart, values: Sequence[str], variables: Ma
     project.texts = {chart.file: chart.name.source.text} | {file: decode(data)[0] for file, data in sources.items()}
     project.covers.update(project.texts)
     templates = {path: file for path, file in chart.files.items() if re.search(_TEMPLATE, path)}
-    add_rendered(project, output, templates, chart.access, variables, variables.get("HELM_NAMESPACE", ""))
+    add_rendered(
+        project, output, templates, chart.access, variables, chart.products, variables.get("HELM_NAMESPACE", "")
+    )
     return True
 
 

@@ -4,9 +4,11 @@ from __future__ import annotations
 
 import os
 import re
+from functools import cache
 from typing import Final
 
-from momlint.formats.kubernetes.registry import OPERATORS
+from momlint.formats.known_products import Products
+from momlint.formats.packaging import Operator
 
 WORKLOADS: Final = (
     "Deployment", "StatefulSet", "DaemonSet", "ReplicaSet", "ReplicationController", "Pod", "Job", "CronJob",
@@ -17,18 +19,36 @@ ROUTES: Final = ("Route", "Ingress")
 BUILT_IN: Final = (*WORKLOADS, *STORES, *ROUTES, "Service")
 KUSTOMIZATIONS: Final = ("kustomization.yaml", "kustomization.yml", "Kustomization")
 
-_KINDS = "|".join((*BUILT_IN, *(kind for one in OPERATORS for kind in one.kinds)))
-#: Matches the ``kind`` of an object that has a reader.
-KNOWN_KIND: Final = rf"""kind["']? *: *["']?({_KINDS})\b"""
 #: Matches the first line with content. Its indentation is that of the top level.
 _FIRST_LINE = rb"(?m)^(?:--- +)?( *)(?!---)([^\s#%])"
 
 
-def detect(name: str, data: bytes) -> bool:
+@cache
+def operators(products: Products) -> list[Operator]:
+    """Return the operators in the order in which they run. An adapter has one without `read` for each of its types."""
+    types = (type_.rpartition("/") for adapter in products.kubernetes.adapters for type_ in adapter.types)
+    generic = [Operator((kind,), "", f"{group}/") for group, _, kind in types]
+    return [*sorted(products.kubernetes.operators, key=lambda operator: operator.rank), *generic]
+
+
+def operator_of(kind: str, api_version: str, products: Products) -> Operator | None:
+    """Return the operator that reads objects of this kind."""
+    found = (operator for operator in operators(products) if kind in operator.kinds and operator.group in api_version)
+    return next(found, None)
+
+
+@cache
+def known_kind(products: Products) -> str:
+    """Return a pattern for the ``kind`` of an object that has a reader."""
+    kinds = "|".join((*BUILT_IN, *(kind for operator in operators(products) for kind in operator.kinds)))
+    return rf"""kind["']? *: *["']?({kinds})\b"""
+
+
+def detect(name: str, data: bytes, products: Products) -> bool:
     """Return whether a file is a kustomization, or a manifest with an object that has a reader."""
     if name.endswith(KUSTOMIZATIONS) and os.path.basename(name) in KUSTOMIZATIONS:
         return True
-    if b"apiVersion" not in data or not re.search(KNOWN_KIND.encode(), data):
+    if b"apiVersion" not in data or not re.search(known_kind(products).encode(), data):
         return False
     if data.startswith(b"apiVersion"):
         return True

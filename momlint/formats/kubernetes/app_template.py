@@ -4,8 +4,9 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from momlint.formats.known_products import Products
 from momlint.formats.kubernetes.mappings import build, is_on, merged, pick, section
-from momlint.formats.kubernetes.objects import Budget, Resource, rewritten, substituted, tables
+from momlint.formats.kubernetes.objects import Budget, KubernetesObject, rewritten, substituted, tables
 from momlint.formats.kubernetes.relevance import mentions_broker
 from momlint.source.values import Invalid, Scalar, Table, Value, walk
 
@@ -15,7 +16,7 @@ _KINDS = {"statefulset": "StatefulSet", "daemonset": "DaemonSet", "job": "Job", 
 _UNREAD = ("valuesFrom", "postRenderers", "valueFiles", "parameters", "rawResources", "defaultContainerOptions")
 
 
-def expand(release: Resource) -> list[Resource]:
+def expand(release: KubernetesObject, products: Products) -> list[KubernetesObject]:
     """Return the objects of a release that runs a broker, or nothing for any other release."""
     spec = release.spec
     if release.kind == "HelmRelease":
@@ -27,7 +28,7 @@ def expand(release: Resource) -> list[Resource]:
         values, namespace = options.table("valuesObject"), spec.table("destination").string("namespace")
         default = release.name.value
     images = (one for path, one in walk(values.get("controllers")) if path[1::3] == ("containers", "repository"))
-    has_broker = any(mentions_broker(f"image: {one.value}") for one in images)
+    has_broker = any(mentions_broker(f"image: {image.value}", products) for image in images)
     # A `chartRef` names a source and not the chart, so only the layout of the values identifies the chart.
     if not (has_broker and chart and (chart.value == "app-template" or "chartRef" in spec)):
         return []
@@ -38,7 +39,9 @@ def expand(release: Resource) -> list[Resource]:
     )
     place, has_namespace = namespace or release.namespace, bool(namespace) or release.has_namespace
     return [
-        Resource(body.string("kind"), "v1", own, place, body, has_namespace, generated_from=(release.name, chart))
+        KubernetesObject(
+            body.string("kind"), "v1", own, place, body, has_namespace, generated_from=(release.name, chart)
+        )
         for own, body in _Chart(release.name.with_value(name), values).objects()
     ]
 

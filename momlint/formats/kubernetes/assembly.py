@@ -8,15 +8,15 @@ from collections.abc import Mapping, Sequence
 from momlint.base.access import Access
 from momlint.base.labels import reserve
 from momlint.base.loading import load
-from momlint.formats.kubernetes import STORES, WORKLOADS
+from momlint.formats.known_products import Products
+from momlint.formats.kubernetes import STORES, WORKLOADS, operators
 from momlint.formats.kubernetes.cluster import Cluster, Pod
 from momlint.formats.kubernetes.containers import start
 from momlint.formats.kubernetes.coverage import Coverage
+from momlint.formats.kubernetes.generic_resources import run_adapters
 from momlint.formats.kubernetes.manifests import Manifest
-from momlint.formats.kubernetes.mirror_sites import mirror_sites
 from momlint.formats.kubernetes.networks import Selection, connect
-from momlint.formats.kubernetes.objects import Resource
-from momlint.formats.kubernetes.registry import OPERATORS
+from momlint.formats.kubernetes.objects import KubernetesObject, sites_of
 from momlint.formats.kubernetes.relevance import is_relevant, references
 from momlint.formats.kubernetes.unmounted import unmounted_brokers
 from momlint.formats.kubernetes.workloads import pods_of, selector
@@ -26,12 +26,13 @@ from momlint.formats.model import Project, Service
 def assemble(
     project: Project,
     manifests: Sequence[Manifest],
-    resources: Sequence[Resource],
+    resources: Sequence[KubernetesObject],
     access: Access,
     variables: Mapping[str, str],
+    products: Products,
 ) -> None:
     """Add the services, set-ups and problems of `resources`, which come from `manifests`, to a project."""
-    cluster = Cluster(_unique(resources, project), project, access, variables)
+    cluster = Cluster(_unique(resources, project, products), project, access, variables, products)
     _add_pods(cluster)
     coverage = Coverage(cluster)
     services = _start(cluster, cluster.pods, coverage)
@@ -40,6 +41,7 @@ def assemble(
     _name(services)
     connect(cluster, services, {each for one in manifests for each in one.exposures})
     project.services += services.values()
+    run_adapters(cluster)
     for manifest in manifests:
         project.texts[manifest.file] = manifest.source.text
         project.covers.add(manifest.file)
@@ -47,28 +49,29 @@ def assemble(
     project.problems += coverage.file_gaps()
 
 
-def _unique(resources: Sequence[Resource], project: Project) -> list[Resource]:
+def _unique(resources: Sequence[KubernetesObject], project: Project, products: Products) -> list[KubernetesObject]:
     """Keep the last definition of each object, as ``kubectl apply`` does."""
-    sites = mirror_sites(resources)
+    sites = sites_of(resources)
     keys = {one: (one.key, one.file if one in sites else "") for one in resources}
     last = {key: one for one, key in keys.items()}
     for one in resources:
-        if last[keys[one]] is not one and is_relevant(one) and one.digest != last[keys[one]].digest:
+        if last[keys[one]] is not one and is_relevant(one, products) and one.digest != last[keys[one]].digest:
             message = f"this {one.kind} is not checked, because a later one has the same name"
             project.problems.append(one.name.problem(message, "move alternatives to separate files"))
     return [*last.values()]
 
 
 def _add_pods(cluster: Cluster) -> None:
-    configs = {(one.kind, one.name.value) for one in cluster.of_kind(*STORES) if is_relevant(one)}
+    products = cluster.products
+    configs = {(one.kind, one.name.value) for one in cluster.of_kind(*STORES) if is_relevant(one, products)}
     for workload in cluster.of_kind(*WORKLOADS):
-        if is_relevant(workload) or not configs.isdisjoint(references(workload)):
+        if is_relevant(workload, products) or not configs.isdisjoint(references(workload)):
             with cluster.reading(workload):
-                cluster.pods += [*pods_of(workload)]
-    for operator in OPERATORS:
-        if found := cluster.of_kind(*operator.kinds, group=operator.group):
+                cluster.pods += [*pods_of(workload, products)]
+    for operator in operators(products):
+        if operator.read and (found := cluster.of_kind(*operator.kinds, group=operator.group)):
             with cluster.reading(found[0]):
-                load(f"{__package__}.operators.{operator.read}")(cluster)
+                load(operator.read)(cluster)
 
 
 def _start(cluster: Cluster, pods: Sequence[Pod], coverage: Coverage) -> dict[Pod, Service]:

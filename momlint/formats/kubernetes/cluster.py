@@ -11,7 +11,8 @@ from functools import cached_property
 from momlint.base.access import Access
 from momlint.findings import Problem
 from momlint.formats.containers import Request
-from momlint.formats.kubernetes.objects import Resource
+from momlint.formats.known_products import Products
+from momlint.formats.kubernetes.objects import KubernetesObject
 from momlint.formats.model import Project
 from momlint.source.generated import TextBuilder
 from momlint.source.values import Invalid, Scalar, Table
@@ -30,7 +31,7 @@ class Pod:
     the same pod. An `unmanaged` pod is started outside the repository.
     """
 
-    owner: Resource
+    owner: KubernetesObject
     name: str
     product: str = ""
     image: str = ""
@@ -59,30 +60,36 @@ class Cluster:
     """Looks up objects. Operators append to `pods`, and to the setups and problems of `project`."""
 
     def __init__(
-        self, resources: Sequence[Resource], project: Project, access: Access, variables: Mapping[str, str]
+        self,
+        resources: Sequence[KubernetesObject],
+        project: Project,
+        access: Access,
+        variables: Mapping[str, str],
+        products: Products,
     ) -> None:
         self.resources = resources
         self.project = project
         self.access = access
         self.variables = variables
+        self.products = products
         self.pods: list[Pod] = []
         #: The ConfigMaps and Secrets that an operator has looked up.
-        self.used: set[Resource] = set()
-        self._named: dict[tuple[str, str], dict[str, Resource]] = defaultdict(dict)
+        self.used: set[KubernetesObject] = set()
+        self._named: dict[tuple[str, str], dict[str, KubernetesObject]] = defaultdict(dict)
         self._open = {one.namespace for one in resources if not one.has_namespace}
         for one in resources:
             self._named[one.kind, one.name.value][one.namespace] = one
 
-    def of_kind(self, *kinds: str, group: str = "") -> list[Resource]:
+    def of_kind(self, *kinds: str, group: str = "") -> list[KubernetesObject]:
         """Return the objects that have one of `kinds` and whose ``apiVersion`` contains `group`."""
         return [one for one in self.resources if one.kind in kinds and group in one.api_version]
 
     @cached_property
-    def services(self) -> list[Resource]:
+    def services(self) -> list[KubernetesObject]:
         """Return the Services."""
         return self.of_kind("Service")
 
-    def find(self, kind: str, name: str, namespace: str) -> Resource | None:
+    def find(self, kind: str, name: str, namespace: str) -> KubernetesObject | None:
         """Return an object, or None if the repository does not define it."""
         named = self._named.get((kind, name), {})
         if namespace in named:
@@ -104,7 +111,7 @@ class Cluster:
         return (self.data(kind, name, namespace) or {}).get(key)
 
     @contextmanager
-    def reading(self, resource: Resource) -> Iterator[None]:
+    def reading(self, resource: KubernetesObject) -> Iterator[None]:
         """Report `Invalid` as a problem of one object, so that the other objects are still read."""
         try:
             yield

@@ -67,5 +67,5 @@ def _container(cluster: Cluster, pod: Pod, definition: Table) -> Started:
     )
     service = Service(pod.name, container, files, volumes=volumes.writable)
     if definition is pod.container and not pod.product:
-        add_image(cluster.project, service, files, pod.owner.name.with_value(image))
+        add_image(cluster.project, service, files, pod.owner.name.with_value(image), cluster.products)
     return Started(service, volumes.sources, environment.sources)

@@ -7,38 +7,35 @@ from collections import defaultdict
 from collections.abc import Iterable, Iterator
 
 from momlint.findings import Problem
+from momlint.formats.known_products import Products
 from momlint.formats.kubernetes import STORES, WORKLOADS
 from momlint.formats.kubernetes.cluster import Cluster, Pod
 from momlint.formats.kubernetes.containers import Started
 from momlint.formats.kubernetes.manifests import Manifest
-from momlint.formats.kubernetes.objects import Resource
-from momlint.formats.kubernetes.registry import has_operator
+from momlint.formats.kubernetes.objects import KubernetesObject
 from momlint.formats.kubernetes.relevance import RELEASES, mentions_broker, product_of, references
 from momlint.formats.kubernetes.workloads import is_stopped
 from momlint.formats.leftovers import leftovers
 from momlint.formats.model import Project, Service
 from momlint.formats.scripts import SUFFIXES
 from momlint.formats.scripts.containers import evaluate_containers
-from momlint.products.context import Context
-from momlint.products.reading import read_container
 from momlint.source.files import RecordingFiles
 from momlint.source.values import Scalar, walk
 
-_SCRIPT = r"(?:^|[/.])(?:(?:ba|a|da)?sh|cp|curl|envsubst|rabbitmq(?:ctl|admin))$"
-_BROKER_PORTS = ("1883", "8883", "4222", "5671", "5672", "61616")
+_SCRIPT = r"(?:^|[/.])(?:(?:ba|a|da)?sh|cp|curl|envsubst|%s)$"
 
 
 class Coverage:
     """Records which objects and which values of ConfigMaps and Secrets have a reader."""
 
     def __init__(self, cluster: Cluster) -> None:
-        self._cluster = cluster
+        self._cluster, self._products = cluster, cluster.products
         self.brokers: list[Pod] = []
         self._objects = {one.key for one in cluster.used}
         self._claimed: set[Scalar] = set()
         self._read: set[Scalar] = set()
         self._users: dict[Scalar, Pod] = {}
-        self._by_file: dict[str, list[Resource]] = defaultdict(list)
+        self._by_file: dict[str, list[KubernetesObject]] = defaultdict(list)
         for one in cluster.resources:
             self._by_file[one.file].append(one)
         running = {pod.owner for pod in cluster.pods}
@@ -50,17 +47,20 @@ class Coverage:
         """Record what a container reads. The script reader reports its own gaps."""
         # Only evaluation shows what a script does. The project's own services are evaluated once they have networks.
         trial = Project(self._cluster.project.file, services=[started.service], origins=self._cluster.project.origins)
-        evaluate_containers(trial, self._cluster.variables, is_compose=False)
+        evaluate_containers(trial, self._cluster.variables, self._products, is_compose=False)
         service = trial.services[0]
         files = RecordingFiles(service.files)
-        variables = {name: one.value for name, one in service.container.environment.items()}
-        is_broker = read_container(service.container, Context(service.name, files, variables)) is not None
-        script = _script(started.service, started.files) if is_broker or trial.setups or trial.problems else ""
+        is_broker = self._products.broker_in(service.container, files) is not None
+        script = (
+            _script(started.service, started.files, self._products)
+            if is_broker or trial.setups or trial.problems
+            else ""
+        )
         self._users.update(dict.fromkeys(started.files.values(), pod))
         if is_broker:
             self.brokers.append(pod)
             self._claimed.update(started.files.values())
-        elif image := _unrecognised_broker(pod, started):
+        elif image := _unrecognised_broker(pod, started, self._products):
             message = "this container seems to run a broker, but momlint does not recognise its image"
             problem = image.problem(message, "mount the broker's configuration file from the repository")
             if problem not in self._cluster.project.problems:
@@ -73,15 +73,15 @@ class Coverage:
             if is_scripted or (is_broker and name in files.names):
                 self._read.add(content)
 
-    def unclaimed(self, store: Resource) -> list[str]:
+    def unclaimed(self, store: KubernetesObject) -> list[str]:
         """Return the keys of a ConfigMap or Secret that belong to no broker, script or operator."""
         if store.key in self._objects or not self._claimed.isdisjoint(store.data.values()):
             return []
         return [key for key, value in store.data.items() if value not in self._read]
 
-    def user_of(self, store: Resource) -> Pod | None:
+    def user_of(self, store: KubernetesObject) -> Pod | None:
         """Return a container that mounts a config from a ConfigMap or Secret."""
-        configs = (value for key, value in store.data.items() if product_of(key, value.value))
+        configs = (value for key, value in store.data.items() if product_of(key, value.value, self._products))
         return next((self._users[value] for value in configs if value in self._users), None)
 
     def file_gaps(self) -> Iterator[Problem]:
@@ -91,7 +91,7 @@ class Coverage:
                 file, text = value.source.file, value.source.text
                 is_generated = value.value == text.text or file.endswith(SUFFIXES)
                 if is_generated and value not in self._read and file in self._cluster.project.covers:
-                    yield from leftovers(file, text, ())
+                    yield from leftovers(file, text, (), self._products)
 
     def gaps(self, manifest: Manifest) -> list[Problem]:
         """Search the parts of a manifest that have no reader."""
@@ -101,32 +101,34 @@ class Coverage:
         kept = {one.name for one in current}
         ranges = [each for one in manifest.resources if one.name not in kept for each in _extents(one)]
         for one in current:
-            if one.key in self._objects or (has_operator(one.kind, one.api_version) and one.kind not in RELEASES):
+            if one.key in self._objects or (one.operator and one.kind not in RELEASES):
                 ranges += _extents(one)
             elif one.kind in STORES:
                 for table in map(one.body.table, ("data", "stringData", "binaryData")):
                     read = (key for key in table if one.data.get(key) in self._read)
                     ranges += [(table.at[key].start, (table.scalar(key) or table.at[key]).end) for key in read]
-        return leftovers(manifest.file, manifest.source.text, ranges)
+        return leftovers(manifest.file, manifest.source.text, ranges, self._products)
 
 
-def _unrecognised_broker(pod: Pod, started: Started) -> Scalar | None:
+def _unrecognised_broker(pod: Pod, started: Started, products: Products) -> Scalar | None:
     """Return the image if its tag names a product, and the container has a broker's port but no config."""
     ports = {one.value for path, one in walk(pod.container) if path == ("ports", "containerPort")}
-    if ports.isdisjoint(_BROKER_PORTS) or any(product_of(name, one.value) for name, one in started.files.items()):
+    configs = (product_of(name, content.value, products) for name, content in started.files.items())
+    if ports.isdisjoint(map(str, products.images.ports)) or any(configs):
         return None
     tag = pod.image.rpartition("/")[2].partition(":")[2]
-    return pod.container.scalar("image") if mentions_broker(f"image: {tag}") else None
+    return pod.container.scalar("image") if mentions_broker(f"image: {tag}", products) else None
 
 
-def _stores(workloads: Iterable[Resource]) -> set[tuple[str, str, str]]:
+def _stores(workloads: Iterable[KubernetesObject]) -> set[tuple[str, str, str]]:
     return {(kind, one.namespace, name) for one in workloads for kind, name in references(one)}
 
 
-def _script(service: Service, files: dict[str, Scalar]) -> str:
+def _script(service: Service, files: dict[str, Scalar], products: Products) -> str:
     """Return the shell code that a service runs, or an empty string."""
     commands = [[*one.container.entrypoint, *one.container.command] for one in (service, *service.init)]
-    scripts = [one for one in (*commands, service.post_start) if one and re.search(_SCRIPT, one[0].value)]
+    program = re.compile(_SCRIPT % products.tool_pattern)
+    scripts = [words for words in (*commands, service.post_start) if words and program.search(words[0].value)]
     code = " ".join(word.value for words in scripts for word in words)
     return code + "".join(one.value for name, one in files.items() if name.rpartition("/")[2] in code)
 
@@ -136,7 +138,7 @@ def _is_script_input(name: str, script: str) -> bool:
     return is_named and name.endswith((".sh", ".bash", ".json"))
 
 
-def _extents(resource: Resource) -> list[tuple[int, int]]:
+def _extents(resource: KubernetesObject) -> list[tuple[int, int]]:
     if resource.generated_from:  # Its values lie among others, which may be unread.
         return [(one.start, one.end) for _, one in walk([resource.body, *resource.generated_from])]
     start = min(one.start for one in resource.body.at.values())

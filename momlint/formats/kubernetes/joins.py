@@ -12,8 +12,7 @@ from typing import TypeAlias
 
 from momlint.formats.kubernetes import BUILT_IN, ROUTES, STORES, WORKLOADS
 from momlint.formats.kubernetes.manifests import Manifest
-from momlint.formats.kubernetes.mirror_sites import mirror_sites
-from momlint.formats.kubernetes.objects import Resource
+from momlint.formats.kubernetes.objects import KubernetesObject, sites_of
 from momlint.formats.kubernetes.relevance import references
 from momlint.formats.kubernetes.workloads import POD_INDEX, POD_NAME, pod_labels, selector
 from momlint.source.values import walk
@@ -39,8 +38,8 @@ class Joins:
         self.members = {resource for one in manifests for resource in one.relevant}
         self.edges: list[tuple[Path, Path]] = []
         resources = [resource for one in manifests for resource in one.resources]
-        self._sites = mirror_sites(resources)
-        self._index: dict[tuple[Path, object], list[Resource]] = defaultdict(list)
+        self._sites = sites_of(resources)
+        self._index: dict[tuple[Path, object], list[KubernetesObject]] = defaultdict(list)
         self._workloads: dict[Path, set[object]] = defaultdict(set)
         for resource in resources:
             keys = [*self._keys(resource)]
@@ -64,7 +63,7 @@ class Joins:
             for one in members
         }
 
-    def _keys(self, resource: Resource) -> Iterator[object]:
+    def _keys(self, resource: KubernetesObject) -> Iterator[object]:
         yield resource.kind if resource.kind in BUILT_IN else "", resource.name.value
         if resource.kind in WORKLOADS:
             yield from (("label", *label) for label in pod_labels(resource).items())
@@ -72,11 +71,11 @@ class Joins:
         if resource in self.members:
             yield "member"
 
-    def _folders(self, resource: Resource) -> list[Path]:
+    def _folders(self, resource: KubernetesObject) -> list[Path]:
         path = self.paths[resource.file]
         return [path[:depth] for depth in range(len(path) - 1, 0, -1)]
 
-    def _targets(self, resource: Resource) -> Iterator[Resource]:
+    def _targets(self, resource: KubernetesObject) -> Iterator[KubernetesObject]:
         for key in dict.fromkeys(references(resource)):
             # A custom resource refers to its cluster, which may be in another namespace.
             yield from self._nearest(resource, key, partial(_share_namespace, resource) if key[0] else _is_cluster)
@@ -85,7 +84,7 @@ class Joins:
         wanted = selector(resource)
         shared = {label for label in wanted.items() if label[0] not in (POD_NAME, POD_INDEX)}
 
-        def is_selected(one: Resource) -> bool:
+        def is_selected(one: KubernetesObject) -> bool:
             return one.kind in WORKLOADS and _share_namespace(resource, one) and shared <= pod_labels(one).items()
 
         if "externalName" in resource.spec:
@@ -97,7 +96,9 @@ class Joins:
             # Operators label their pods with the name of the custom resource.
             yield from found or (one for _, name in shared for one in self._nearest(resource, ("", name), _is_cluster))
 
-    def _nearest(self, source: Resource, key: object, accept: Callable[[Resource], bool]) -> list[Resource]:
+    def _nearest(
+        self, source: KubernetesObject, key: object, accept: Callable[[KubernetesObject], bool]
+    ) -> list[KubernetesObject]:
         own = self.paths[source.file]
         for folder in self._folders(source):
             found = [one for one in self._index.get((folder, key), ()) if one is not source and accept(one)]
@@ -106,7 +107,7 @@ class Joins:
                 return beside or [one for one in found if self._may_join(source, one, len(folder) + 1)]
         return []
 
-    def _may_join(self, source: Resource, target: Resource, depth: int) -> bool:
+    def _may_join(self, source: KubernetesObject, target: KubernetesObject, depth: int) -> bool:
         """Return whether an object may use one in another folder. Their paths first differ at `depth`."""
         here, there = self.paths[source.file][:depth], self.paths[target.file][:depth]
         # A config that its own folder mounts belongs to another application.
@@ -116,14 +117,14 @@ class Joins:
         return self._workloads[here].isdisjoint(self._workloads[there])
 
 
-def _share_namespace(one: Resource, other: Resource) -> bool:
+def _share_namespace(one: KubernetesObject, other: KubernetesObject) -> bool:
     return one.may_be_in(other.namespace) or not other.has_namespace
 
 
-def _is_cluster(resource: Resource) -> bool:
+def _is_cluster(resource: KubernetesObject) -> bool:
     return all(kind for kind, _ in references(resource))
 
 
-def _mentions(host: str, resource: Resource) -> bool:
+def _mentions(host: str, resource: KubernetesObject) -> bool:
     values = resource.data.values() if resource.kind in STORES else (one for _, one in walk(resource.body))
     return any(re.search(rf"(?<![\w.-]){re.escape(host)}(?![\w-])", one.value) for one in values)

@@ -9,18 +9,18 @@ from itertools import pairwise
 from typing import NamedTuple
 
 from momlint.findings import Problem
-from momlint.formats.kubernetes import BUILT_IN, KNOWN_KIND, WORKLOADS, app_template
+from momlint.formats.known_products import Products
+from momlint.formats.kubernetes import BUILT_IN, WORKLOADS, app_template, known_kind, operator_of
 from momlint.formats.kubernetes.objects import (
     DEFAULT_NAMESPACE,
     Budget,
     Exposure,
-    Resource,
+    KubernetesObject,
     any_of,
     rewritten,
     substituted,
     tables,
 )
-from momlint.formats.kubernetes.registry import has_operator
 from momlint.formats.kubernetes.relevance import RELEASES, has_broker_resource, is_relevant, mentions_broker
 from momlint.formats.kubernetes.workloads import pod_labels, selector
 from momlint.source.json_values import parse_json
@@ -59,8 +59,8 @@ class Manifest:
     """The objects of one file. `relevant` are those that concern brokers, and `problems` are malformed ones."""
 
     source: Source
-    resources: list[Resource] = field(default_factory=list)
-    relevant: set[Resource] = field(default_factory=set)
+    resources: list[KubernetesObject] = field(default_factory=list)
+    relevant: set[KubernetesObject] = field(default_factory=set)
     problems: list[Problem] = field(default_factory=list)
     #: Whether a malformed document concerns a broker.
     is_broken: bool = False
@@ -75,26 +75,27 @@ class Manifest:
         return self.source.file
 
 
-def read_manifest(source: Source, variables: Mapping[str, str], supplied: Supplied = _NOTHING) -> Manifest:
+def read_manifest(
+    source: Source, variables: Mapping[str, str], products: Products, supplied: Supplied = _NOTHING
+) -> Manifest:
     """Return the objects that have a reader. `variables` override the parameters of OpenShift templates."""
     manifest = Manifest(source)
     text = source.text.text
     starts = [match.start() for match in re.finditer(r"---(?<![^\r\n]---)(?!\S)", text)]
     for start, end in pairwise([0, *starts, len(text)]):
         document = text[start:end]
-        kind = re.search(KNOWN_KIND, document)
+        kind = re.search(known_kind(products), document)
         if kind is None or re.search(r"(?m)^kind: CustomResourceDefinition", document):
             continue
         # Each document gets its share of the file's limit on alias expansion.
         limit = min(MAX_VALUES, len(document) + MAX_VALUES // (len(starts) + 1))
         try:
             for body in _parse(source, start, end, limit):
-                for resource in _resources(_replaced(body, supplied.replaced), variables, supplied, Budget()):
-                    _add(manifest, resource)
+                for resource in _resources(_replaced(body, supplied.replaced), variables, supplied, Budget(), products):
+                    _add(manifest, resource, products)
         except Invalid as error:
-            is_broker = (kind[1] in (*BUILT_IN, *RELEASES) and mentions_broker(document)) or has_broker_resource(
-                document
-            )
+            is_broker = kind[1] in (*BUILT_IN, *RELEASES) and mentions_broker(document, products)
+            is_broker = is_broker or has_broker_resource(document, products)
             manifest.is_broken |= is_broker
             if is_broker or kind[1] == "Service":
                 manifest.problems.append(replace(error.problem, message=f"this {kind[1]} was not read: {error}"))
@@ -108,13 +109,13 @@ def _parse(source: Source, start: int, end: int, limit: int) -> list[Table]:
     return parse(source, start, end, unique_keys=False, max_values=limit)
 
 
-def _add(manifest: Manifest, resource: Resource) -> None:
+def _add(manifest: Manifest, resource: KubernetesObject, products: Products) -> None:
     """Add an object. Raise `Invalid` if one of the fields that join objects is malformed."""
     if resource.kind in WORKLOADS:
         pod_labels(resource)
     elif resource.kind == "Service":
         selector(resource)
-    if is_relevant(resource):
+    if is_relevant(resource, products):
         manifest.relevant.add(resource)
     manifest.resources.append(resource)
 
@@ -126,12 +127,15 @@ def _replaced(body: Table, values: Mapping[str, str]) -> Table:
     return rewritten(body, lambda _, text: budget.spend(substituted(text, pattern, lambda one: values[one[0]])))
 
 
-def _resources(body: Table, variables: Mapping[str, str], supplied: Supplied, budget: Budget) -> Iterator[Resource]:
+def _resources(
+    body: Table, variables: Mapping[str, str], supplied: Supplied, budget: Budget, products: Products
+) -> Iterator[KubernetesObject]:
     kind, version = body.string("kind"), body.string("apiVersion")
+    operator = operator_of(kind, version, products)
     if kind.endswith("List") or kind == "Template":
         for item in _instantiate(body, variables, supplied, budget) if kind == "Template" else tables(body, "items"):
-            yield from _resources(item, variables, supplied, budget)
-    elif kind in BUILT_IN or has_operator(kind, version):
+            yield from _resources(item, variables, supplied, budget, products)
+    elif kind in BUILT_IN or operator:
         if variables:
             body = rewritten(body, lambda key, one: _filled(one, variables, budget) if key in _FILLED else one)
         metadata = body.table("metadata")
@@ -139,8 +143,10 @@ def _resources(body: Table, variables: Mapping[str, str], supplied: Supplied, bu
         if name is None:
             raise Invalid(body.at["kind"], "it has no `metadata.name`")
         namespace = metadata.string("namespace")
-        resource = Resource(kind, version, name, namespace or DEFAULT_NAMESPACE, body, has_namespace=bool(namespace))
-        yield from (app_template.expand(resource) if kind in RELEASES else []) or [resource]
+        resource = KubernetesObject(
+            kind, version, name, namespace or DEFAULT_NAMESPACE, body, bool(namespace), operator=operator
+        )
+        yield from (app_template.expand(resource, products) if kind in RELEASES else []) or [resource]
 
 
 def _instantiate(template: Table, variables: Mapping[str, str], supplied: Supplied, budget: Budget) -> list[Table]:

@@ -7,13 +7,13 @@ from collections.abc import Iterable, Iterator, Mapping
 from pathlib import PurePath
 
 from momlint.base.hosts import CLUSTER_NETWORK
+from momlint.formats.known_products import Products
 from momlint.formats.kubernetes import ROUTES
 from momlint.formats.kubernetes.cluster import Cluster, Pod, dns_names
-from momlint.formats.kubernetes.objects import Exposure, Resource, number, tables
+from momlint.formats.kubernetes.objects import Exposure, KubernetesObject, number, tables
 from momlint.formats.kubernetes.outer_names import annotated, route_host
 from momlint.formats.kubernetes.workloads import POD_NAME, selector
 from momlint.formats.model import Service
-from momlint.products.naming import COMMON_WORDS, stem_of
 from momlint.source.template_variables import unknown_names
 from momlint.source.values import Table
 
@@ -27,7 +27,7 @@ class Selection:
             for label in () if pod.main else _labels(pod):
                 self._labelled[label].append(pod)
 
-    def of(self, service: Resource) -> list[Pod]:
+    def of(self, service: KubernetesObject) -> list[Pod]:
         """Return one pod of each selected workload. A connection reaches one replica, and the first stands for all."""
         wanted = set(selector(service).items())
         fewest = min((self._labelled[label] for label in wanted), key=len, default=[])
@@ -72,7 +72,7 @@ def connect(cluster: Cluster, services: Mapping[Pod, Service], exposures: Iterab
             if pod.main and pod.main in services:
                 service.shares_network = services[pod.main].name
             else:
-                _name_pod(pod, service, cluster.project.file)
+                _name_pod(pod, service, cluster.project.file, cluster.products)
 
 
 def _host_aliases(spec: Table) -> dict[str, str]:
@@ -80,15 +80,15 @@ def _host_aliases(spec: Table) -> dict[str, str]:
     return {host.value.lower(): entry.string("ip") for entry in entries for host in entry.scalars("hostnames")}
 
 
-def _name_pod(pod: Pod, service: Service, file: str) -> None:
+def _name_pod(pod: Pod, service: Service, file: str, products: Products) -> None:
     namespace = pod.owner.namespace
     own = [f"{pod.hostname}.{pod.subdomain}"] if pod.hostname and pod.subdomain else []
     for name in (*pod.services, *pod.hosts, *own):
         _add_name(service, name, namespace)
     # No host has a name with a slash. These put the pod on its networks, and let MOM815 find similar addresses.
     hints = {pod.name}
-    if COMMON_WORDS.issuperset(pod.owner.name.value.split("-")):
-        hints |= {namespace, stem_of(pod.owner.file.removesuffix(".yml")), PurePath(file).parent.name}
+    if products.common_words.issuperset(pod.owner.name.value.split("-")):
+        hints |= {namespace, products.stem_of(pod.owner.file.removesuffix(".yml")), PurePath(file).parent.name}
     for network in (CLUSTER_NETWORK, f"{CLUSTER_NETWORK}/{namespace}"):
         _add(service, network, [f"{hint.lower()}/" for hint in hints])
     if pod.hostname:
@@ -107,7 +107,7 @@ def _add_name(service: Service, name: str, namespace: str) -> set[str]:
     return {name.lower(), *qualified}
 
 
-def _expose(resource: Resource, pod: Pod, service: Service) -> None:
+def _expose(resource: KubernetesObject, pod: Pod, service: Service) -> None:
     spec = resource.spec
     hosts = _add_name(service, resource.name.value, (resource if resource.has_namespace else pod.owner).namespace)
     annotations = resource.body.table("metadata").table("annotations")
@@ -136,7 +136,7 @@ def _target(entry: Table, pod: Pod) -> int | None:
     return number(named.get(target, target))
 
 
-def _route(cluster: Cluster, route: Resource, selection: Selection, services: Mapping[Pod, Service]) -> None:
+def _route(cluster: Cluster, route: KubernetesObject, selection: Selection, services: Mapping[Pod, Service]) -> None:
     for host, name in _backends(route):
         backend = cluster.find("Service", name, route.namespace)
         managed = (pod for pod in services if name in pod.services and route.may_be_in(pod.owner.namespace))
@@ -159,7 +159,7 @@ def _exposed(cluster: Cluster, exposure: Exposure, selection: Selection, pods: I
     return [pod for pod in near if pod in selected or name in pod.services]
 
 
-def _backends(route: Resource) -> Iterator[tuple[str, str]]:
+def _backends(route: KubernetesObject) -> Iterator[tuple[str, str]]:
     """Yield each host of a Route or Ingress, with the name of a Service behind it."""
     if route.kind == "Route":
         host = route.spec.string("host") or route_host(route.name.value, route.namespace)

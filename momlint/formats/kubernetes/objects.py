@@ -4,11 +4,13 @@ from __future__ import annotations
 
 import binascii
 import re
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from functools import cached_property
 from typing import NamedTuple
 
+from momlint.base.loading import load
+from momlint.formats.packaging import Operator
 from momlint.source.generated import MAX_CHARACTERS
 from momlint.source.values import Edit, Invalid, Scalar, Table, Value, table_of, walk
 
@@ -18,7 +20,7 @@ MAX_EXPANDED = 1_000_000
 
 
 @dataclass(eq=False)
-class Resource:
+class KubernetesObject:
     """One Kubernetes object. `body` is its whole document.
 
     `has_namespace` is false if the namespace is chosen when the object is applied. Kustomize adds `common_labels` to
@@ -34,6 +36,8 @@ class Resource:
     common_labels: Mapping[str, str] = field(default_factory=dict)
     #: The names of the release and the chart, if the object is generated from Helm values.
     generated_from: tuple[Scalar, ...] = ()
+    #: The reader of a custom resource.
+    operator: Operator | None = None
 
     @property
     def key(self) -> tuple[str, str, str]:
@@ -45,7 +49,7 @@ class Resource:
         """Return a value that is equal for objects with the same content, apart from their metadata."""
         return frozenset((path, one.value) for path, one in walk(self.body) if path[0] != "metadata")
 
-    def placed(self, namespace: str) -> Resource:
+    def placed(self, namespace: str) -> KubernetesObject:
         """Return the object as ``kubectl apply --namespace`` creates it. `namespace` may be empty."""
         return replace(self, namespace=namespace, has_namespace=True) if namespace and not self.has_namespace else self
 
@@ -80,11 +84,11 @@ class Exposure(NamedTuple):
     address: str
 
 
-def store_of(kind: str, name: Scalar, namespace: str, values: Mapping[str, Scalar]) -> Resource:
+def store_of(kind: str, name: Scalar, namespace: str, values: Mapping[str, Scalar]) -> KubernetesObject:
     """Build a ConfigMap or Secret. `namespace` may be empty."""
     body = table_of(kind=name.with_value(kind))
     body.put(name.with_value("stringData" if kind == "Secret" else "data"), table_of(**values))
-    return Resource(kind, "v1", name, namespace or DEFAULT_NAMESPACE, body, has_namespace=bool(namespace))
+    return KubernetesObject(kind, "v1", name, namespace or DEFAULT_NAMESPACE, body, has_namespace=bool(namespace))
 
 
 def strings(table: Table) -> dict[str, Scalar]:
@@ -177,3 +181,9 @@ def _decoded(key: str, value: Scalar) -> Scalar:
         # The value is encrypted, or a deployment script fills it in.
         return unknown(value, key)
     return value.with_value(data.decode("utf-8", "replace"))
+
+
+def sites_of(objects: Sequence[KubernetesObject]) -> dict[KubernetesObject, str]:
+    """Return the site of each object that has a namesake at another site. They are not versions of one object."""
+    finders = dict.fromkeys(item.operator.sites for item in objects if item.operator and item.operator.sites)
+    return {item: site for finder in finders for item, site in load(finder)(objects).items()}

@@ -9,6 +9,7 @@ from pathlib import PurePath
 
 from momlint.base.access import Access, Refused
 from momlint.formats.filesystem import exists
+from momlint.formats.known_products import Products
 from momlint.formats.kubernetes import KUSTOMIZATIONS
 from momlint.formats.kubernetes.assembly import assemble
 from momlint.formats.kubernetes.grouping import groups
@@ -20,7 +21,13 @@ from momlint.source.values import Scalar, Source
 
 
 def read(
-    files: Sequence[str], access: Access, variables: Mapping[str, str], *, render: bool = False, **_helm: object
+    files: Sequence[str],
+    access: Access,
+    variables: Mapping[str, str],
+    products: Products,
+    *,
+    render: bool = False,
+    **_helm: object,
 ) -> list[Project]:
     """Return a project for each overlay and for each set of plain manifests that concerns brokers."""
     contents, projects = _contents(files, access)
@@ -28,29 +35,33 @@ def read(
     if kustomizations := [file for file in contents if file.rpartition("/")[2] in KUSTOMIZATIONS]:
         from momlint.formats.kubernetes.kustomize.overlays import read_overlays
 
-        overlays, owned = read_overlays(kustomizations, access, variables, render=render)
+        overlays, owned = read_overlays(kustomizations, access, variables, products, render=render)
         projects += overlays
     candidates = read_candidates(
-        {file: data for file, data in contents.items() if file not in owned}, access, variables
+        {file: data for file, data in contents.items() if file not in owned}, access, variables, products
     )
     manifests = [one for one in candidates if not _is_template(one, access)]
     if any(one.relevant or one.is_broken for one in manifests):
-        projects += _plain_projects(manifests, access, variables)
+        projects += _plain_projects(manifests, access, variables, products)
     return projects
 
 
-def _plain_projects(manifests: Sequence[Manifest], access: Access, variables: Mapping[str, str]) -> Iterator[Project]:
+def _plain_projects(
+    manifests: Sequence[Manifest], access: Access, variables: Mapping[str, str], products: Products
+) -> Iterator[Project]:
     from momlint.formats.kubernetes.commands.evaluation import Scripts
     from momlint.formats.kubernetes.commands.instances import created_stores, deployed, placed_resources
 
-    scripts = Scripts(access, variables)
-    for main, variants in groups([deployed(one, scripts.near(one.file), variables) for one in manifests]).items():
+    scripts = Scripts(access, variables, products)
+    for main, variants in groups(
+        [deployed(one, scripts.near(one.file), variables, products) for one in manifests]
+    ).items():
         for variant, members in variants.items():
             texts = {source.file: source.text for one in members for source in (one.source, *one.suppliers)}
             project = Project(main, variant, texts=texts, examples={each for one in members for each in one.examples})
             resources = placed_resources(members)
             resources += [*created_stores(project, resources, scripts.near(main))]
-            assemble(project, members, resources, access, variables)
+            assemble(project, members, resources, access, variables, products)
             yield project
 
 

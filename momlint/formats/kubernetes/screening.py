@@ -6,42 +6,48 @@ import binascii
 import os
 import re
 from collections.abc import Iterator, Mapping
+from functools import cache
 
 from momlint.base.access import Access
 from momlint.formats.filesystem import open_source
+from momlint.formats.known_products import Products
 from momlint.formats.kubernetes import WORKLOADS
 from momlint.formats.kubernetes.manifests import Manifest, read_manifest
 from momlint.formats.kubernetes.relevance import references
 from momlint.formats.kubernetes.workloads import pod_labels, selector
 
-#: A broker's object contains one of these, in lower case: a product, a config file's suffix, or a link setting.
-_HINTS = (
-    b"mq", b"mosquitto", b"nats", b"artemis", b"kafka", b"mirror", b"mm2", b".conf", b".cfg", b".hocon", b"vhost",
-    b".properties", b"topic ", b"listener ", b"leafnodes", b"rabbit", b"/connectors", b"routerd", b"skupper", b"\0",
-    b"acceptorconf", b"connectorconf", b"interconnect", b"qpid",
-)  # fmt: skip
-_MANAGEMENT_API = re.compile(rb"/api/(?:parameters|policies|definitions|bindings|exchanges|queues)")
+#: Besides the keywords of the products: a part of many names, the suffixes of config files, and the sign of UTF-16.
+_HINTS = (b"mq", b".conf", b".cfg", b".properties", b"\0")
 #: The longest chain of references: from a ConfigMap to a workload, a Service and a Route.
 _STEPS = 3
 #: With more names than this, searching a file takes longer than parsing it.
 _MAX_NAMES = 500
 
 
-def may_concern_broker(data: bytes) -> bool:
+def may_concern_broker(data: bytes, products: Products) -> bool:
     """Return whether a file is worth parsing for its own sake."""
     if b"Secret" in data:
         data += b"".join(map(binascii.a2b_base64, re.findall(rb"(?:[A-Za-z0-9+/]{4}){8,}+", data)))
-    return any(map(data.lower().__contains__, _HINTS)) or _MANAGEMENT_API.search(data) is not None
+    has_keyword = any(map(data.lower().__contains__, _keywords(products)))
+    return has_keyword or re.search(products.kubernetes.api_paths.encode(), data) is not None
 
 
-def read_candidates(contents: Mapping[str, bytes], access: Access, variables: Mapping[str, str]) -> list[Manifest]:
+@cache
+def _keywords(products: Products) -> tuple[bytes, ...]:
+    groups = (type_.partition("/")[0].encode() for adapter in products.kubernetes.adapters for type_ in adapter.types)
+    return *_HINTS, *products.kubernetes.keywords, *groups
+
+
+def read_candidates(
+    contents: Mapping[str, bytes], access: Access, variables: Mapping[str, str], products: Products
+) -> list[Manifest]:
     """Parse the files that mention a broker, the Services beside them, and the files that share names with them."""
     waiting = dict(contents)
-    selected = [file for file, data in waiting.items() if may_concern_broker(data)]
+    selected = [file for file, data in waiting.items() if may_concern_broker(data, products)]
     manifests: list[Manifest] = []
     names: set[str] = set()
     for step in range(_STEPS + 1):
-        manifests += [read_manifest(open_source(file, access), variables) for file in selected]
+        manifests += [read_manifest(open_source(file, access), variables, products) for file in selected]
         for file in selected:
             del waiting[file]
         if step == _STEPS or not waiting:

@@ -8,7 +8,7 @@ from urllib.parse import quote
 
 from momlint.formats.filesystem import Mount, below, container_path
 from momlint.formats.kubernetes.cluster import Cluster, Pod
-from momlint.formats.kubernetes.objects import Resource, tables
+from momlint.formats.kubernetes.objects import KubernetesObject, tables
 from momlint.source.decoding import Text
 from momlint.source.generated import TextBuilder, embedded
 from momlint.source.values import Scalar, Source, Table
@@ -65,7 +65,7 @@ class Volumes:
             why = why or f"the volume `{name}` has no `{part[1:]}`"
         yield Mount(target, at, unknown=why)
 
-    def _file(self, target: str, at: Scalar, owner: Resource, key: str, content: Scalar) -> Mount:
+    def _file(self, target: str, at: Scalar, owner: KubernetesObject, key: str, content: Scalar) -> Mount:
         origins = self._cluster.project.origins
         source = content.source
         if content.value == f"${{{content.unset}}}" or content.value.startswith("ENC["):
@@ -88,7 +88,7 @@ class Volumes:
         text = file.data.decode()
         return Mount(path, owner.name, name, Source(name, Text(text), ".").whole())
 
-    def _name(self, owner: Resource, key: str) -> str:
+    def _name(self, owner: KubernetesObject, key: str) -> str:
         """Return a name for an embedded text that no other project uses."""
         path = container_path("/", "/".join((*owner.key, key)))
         return posixpath.normpath(f"{self._cluster.project.file}#{quote(path[1:], errors='replace')}")

@@ -6,29 +6,27 @@ import re
 from collections.abc import Iterator
 
 from momlint.findings import Problem
+from momlint.formats.known_products import Products
 from momlint.formats.kubernetes.cluster import Pod
-from momlint.formats.kubernetes.objects import Resource, labels, number, tables
-from momlint.formats.kubernetes.relevance import PRODUCT
+from momlint.formats.kubernetes.objects import KubernetesObject, labels, number, tables
 from momlint.source.values import Table, walk
 
 MAX_REPLICAS = 32
 POD_NAME = "statefulset.kubernetes.io/pod-name"
 POD_INDEX = "apps.kubernetes.io/pod-index"
-#: The replicas of these images form one cluster, which acts as one broker.
-_CLUSTERED = r"rabbit|emqx|vernemq|kafka|mirror-?maker|mm2"
 
 
-def pod_labels(workload: Resource) -> dict[str, str]:
+def pod_labels(workload: KubernetesObject) -> dict[str, str]:
     """Return the labels that all pods of a workload have."""
     return {**labels(_template(workload).table("metadata").table("labels")), **workload.common_labels}
 
 
-def selector(service: Resource) -> dict[str, str]:
+def selector(service: KubernetesObject) -> dict[str, str]:
     """Return the labels by which a Service selects pods."""
     return {**labels(service.spec.table("selector")), **service.common_labels}
 
 
-def is_stopped(workload: Resource) -> bool:
+def is_stopped(workload: KubernetesObject) -> bool:
     """Return whether a workload is scaled to zero."""
     return any(path == ("spec", "replicas") and one.value == "0" for path, one in walk(workload.body))
 
@@ -38,15 +36,15 @@ def is_sidecar(init_container: Table) -> bool:
     return init_container.string("restartPolicy") == "Always"
 
 
-def pods_of(workload: Resource) -> Iterator[Pod]:
+def pods_of(workload: KubernetesObject, products: Products) -> Iterator[Pod]:
     """Yield each container of each replica. Replicas that act as one broker are yielded once."""
-    template = _template(workload)
+    template, names = _template(workload), products.kubernetes.names
     spec = template.table("spec")
     containers = [*tables(spec, "containers"), *filter(is_sidecar, tables(spec, "initContainers"))]
-    containers.sort(key=lambda one: not re.search(PRODUCT, _image(workload, one)))
+    containers.sort(key=lambda one: not re.search(names, _image(workload, one)))
     image = _image(workload, containers[0]) if containers else ""
     is_stateful = workload.kind == "StatefulSet"
-    are_separate = not re.search(_CLUSTERED, image) and (is_stateful or bool(re.search(PRODUCT, image)))
+    are_separate = not re.search(products.images.clustered, image) and (is_stateful or bool(re.search(names, image)))
     ordinals, problems = _ordinals(workload)
     name = workload.name.value
     subdomain = workload.spec.string("serviceName") if is_stateful else spec.string("subdomain")
@@ -68,14 +66,14 @@ def pods_of(workload: Resource) -> Iterator[Pod]:
             yield pod
 
 
-def _template(workload: Resource) -> Table:
+def _template(workload: KubernetesObject) -> Table:
     if workload.kind == "Pod":
         return workload.body
     spec = workload.spec.table("jobTemplate").table("spec") if workload.kind == "CronJob" else workload.spec
     return spec.table("template")
 
 
-def _image(workload: Resource, container: Table) -> str:
+def _image(workload: KubernetesObject, container: Table) -> str:
     """Return a container's image. In OpenShift, a trigger may supply it."""
     for trigger in tables(workload.spec, "triggers"):
         change = trigger.table("imageChangeParams")
@@ -84,7 +82,7 @@ def _image(workload: Resource, container: Table) -> str:
     return container.string("image")
 
 
-def _ordinals(workload: Resource) -> tuple[range, list[Problem]]:
+def _ordinals(workload: KubernetesObject) -> tuple[range, list[Problem]]:
     first = number(workload.spec.table("ordinals").string("start")) or 0
     replicas = workload.spec.scalar("replicas")
     count = number(replicas.value) if replicas else 1

@@ -4,25 +4,25 @@ from __future__ import annotations
 
 import posixpath
 import re
-from collections.abc import Iterator, Sequence
+from collections.abc import Sequence
 from dataclasses import dataclass, field
 
 from momlint.base.hosts import is_loopback
-from momlint.formats.containers import Request
-from momlint.formats.model import Setup
-from momlint.formats.scripts import http_calls, rabbitmqadmin, rabbitmqctl
+from momlint.base.loading import load
+from momlint.formats.scripts import http_calls
 from momlint.formats.scripts.certainty import open_guards, selects_subcommand, shared_subcommand, undecided
 from momlint.formats.scripts.shell.disk import REMOTE
 from momlint.formats.scripts.shell.parameters import ARGUMENT
 from momlint.formats.scripts.shell.patterns import matches
 from momlint.formats.scripts.shell.state import Call, Shell
 from momlint.formats.scripts.shell.strings import MARKER, Str
-from momlint.source.values import Scalar, Table, Value
+from momlint.formats.setups import Setup
+from momlint.source.values import Scalar
 
 #: The number of characters that all calls of a script may read from files. Further files count as unknown.
 MAX_BODIES = 10_000_000
 
-_TOOL = re.compile(r"(rabbitmqctl|rabbitmqadmin|curl|wget)(?:\.py|\.bat|-ng|-?v?2)?")
+_TOOL = r"(%s|curl|wget)(?:\.py|\.bat|-ng|-?v?2)?"
 #: Programs that run a tool once with the given arguments.
 _RUNNER = re.compile(r"python[\d.]*|(?:docker|podman)(?:-compose)?|kubectl")
 
@@ -41,7 +41,7 @@ def translate(shell: Shell, caller: str = "") -> Translation:
     """Translate the calls of a shell that runs in the service `caller`, or on the user's machine."""
     result = Translation()
     found = [(call, setup) for call in shell.calls for setup in _setups(shell, call, result)]
-    _remove_uncertain(found)
+    _remove_uncertain(found, shell.products.scripts.queries)
     previous = None
     for call, setup in found:
         _address(setup, call, caller)
@@ -54,7 +54,7 @@ def translate(shell: Shell, caller: str = "") -> Translation:
             previous = key
             result.setups.append(setup)
     for setup in result.setups:
-        link = next((one for one in setup.requests if one.path[0].value in ("parameters", "definitions")), None)
+        link = next(filter(setup.api.is_remote_end, setup.requests), None)
         if link and link.method != "DELETE" and (name := link.at.with_value(setup.container or setup.host).unset):
             message = f"the broker that this call configures depends on `${{{name}}}`, which has no value"
             setup.problems.append(link.at.problem(message, f"name the broker, or pass `--var {name}=VALUE`"))
@@ -67,18 +67,17 @@ def link_calls(shell: Shell) -> list[Call]:
     return [
         call
         for call in shell.calls
-        if any(_links(one) for setup in _setups(shell, call, result) for one in setup.requests)
+        if any(
+            request.method != "DELETE" and setup.api.may_link(request)
+            for setup in _setups(shell, call, result)
+            for request in setup.requests
+        )
     ]
 
 
-def _links(request: Request) -> bool:
-    is_link = request.path[0].value in ("parameters", "definitions")
-    has_link = any(key.startswith(("federation-upstream", "source.cluster.")) for key in _keys(request.body))
-    return request.method != "DELETE" and (is_link or has_link)
-
-
 def _setups(shell: Shell, call: Call, result: Translation) -> list[Setup]:
-    tools = (_TOOL.fullmatch(posixpath.basename(word.value)) for word in call.words)
+    scripts, pattern = shell.products.scripts, re.compile(_TOOL % shell.products.tool_pattern)
+    tools = (pattern.fullmatch(posixpath.basename(word.value)) for word in call.words)
     index, tool = next(((index, match[1]) for index, match in enumerate(tools) if match), (0, ""))
     inner, inputs = call._replace(words=call.words[index:]), []
 
@@ -98,20 +97,19 @@ def _setups(shell: Shell, call: Call, result: Translation) -> list[Setup]:
     if not tool:
         return []
     if tool in ("curl", "wget"):
-        setups = [*http_calls.translate(inner, read)]
+        setups = [*http_calls.translate(inner, read, [*map(load, scripts.apis)])]
     else:
-        module = rabbitmqctl if tool == "rabbitmqctl" else rabbitmqadmin
-        setups = [*filter(None, [module.translate([word.scalar() for word in inner.words], read_known)])]
+        setups = [*filter(None, [load(scripts.tools[tool])([word.scalar() for word in inner.words], read_known)])]
     if call.words[-1].text == f"${{{ARGUMENT}1}}" and not re.search(r"set_|import|declare|curl|wget", call.line):
         return []  # The script only passes its arguments on.
     if _selects_connector_file(shell, call):
         setups = []
     if index and not _RUNNER.fullmatch(call.program):
-        setups = [one for one in setups if one.problems or any(map(_routes, one.requests))]
+        setups = [setup for setup in setups if setup.problems or any(map(setup.api.routes, setup.requests))]
         for setup in setups:
             message = "momlint does not know where or how often this command runs"
             setup.requests, setup.problems = [], [setup.at.problem(message, "call the tool directly or in a loop")]
-    if setups or (not index and tool.startswith("rabbitmq")):
+    if setups or (not index and tool in scripts.tools):
         result.done.add(id(call))
         result.inputs += inputs
     return setups
@@ -140,44 +138,24 @@ def _address(setup: Setup, call: Call, caller: str) -> None:
         setup.caller = caller
 
 
-def _remove_uncertain(found: Sequence[tuple[Call, Setup]]) -> None:
+def _remove_uncertain(found: Sequence[tuple[Call, Setup]], queries: str) -> None:
     """Keep only the links that exist whatever the undecidable conditions are, and report the others."""
-    adding = [call for call, setup in found if any(one.method != "DELETE" and _routes(one) for one in setup.requests)]
+    adding = [
+        call
+        for call, setup in found
+        if any(request.method != "DELETE" and setup.api.routes(request) for request in setup.requests)
+    ]
     assumed = shared_subcommand(adding)
     created = set()
     for call, setup in found:
         requests, setup.requests = setup.requests, []
         for request in requests:
-            name, removes = _name(request), request.method == "DELETE"
-            guards = open_guards(call, assumed, name)
+            name, removes = setup.api.name_of(request), request.method == "DELETE"
+            guards = open_guards(call, assumed, name, queries)
             if guards and removes and (name not in created or any(map(selects_subcommand, guards))):
                 continue
-            if guards and (removes or _routes(request)):
+            if guards and (removes or setup.api.routes(request)):
                 setup.problems.append(undecided(call, guards[0]))
-            if not guards or removes or not _routes(request):
+            if not guards or removes or not setup.api.routes(request):
                 setup.requests.append(request)
                 created.update([] if removes else [name])
-
-
-def _name(request: Request) -> str:
-    """Return the name of the object that a request creates or removes."""
-    path = [part.value for part in request.path]
-    if path[0] != "connectors":
-        return path[-1]
-    name = request.body.get("name") if isinstance(request.body, Table) else None
-    return path[1] if path[1:] else name.value if isinstance(name, Scalar) else ""
-
-
-def _routes(request: Request) -> bool:
-    """Return whether a request can make a broker forward messages."""
-    if request.path[0].value in ("parameters", "definitions", "bindings", "connectors"):
-        return True
-    return any(re.search(r"federation-upstream|-exchange$|^\$", key) for key in _keys(request.body))
-
-
-def _keys(value: Value) -> Iterator[str]:
-    if isinstance(value, Table):
-        yield from value
-        yield from (key for inner in ("definition", "arguments", "config") for key in _keys(value.get(inner)))
-    elif isinstance(value, Scalar):
-        yield value.value

@@ -7,11 +7,9 @@ from collections.abc import Collection, Iterator, Sequence
 from dataclasses import replace
 
 from momlint.findings import Problem
-from momlint.formats.model import Setup
 from momlint.formats.scripts.shell.parameters import ARGUMENT
-from momlint.formats.scripts.shell.programs import QUERY
 from momlint.formats.scripts.shell.state import Call, Guard
-from momlint.source.values import Table
+from momlint.formats.setups import Setup
 
 
 def selects_subcommand(guard: Guard) -> bool:
@@ -27,17 +25,18 @@ def shared_subcommand(calls: Sequence[Call]) -> set[Guard]:
     return set(filter(selects_subcommand, shared))
 
 
-def open_guards(call: Call, assumed: Collection[Guard] = (), name: str = "") -> list[Guard]:
+def open_guards(call: Call, assumed: Collection[Guard] = (), name: str = "", queries: str = "") -> list[Guard]:
     """Return the conditions that may prevent a call.
 
     A condition that asks the broker whether the object `name` exists does not count, because it exists afterwards.
+    The pattern `queries` matches such a question.
     """
     mention = rf"(?<![\w-]){re.escape(name)}(?![\w-])"
     return [
         guard
         for guard in call.guards
         if not guard.settled and guard not in assumed
-        if not (name and QUERY.search(guard.evidence) and re.search(mention, guard.evidence))
+        if not (name and re.search(queries, guard.evidence) and re.search(mention, guard.evidence))
     ]
 
 
@@ -49,16 +48,15 @@ def undecided(call: Call, guard: Guard) -> Problem:
 
 
 def for_one_machine(setups: Sequence[Setup]) -> Iterator[Setup]:
-    """Yield the set-ups of a command list, but report the local ones if they set a federation policy twice.
+    """Yield the set-ups of a command list, but report the local ones if they set a link's policy twice.
 
     Such a list usually has one section for each machine. Applying it to one broker would hide all but the last.
     """
     local = [one for one in setups if not one.host and not one.container]
     seen: set[tuple[str, ...]] = set()
-    for request in (request for setup in local for request in setup.requests):
+    for api, request in ((setup.api, request) for setup in local for request in setup.requests):
         path = tuple(part.value for part in request.path)
-        definition = request.body.get("definition") if isinstance(request.body, Table) else None
-        if not isinstance(definition, Table) or not any(key.startswith("federation-upstream") for key in definition):
+        if not api.is_link_policy(request):
             seen.discard(path)
         elif path in seen:
             message = "this policy is set twice, so the commands in this file may be for different brokers"

@@ -6,29 +6,27 @@ import posixpath
 import re
 from collections.abc import Mapping
 from dataclasses import replace
+from functools import partial
 
-from momlint.formats.commands import starts_broker
 from momlint.formats.filesystem import ContainerFiles
+from momlint.formats.known_products import Products
 from momlint.formats.model import Project, Service
 from momlint.source.origin import Sourced
 
-#: The entrypoint and default command of stock images. A repository may replace the entrypoint's file.
-_DEFAULTS = {
-    "eclipse-mosquitto": ("/docker-entrypoint.sh", "mosquitto -c /mosquitto/config/mosquitto.conf"),
-    "rabbitmq": ("/usr/local/bin/docker-entrypoint.sh", "rabbitmq-server"),
-    "nats": ("/usr/local/bin/docker-entrypoint.sh", "nats-server --config /etc/nats/nats-server.conf"),
-}
 _APPLICATION = re.compile(r"node|npm|yarn|java|dotnet|go|nginx|postgres|redis-server|sleep|tail")
 
 
-def evaluate_containers(project: Project, variables: Mapping[str, str], *, is_compose: bool) -> None:
+def evaluate_containers(
+    project: Project, variables: Mapping[str, str], products: Products, *, is_compose: bool
+) -> None:
     """Evaluate the start commands of a project's services, and update the project with the result.
 
     Each service gets the files that its commands write, and only the command that starts its broker. API calls become
     set-ups. `variables` take precedence over the containers' values.
     """
-    commands = [_command(service) for service in project.services]
-    if not any(map(_needs_evaluation, project.services, commands)):
+    commands = [_command(service, products) for service in project.services]
+    needs_evaluation = partial(_needs_evaluation, products=products)
+    if not any(map(needs_evaluation, project.services, commands)):
         return
     from momlint.formats.scripts.startup import Startups
 
@@ -36,31 +34,31 @@ def evaluate_containers(project: Project, variables: Mapping[str, str], *, is_co
     project.services = [replace(one) for one in project.services]
     project.texts, project.origins, project.problems = {**project.texts}, {**project.origins}, [*project.problems]
     project.setups = [*project.setups]
-    startups = Startups(project, variables, is_compose=is_compose)
+    startups = Startups(project, variables, products, is_compose=is_compose)
     for service, command in zip(project.services, commands, strict=True):
-        if _needs_evaluation(service, command):
+        if needs_evaluation(service, command):
             startups.evaluate(service, command)
     startups.cover_packaging()
 
 
-def _command(service: Service) -> list[Sourced]:
+def _command(service: Service, products: Products) -> list[Sourced]:
     container = service.container
     if container.image_name == "curl" and not container.entrypoint and container.command:
         is_argument = container.command[0].value.startswith(("-", "http"))
         return [container.command[0]._replace(value="curl")] * is_argument + [*container.command]
-    entrypoint, default = _DEFAULTS.get(container.image_name, ("", ""))
+    entrypoint, default = products.images.entrypoints.get(container.image_name, ("", ""))
     if container.entrypoint or not entrypoint or entrypoint not in container.paths:
         return [*container.entrypoint, *container.command]
     words = [container.service._replace(value=word) for word in (entrypoint, *default.split())]
     return [words[0], *(container.command or words[1:])]
 
 
-def _needs_evaluation(service: Service, command: list[Sourced]) -> bool:
+def _needs_evaluation(service: Service, command: list[Sourced], products: Products) -> bool:
     has_steps = service.init or service.post_start or service.build
-    return isinstance(service.files, ContainerFiles) and bool(has_steps or not _is_plain(command))
+    return isinstance(service.files, ContainerFiles) and bool(has_steps or not _is_plain(command, products))
 
 
-def _is_plain(command: list[Sourced]) -> bool:
+def _is_plain(command: list[Sourced], products: Products) -> bool:
     words = [word.value for word in command]
-    is_plain = not words or starts_broker(words) or words[0].startswith("-")
+    is_plain = not words or products.starts_broker(words) or words[0].startswith("-")
     return is_plain or _APPLICATION.fullmatch(posixpath.basename(words[0])) is not None

@@ -13,7 +13,6 @@ from momlint.formats.scripts.leftovers import TEMPLATE_SUFFIXES
 from momlint.formats.scripts.reduction import broker_starts
 from momlint.formats.scripts.runs import Run
 from momlint.formats.scripts.shell.strings import MARKER
-from momlint.products.naming import stem_of
 
 _IN_FOLDER = re.compile(rf"{MARKER.pattern}(/.+)")
 
@@ -27,7 +26,8 @@ def assumed_folders(run: Run) -> dict[str, str]:
     if not broker_starts(run):
         return {}
     read = _by_variable(shell.disk.missing() - shell.writers.keys(), shell.disk.search[0])
-    script = stem_of(shell.scripts[0].pieces[0].source.file)  # The broker is named after its folder.
+    # The broker is named after its folder.
+    script = shell.products.stem_of(shell.scripts[0].pieces[0].source.file)
     folders = {
         name: f"/{name}/{script}" for name in _by_variable(shell.writers, shell.disk.search[0]).keys() - read.keys()
     }

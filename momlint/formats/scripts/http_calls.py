@@ -1,21 +1,20 @@
-"""Translates ``curl`` and ``wget`` calls to the RabbitMQ management API and the Kafka Connect API."""
+"""Translates ``curl`` and ``wget`` calls to the management APIs of the products."""
 
 from __future__ import annotations
 
 import re
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Sequence
 from dataclasses import replace
 from typing import NamedTuple
 from urllib.parse import unquote
 
 from momlint.formats.containers import Request
-from momlint.formats.model import Setup
 from momlint.formats.scripts.shell.arithmetic import integer
 from momlint.formats.scripts.shell.options import Options
 from momlint.formats.scripts.shell.state import Call
 from momlint.formats.scripts.shell.strings import MARKER, Str
+from momlint.formats.setups import Api, Setup
 from momlint.formats.strings import unknown_value
-from momlint.products.kafka import MIRRORMAKER
 from momlint.source.json_values import parse_json
 from momlint.source.values import Invalid, Value
 
@@ -27,11 +26,6 @@ _CURL_OPTIONS = (
 )
 _WGET_OPTIONS = "method body-data body-file post-data post-file header user password http-user http-password O T t"
 _URL = re.compile(r"(?:[^/]*://)?(?:[^/]*@)?(?P<host>\[[^\]]*\]|[^/:]*)(?::(?P<port>[^/]*))?(?P<path>[^?#]*)")
-_OBJECTS = "(?:operator-)?policies|bindings|exchanges|queues|vhosts|(?:topic-)?permissions|(?:global-)?parameters"
-_RABBITMQ = re.compile(rf"(?:/api|^)/((?:{_OBJECTS})/.+|(?:definitions|cluster-name)(?:/.*)?)$")
-_CONNECT = re.compile(r"(?<!/api/v5)/(connectors(?:/[^/]+(?:/(?:config|pause|stop|resume))?)?)$")
-#: Calls that move messages or restart a link, and leave the definitions unchanged.
-_ACTION = re.compile(r"(?:exchanges|queues)/[^/]+/[^/]*/(?:publish|get|contents|actions)$")
 
 
 class _HttpRequest(NamedTuple):
@@ -42,11 +36,11 @@ class _HttpRequest(NamedTuple):
     body: Str | None
 
 
-def translate(call: Call, read: Callable[[str], Str]) -> Iterator[Setup]:
+def translate(call: Call, read: Callable[[str], Str], apis: Sequence[Api]) -> Iterator[Setup]:
     """Yield a set-up for each URL of the call that changes a broker. `read` returns the content of a file."""
     method, urls, body = (_curl if call.program == "curl" else _wget)(call, read)
     for url in urls if method not in ("GET", "HEAD") else ():
-        if setup := _setup(call, method, url, body):
+        if setup := _setup(call, method, url, body, apis):
             yield setup
 
 
@@ -71,25 +65,24 @@ def _wget(call: Call, read: Callable[[str], Str]) -> _HttpRequest:
     return _HttpRequest(options.text("method", "POST" if body else "GET").upper(), options.operands, body)
 
 
-def _setup(call: Call, method: str, url: Str, body: Str | None) -> Setup | None:
+def _setup(call: Call, method: str, url: Str, body: Str | None, apis: Sequence[Api]) -> Setup | None:
     address = _URL.match(url.text)
     if address is None:
         return None
     path, at = address["path"].rstrip("/"), call.words[0].scalar()
-    # Other products have similar paths, so the script must also show which product it means.
-    context = f"{call.line} {body.value if body else ''} {at.source.file} {at.source.text.text}".lower()
-    setup = Setup("rabbitmq", at, host=host_name(address["host"]), port=integer(address["port"]))
-    match = _RABBITMQ.search(path)
-    if match and (match[0].startswith("/api") or MARKER.match(url.value)):
-        if _ACTION.match(match[1]) or not re.search(r"rabbit|rmq|amqp|567\d|%2f|vhost|federation|shovel", context):
-            return None
-    elif (match := _CONNECT.search(path)) and (body is None or re.search("mirror|mm2|replicator", context)):
-        setup.product = MIRRORMAKER.kind
-    elif (name := at.with_value(path).unset) and re.search(r":1567\d/(?:api/?)?\$", url.text):
-        setup.problems.append(unknown_value(url.scalar(), "the path of this API call", name))
-        return setup
-    else:
+    host, port = host_name(address["host"]), integer(address["port"])
+    matches = ((api, api.find_path(path, has_unknown_base=bool(MARKER.match(url.value)))) for api in apis)
+    api, match = next((pair for pair in matches if pair[1]), (None, None))
+    if api is None or match is None:
+        name = at.with_value(path).unset
+        if name and (api := next((api for api in apis if api.hides_path(url.text)), None)):
+            problem = unknown_value(url.scalar(), "the path of this API call", name)
+            return Setup(api, at, host=host, port=port, problems=[problem])
         return None
+    context = f"{call.line} {body.value if body else ''} {at.source.file} {at.source.text.text}".lower()
+    if not api.accepts(match[1], context, has_body=body is not None):
+        return None
+    setup = Setup(api, at, host=host, port=port)
     segments = url.cut(*address.span("path")).cut(*match.span(1)).find_all("[^/]+")
     try:
         if method not in ("PUT", "POST", "DELETE", "PATCH"):
@@ -97,7 +90,7 @@ def _setup(call: Call, method: str, url: Str, body: Str | None) -> Setup | None:
         parts = tuple(one.scalar().with_value(unquote(one.text)) for one in segments)
         setup.requests.append(Request(method, parts, _body(body), at))
     except Invalid as error:
-        if re.match("vhosts|(?:topic-)?permissions", match[1]):
+        if api.is_optional(match[1]):
             return None
         help_ = "send valid JSON, inline or from a file in the repository"
         setup.problems.append(replace(error.problem, message=f"this API call was not evaluated: {error}", help=help_))

@@ -11,10 +11,10 @@ from typing import NamedTuple
 
 from momlint.base.labels import reserve
 from momlint.findings import Problem
-from momlint.formats.commands import starts_broker
 from momlint.formats.compose.layering import add_image
 from momlint.formats.containers import Container
 from momlint.formats.filesystem import ContainerFiles, Mount, Paths, below, host_mount
+from momlint.formats.known_products import Products
 from momlint.formats.model import Project, Service
 from momlint.formats.scripts.overlay import moved, overlay
 from momlint.formats.scripts.shell.disk import Disk
@@ -23,21 +23,10 @@ from momlint.formats.scripts.shell.parameters import ARGUMENT
 from momlint.formats.scripts.shell.state import Call
 from momlint.formats.scripts.shell.strings import Str
 from momlint.formats.scripts.shell.wrappers import docker_command
-from momlint.products.naming import stem_of
-from momlint.products.registry import PRODUCTS, may_be_native
 from momlint.source.origin import Sourced
 
-#: The stock image that has the same defaults as each program.
-_IMAGES = {
-    **dict.fromkeys(("nats-server", "gnatsd", "nats-streaming-server"), "nats"),
-    **dict.fromkeys(("connect-mirror-maker", "connect-mirror-maker.sh"), "apache/kafka"),
-    **{f"kafka-{name}{suffix}": "apache/kafka" for name in ("mirror-maker", "run-class") for suffix in ("", ".sh")},
-    "mosquitto": "eclipse-mosquitto",
-}
 _SWITCHES = "d detach i interactive t tty rm P publish-all privileged init read-only q quiet replace no-healthcheck"
 _SWITCHES += " with-registry-auth no-resolve-image"
-_LINK_FLAG = re.compile(r" --?(?:routes|clusters?|consumer\.config)\b")
-_MIRROR_MAKER = re.compile(r"(?:connect|kafka)-mirror-maker(?:\.sh)? ")
 
 
 class Launch(NamedTuple):
@@ -54,18 +43,23 @@ class Launch(NamedTuple):
 
 def launches(project: Project, calls: list[Call], disk: Disk) -> Iterator[Launch]:
     """Yield the brokers that calls start. A restart with the same name or command replaces the earlier start."""
+    servers = disk.products.scripts.servers
     latest: dict[object, Call] = {}
     for call in calls:
         command, rest = docker_command(call.words)
         if command in ("run", "create"):
             latest[call.state.target, Options(rest, switches=_SWITCHES, mixed=False).text("name", call.line)] = call
-        elif call.program in _IMAGES and starts_broker([word.value for word in call.words]):
+        elif call.program in servers and disk.products.starts_broker([word.value for word in call.words]):
             environment = tuple((name, one.value) for name, one in call.state.environment().items())
             latest[call.state.target, call.line, call.state.folder, environment] = call
     names: set[str] = set()
     for call in latest.values():
-        if launch := (_process if call.program in _IMAGES else _container)(project, call, disk, names):
+        if launch := (_process if call.program in servers else _container)(project, call, disk, names):
             yield launch
+
+
+def _has_link_flag(call: Call, products: Products) -> bool:
+    return re.search(rf" --?(?:{products.scripts.link_flags})\b", call.line) is not None
 
 
 def _sourced(word: Str) -> Sourced:
@@ -73,12 +67,13 @@ def _sourced(word: Str) -> Sourced:
 
 
 def _process(project: Project, call: Call, disk: Disk, names: set[str]) -> Launch | None:
+    products, server = disk.products, disk.products.scripts.servers[call.program]
     words = [part for word in call.words for part in word.find_all(r"(?s)^-[\w-]+(?==)|(?<==).+|^.*")]
     if words[-1].text == f"${{{ARGUMENT}1}}" and not words[-2].value.startswith("-"):
         words.pop()  # A final "$@" is empty by default.
     flags = {flag.value.lstrip("-"): value for flag, value in pairwise(words) if flag.value.startswith("-")}
     config = flags.get("c") or flags.get("config") or flags.get("config-file")
-    if "connect-mirror" in call.program:
+    if server.has_config_operand:
         config = next((word for word in words[1:] if not word.value.startswith("-")), None)
     content = call.state.read(config.value, disk) if config else None
     if (config and (content is None or not content.value)) or call.state.target.container:
@@ -87,38 +82,39 @@ def _process(project: Project, call: Call, disk: Disk, names: set[str]) -> Launc
     path = path if path in call.state.files or not path else disk.locate(path)
     host, port = call.state.target.host, flags.get("p") or flags.get("port")
     given = flags.get("n") or flags.get("name") or flags.get("server_name")
-    default = stem_of(path) if path else f"{_IMAGES[call.program]}-{port.text}" if port and port.known else ""
-    name = reserve(given.text if given and given.known else host or default or stem_of(project.file), names)
+    default = products.stem_of(path) if path else f"{server.image}-{port.text}" if port and port.known else ""
+    name = reserve(given.text if given and given.known else host or default or products.stem_of(project.file), names)
     command = [_sourced(word.with_value(path) if word is config else word) for word in words]
     environment = {key: _sourced(value) for key, value in call.state.environment().items()}
-    container = Container(_sourced(words[0].with_value(name)), _IMAGES[call.program], (), command, environment, (), ())
+    container = Container(_sourced(words[0].with_value(name)), server.image, (), command, environment, (), ())
     service = Service(name, container, disk.files, shares_network=None if host else "host")
     service.networks = {"": frozenset([host.lower()])} if host else {}
     # Other files in the script's folder belong to other brokers, unless this config includes them.
-    includes = call.program.startswith("kafka-") or (content is not None and "include" in content.value)
+    includes = server.reads_other_files or (content is not None and "include" in content.value)
     written = {key: one for key, one in call.state.files.items() if key == path or includes}
-    overlay(project, service, disk.files, written, call.state.folder)
+    overlay(project, service, disk.files, written, call.state.folder, products)
     uses_variables = content is not None and not environment.keys().isdisjoint(re.findall(r"\$(\w+)", content.value))
-    is_changed = bool(path and (port or written or uses_variables or not may_be_native(path)))
-    return Launch(call, service, [*filter(None, written.values())], is_changed or bool(_LINK_FLAG.search(call.line)))
+    is_changed = bool(path and (port or written or uses_variables or not products.may_be_config(path)))
+    return Launch(call, service, [*filter(None, written.values())], is_changed or _has_link_flag(call, products))
 
 
 def _container(project: Project, call: Call, disk: Disk, names: set[str]) -> Launch | None:
     options = Options(docker_command(call.words)[1], switches=_SWITCHES, mixed=False)
-    mirrors = _MIRROR_MAKER.search(call.line)
+    products, scripts = disk.products, disk.products.scripts
+    only_links = re.search(f"(?:{scripts.link_programs}) ", call.line)
     if not options.operands or not (
-        mirrors or re.search("|".join(PRODUCTS) + "|mirror-maker", options.operands[0].text)
+        only_links or re.search(f"{products.kind_pattern}|{scripts.run_images}", options.operands[0].text)
     ):
         return None
     image, *command = options.operands
     if (
         command
         and not command[0].value.startswith("-")
-        and not re.search("sh$|server$|maker$|mosquitto$", command[0].value)
+        and not re.search(f"(?:sh|server|{scripts.run_commands})$", command[0].value)
     ):
         return None
-    label = options.get("name") or options.get("h hostname") or image.with_value(stem_of(project.file))
-    name = reserve(call.state.target.host or (label.text if label.known else stem_of(project.file)), names)
+    label = options.get("name") or options.get("h hostname") or image.with_value(products.stem_of(project.file))
+    name = reserve(call.state.target.host or (label.text if label.known else products.stem_of(project.file)), names)
     mounts = []
     written: dict[str, Str | None] = {}
     for source, target in _volumes(options):
@@ -139,11 +135,11 @@ def _container(project: Project, call: Call, disk: Disk, names: set[str]) -> Lau
     )
     service = Service(name, container, files, problems=problems)
     _connect(service, options, os.path.dirname(project.file), call.state.target.host)
-    files = add_image(project, service, files, image.scalar())
-    overlay(project, service, files, written, files.working_dir)
-    has_config = any(map(may_be_native, service.container.paths))
-    is_linked = options.get("network net link") or _LINK_FLAG.search(call.line) or "BRIDGE" in call.line
-    return Launch(call, service, [*filter(None, written.values())], bool(has_config or is_linked or mirrors))
+    files = add_image(project, service, files, image.scalar(), products)
+    overlay(project, service, files, written, files.working_dir, products)
+    has_config = any(map(products.may_be_config, service.container.paths))
+    is_linked = options.get("network net link") or _has_link_flag(call, products) or "BRIDGE" in call.line
+    return Launch(call, service, [*filter(None, written.values())], bool(has_config or is_linked or only_links))
 
 
 def _swarm_gaps(options: Options, name: str) -> Iterator[Problem]:

@@ -9,39 +9,42 @@ from dataclasses import replace
 
 from momlint.findings import Problem
 from momlint.formats import unread
+from momlint.formats.known_products import Products
 from momlint.formats.scripts.shell.state import Call, Shell
 from momlint.formats.scripts.shell.strings import Str
-from momlint.products.registry import kind_of, may_be_native
 
 TEMPLATE_SUFFIXES = (".tpl", ".tmpl", ".template", ".in", ".j2")
 
 #: Programs whose arguments and input are only searched or shown.
 _INERT = re.compile(r"[ef]?grep|jq|awk|logger|head|tail|cat|sleep|cut|tr")
-_MAIN_CONFIG = re.compile(r"(?:mosquitto|emqx|nanomq|vernemq|nats(?:-server)?)\.conf|(?:activemq|broker)\.xml|mm2\..*")
 
 
-def unread_calls(calls: Iterable[Call]) -> Iterator[Problem]:
+def unread_calls(calls: Iterable[Call], products: Products) -> Iterator[Problem]:
     """Report the calls that match a signature of an unread link definition."""
     for call in {one.line: one for one in calls if not _INERT.fullmatch(one.program)}.values():
         text = f"{call.line}\n{call.stdin.text if call.stdin else ''}"
-        yield from _located(text, call.words[0])
+        yield from _located(text, call.words[0], products)
 
 
 def unread_files(shell: Shell, used: Collection[str]) -> Iterator[Problem]:
     """Report the written files that hold links or replace a broker's config, unless their content is in `used`."""
+    products = shell.products
+    main_config = f"{products.unread.configs}|{products.unread.replaced_configs}"
     for path, writer in shell.writers.items():
         content = shell.state.files.get(path)
         if content is None or (content.value in used and not content.doubt) or copied_file(content):
             continue
         original = shell.disk.read(path)
-        is_config = original is not None and kind_of(path, original.value.encode("utf-8", "replace")) is not None
-        if is_config or (content.doubt and _MAIN_CONFIG.fullmatch(posixpath.basename(path))):
+        is_config = (
+            original is not None and products.kind_of(path, original.value.encode("utf-8", "replace")) is not None
+        )
+        if is_config or (content.doubt and re.fullmatch(main_config, posixpath.basename(path))):
             yield writer.scalar().problem(
                 "momlint does not read the edit of a broker config in this script",
                 "save the resulting broker config as a file where momlint can check it, then exclude this file",
             )
         else:
-            yield from _located(content.text, writer)
+            yield from _located(content.text, writer, products)
 
 
 def copied_file(content: Str) -> str | None:
@@ -50,13 +53,13 @@ def copied_file(content: Str) -> str | None:
     return source.file if content.doubt is None and content.value == source.text.text else None
 
 
-def is_copied_config(content: Str) -> bool:
+def is_copied_config(content: Str, products: Products) -> bool:
     """Return whether `content` is an unchanged copy of a file that is not just a template without variables."""
     file = copied_file(content)
-    return file is not None and (may_be_native(file) or not file.endswith(TEMPLATE_SUFFIXES))
+    return file is not None and (products.may_be_config(file) or not file.endswith(TEMPLATE_SUFFIXES))
 
 
-def _located(text: str, at: Str) -> Iterator[Problem]:
-    for problem in unread.find("script.sh", text.encode("utf-8", "replace")):
+def _located(text: str, at: Str, products: Products) -> Iterator[Problem]:
+    for problem in unread.find("script.sh", text.encode("utf-8", "replace"), products):
         place = at.scalar()
         yield replace(problem, span=place.span, file=place.source.file)

@@ -6,17 +6,22 @@ import posixpath
 from collections.abc import Iterable, Iterator, Mapping
 
 from momlint.formats.filesystem import ContainerFiles, Mount, below, exists
+from momlint.formats.known_products import Products
 from momlint.formats.model import Project, Service
 from momlint.formats.scripts.leftovers import copied_file
 from momlint.formats.scripts.shell.strings import Str, visible
-from momlint.products.registry import SUFFIXES, may_be_native
 from momlint.source.decoding import Text
 from momlint.source.generated import TextBuilder
 from momlint.source.values import Scalar, Source, folder_of
 
 
 def overlay(
-    project: Project, service: Service, base: ContainerFiles, written: Mapping[str, Str | None], folder: str
+    project: Project,
+    service: Service,
+    base: ContainerFiles,
+    written: Mapping[str, Str | None],
+    folder: str,
+    products: Products,
 ) -> None:
     """Give a service the `written` files on top of `base`, and the working directory `folder`."""
     container = service.container
@@ -32,10 +37,10 @@ def overlay(
     def is_template(path: str) -> bool:
         # A config that is copied to an unknown folder of the image is replaced by that copy.
         is_installed = any("${" in one and posixpath.basename(one) == posixpath.basename(path) for one in filled)
-        found = None if path.endswith(SUFFIXES) and not is_installed else base.find(path)
+        found = None if path.endswith(products.suffixes) and not is_installed else base.find(path)
         return found is not None and found[1] in sources
 
-    configs = [path for path in filled if may_be_native(path)]
+    configs = [path for path in filled if products.may_be_config(path)]
     service.container = container._replace(
         paths=sorted(filled.union(path for path in container.paths if path not in written and not is_template(path))),
         opaque=[one for one in container.opaque if all(below(path, one.value) is None for path in configs)],

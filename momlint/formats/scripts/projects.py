@@ -9,39 +9,38 @@ from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
 
 from momlint.base.access import Access
+from momlint.base.loading import load
 from momlint.findings import Problem
 from momlint.formats import unread
+from momlint.formats.known_products import Products
 from momlint.formats.model import Project
 from momlint.formats.scripts import SUFFIXES, api_calls, detect
-from momlint.formats.scripts.artemis_instances import instances
 from momlint.formats.scripts.certainty import for_one_machine, open_guards, shared_subcommand, undecided
 from momlint.formats.scripts.folders import affects_routing, assumed_folders
 from momlint.formats.scripts.launches import Launch, launches
 from momlint.formats.scripts.leftovers import is_copied_config, unread_calls, unread_files
 from momlint.formats.scripts.runs import Run, record_inputs, repository_disk, run_command, unfinished
-from momlint.formats.scripts.shell.artemis import creation
+from momlint.formats.scripts.shell.instances import created_config
 from momlint.formats.scripts.shell.parameters import ARGUMENT
 from momlint.formats.scripts.shell.state import Call, State, Variable
 from momlint.formats.scripts.shell.strings import MAX_CHARACTERS, Str
 from momlint.source.decoding import decode
 from momlint.source.values import Invalid, Scalar, Source, folder_of, join
 
-#: Commands whose loss makes a result incomplete, besides those that `unread` finds.
-_SET_UP = re.compile(r"set_policy|import_definitions|rabbitmqadmin.* (?:declare|import)|/api/(?:bindings|definitions)")
 _IS_RUNNING = re.compile(r"(?:docker|podman) (?:container )?(?:ps|inspect|ls|start)|pgrep")
 
 
-def read(files: Sequence[str], access: Access, variables: Mapping[str, str]) -> list[Project]:
+def read(files: Sequence[str], access: Access, variables: Mapping[str, str], products: Products) -> list[Project]:
     """Return the projects of the scripts. `variables` are their environment."""
-    scripts = sorted({*files, *_callers(files, access)})
-    projects = {file: project for file in scripts if (project := _project(file, access, variables))}
+    scripts = sorted({*files, *_callers(files, access, products)})
+    projects = {file: project for file in scripts if (project := _project(file, access, variables, products))}
     for file in scripts:
         for called in projects[file].covers - {file} if file in projects else ():
             projects.pop(called, None)
     return [*projects.values()]
 
 
-def _callers(files: Sequence[str], access: Access) -> Iterator[str]:
+def _callers(files: Sequence[str], access: Access, products: Products) -> Iterator[str]:
     """Yield the scripts that mention no broker, but name one of `files` in the same folder or one level below."""
     wanted: dict[str, set[bytes]] = {}
     for file in files:
@@ -53,16 +52,22 @@ def _callers(files: Sequence[str], access: Access) -> Iterator[str]:
             # Discovery reports a script that cannot be read.
             with contextlib.suppress(OSError):
                 data = access.read(file)
-                if any(name in data for name in names) and not detect(file, data):
+                if any(name in data for name in names) and not detect(file, data, products):
                     yield file
 
 
 def run_script(
-    at: Scalar, access: Access, variables: Mapping[str, str], *, ignores_defaults: bool = False, code: Str | None = None
+    at: Scalar,
+    access: Access,
+    variables: Mapping[str, str],
+    products: Products,
+    *,
+    ignores_defaults: bool = False,
+    code: Str | None = None,
 ) -> Run:
     """Evaluate the script that `at` is in, or the `code` from that file, as if a user started it in its folder."""
     start = Str.of(at)
-    disk, path = repository_disk(at, access)
+    disk, path = repository_disk(at, access, products)
     environment = {name: Variable({"0": start.with_value(value)}, exported=True) for name, value in variables.items()}
     names = [f"{ARGUMENT}{number}" for number in range(1, 10)]
     count = max((number for number, name in enumerate(names, 1) if name in variables), default=1)
@@ -75,13 +80,13 @@ def run_script(
     return run_command(words, state, disk, start, variables, ignores_defaults=ignores_defaults)
 
 
-def _project(file: str, access: Access, variables: Mapping[str, str]) -> Project | None:
+def _project(file: str, access: Access, variables: Mapping[str, str], products: Products) -> Project | None:
     """Return a script's project, or None if it does nothing that momlint reads. `unread` still scans such a script."""
     text = decode(access.read(file))[0]
     project, at = Project(file, texts={file: text}), Scalar("", Source(file, text, folder_of(file)))
-    run = run_script(at, access, variables)
+    run = run_script(at, access, variables, products)
     if folders := assumed_folders(run):
-        bound = run_script(at, access, {**folders, **variables})
+        bound = run_script(at, access, {**folders, **variables}, products)
         if not affects_routing(folders, bound):
             run, variables = bound, {**folders, **variables}
     problem = run.problem
@@ -90,9 +95,9 @@ def _project(file: str, access: Access, variables: Mapping[str, str]) -> Project
     if problem:
         record_inputs(project, run, ())
         project.problems.append(problem)
-        return project if any(_may_link(name, one.text) for name, one in project.texts.items()) else None
+        return project if any(_may_link(name, one.text, products) for name, one in project.texts.items()) else None
     if run.shell.used_defaults:
-        other = run_script(at, access, variables, ignores_defaults=True)
+        other = run_script(at, access, variables, products, ignores_defaults=True)
         project.problems += _optional_links(run, other)
         if project.problems:
             record_inputs(project, other, ())
@@ -121,10 +126,11 @@ def _optional_links(default: Run, other: Run) -> Iterator[Problem]:
 
 
 def _with_results(project: Project, run: Run) -> Project | None:
-    shell, text = run.shell, project.texts[project.file]
+    shell, text, products = run.shell, project.texts[project.file], run.shell.products
     found = api_calls.translate(shell)
     started = [*launches(project, shell.calls, shell.disk)]
-    started += instances(project, shell, {one.service.name for one in started})
+    for generator in products.scripts.generators:
+        started += load(generator.launches)(project, shell, {launch.service.name for launch in started})
     if not any(one.needed for one in started):
         if not found.setups and not project.problems and not _is_self_contained(run, text.text):
             return None
@@ -132,9 +138,16 @@ def _with_results(project: Project, run: Run) -> Project | None:
     _add_services(project, started)
     is_list = not text.text.startswith("#!") and not project.file.endswith(SUFFIXES)
     project.setups = [*for_one_machine(found.setups)] if is_list else found.setups
-    handled = found.done | {id(one.call) for one in started} | {id(one) for one in shell.calls if creation(one)}
-    used = [*found.inputs, *(one for launch in started for one in launch.written if not is_copied_config(one))]
-    project.problems += unread_calls(call for call in shell.calls if id(call) not in handled)
+    handled = (
+        found.done
+        | {id(one.call) for one in started}
+        | {id(call) for call in shell.calls if created_config(call, products)}
+    )
+    used = [
+        *found.inputs,
+        *(one for launch in started for one in launch.written if not is_copied_config(one, products)),
+    ]
+    project.problems += unread_calls((call for call in shell.calls if id(call) not in handled), products)
     project.problems += unfinished(run)
     project.problems += unread_files(shell, {one.value for one in used})
     record_inputs(project, run, [*used, *(word for call in shell.calls if id(call) in handled for word in call.words)])
@@ -142,13 +155,15 @@ def _with_results(project: Project, run: Run) -> Project | None:
 
 
 def _is_self_contained(run: Run, text: str) -> bool:
-    """Return whether a script calls RabbitMQ tools, and has no functions, options or output that could hide links."""
+    """Return whether a script calls broker tools, and has no functions, options or output that could hide links."""
     has_more = re.search(r"\w ?\(\)|\bfunction |getopts|\$#|<<", text)
-    return re.search("rabbitmq(?:ctl|admin)", text) is not None and not has_more and run.shell.abort is None
+    return re.search(run.shell.products.tool_pattern, text) is not None and not has_more and run.shell.abort is None
 
 
-def _may_link(file: str, text: str) -> bool:
-    return bool(_SET_UP.search(text) or unread.find(file, text.encode("utf-8", "replace")))
+def _may_link(file: str, text: str, products: Products) -> bool:
+    return bool(
+        re.search(products.scripts.set_up, text) or unread.find(file, text.encode("utf-8", "replace"), products)
+    )
 
 
 def _add_services(project: Project, started: Sequence[Launch]) -> None:

@@ -4,12 +4,11 @@ from __future__ import annotations
 
 import re
 
-from momlint.formats.commands import is_harmless, starts_broker
+from momlint.formats.known_products import Products
 from momlint.formats.model import Service
 from momlint.formats.scripts.certainty import open_guards, undecided
 from momlint.formats.scripts.runs import Run
 from momlint.formats.scripts.shell.state import Call, State
-from momlint.products.registry import may_be_native
 from momlint.source.origin import Sourced
 
 
@@ -26,10 +25,12 @@ def reduce_command(service: Service, run: Run, done: set[int]) -> State:
         program = container.service._replace(value="entrypoint" if is_unreached else ":")
         service.container = container._replace(entrypoint=(), command=[program])
         return run.shell.state
-    main = (starts or [call for call in calls if not is_harmless(call.program)] or calls)[-1]
-    if len({_effect(one) for one in starts}) > 1 and (guards := open_guards(main)):
+    main = (starts or [call for call in calls if not run.shell.products.is_harmless(call.program)] or calls)[-1]
+    if len({_effect(one, run.shell.products) for one in starts}) > 1 and (guards := open_guards(main)):
         service.problems = [*service.problems, undecided(main, guards[0])]
-        main = min(starts, key=lambda one: len(repr(_effect(one))))  # The shortest start has the fewest links.
+        main = min(
+            starts, key=lambda one: len(repr(_effect(one, run.shell.products)))
+        )  # The shortest start has the fewest links.
         calls = [call for call in calls if call is main or not any(call is one for one in starts)]
     *steps, command = (
         words_of(call)[: 1 if id(call) in done else None] for call in sorted(calls, key=lambda one: one is main)
@@ -56,13 +57,13 @@ def words_of(call: Call) -> list[Sourced]:
 def broker_starts(run: Run) -> list[Call]:
     """Return the calls that start a broker in the container itself."""
     local = (call for call in run.shell.calls if not any(call.state.target))
-    return [call for call in local if starts_broker([word.value for word in call.words])]
+    return [call for call in local if run.shell.products.starts_broker([word.value for word in call.words])]
 
 
-def _effect(call: Call) -> object:
+def _effect(call: Call, products: Products) -> object:
     """Return what distinguishes one way to start a broker from another."""
     words = tuple(word.value for word in call.words[1:] if word.value not in ("-detached", "-d", "-v", "-D", "-DV"))
-    return words, tuple(one and one.value for path, one in call.state.files.items() if may_be_native(path))
+    return words, tuple(one and one.value for path, one in call.state.files.items() if products.may_be_config(path))
 
 
 def _runs_default(run: Run) -> bool:

@@ -11,6 +11,7 @@ from typing import NamedTuple
 from momlint.base.access import Access
 from momlint.findings import Problem
 from momlint.formats.filesystem import ContainerFiles, Mount, container_path
+from momlint.formats.known_products import Products
 from momlint.formats.model import Project
 from momlint.formats.scripts.overlay import files_in
 from momlint.formats.scripts.shell.disk import Disk
@@ -19,7 +20,6 @@ from momlint.formats.scripts.shell.parameters import ARGUMENT
 from momlint.formats.scripts.shell.state import Shell, State
 from momlint.formats.scripts.shell.strings import Str
 from momlint.formats.scripts.shell.syntax import Status
-from momlint.products.registry import may_be_native
 from momlint.source.values import Invalid, Scalar, folder_of, join
 
 #: Where a script sees the checked folder, so that results do not depend on its real location.
@@ -36,14 +36,14 @@ class Run(NamedTuple):
     problem: Problem | None = None
 
 
-def repository_disk(at: Scalar, access: Access) -> tuple[Disk, str]:
+def repository_disk(at: Scalar, access: Access, products: Products) -> tuple[Disk, str]:
     """Return the repository's files, and the path of the script that `at` is in. The disk starts in its folder."""
     file = at.source.file
     relative = os.path.relpath(file, access.root_for(file)).replace(os.sep, "/")
     root = join(folder_of(file), "../" * relative.count("/"))
     path = container_path(_ROOT, relative)
     folders = [str(folder) for folder in PurePosixPath(path).parents][:-1]
-    return Disk(ContainerFiles([Mount(_ROOT, at, root)], folders[0], access), folders), path
+    return Disk(ContainerFiles([Mount(_ROOT, at, root)], folders[0], access), products, folders), path
 
 
 def run_command(
@@ -77,7 +77,7 @@ def record_inputs(project: Project, run: Run, used: Iterable[Str]) -> None:
 
     A config that the script only tests or copies remains an ordinary config, which `fix` may edit.
     """
-    texts = run.shell.disk.texts
+    texts, may_be_config = run.shell.disk.texts, run.shell.products.may_be_config
     covered = texts.keys() & {*files_in([*run.shell.scripts, *used])}
     project.covers |= covered
-    project.texts.update((name, text) for name, text in texts.items() if name in covered or not may_be_native(name))
+    project.texts.update((name, text) for name, text in texts.items() if name in covered or not may_be_config(name))

@@ -8,38 +8,35 @@ from collections import defaultdict
 from collections.abc import Mapping, Sequence
 from itertools import zip_longest
 
+from momlint.base.loading import load
 from momlint.formats import unread
-from momlint.formats.commands import is_harmless
 from momlint.formats.compose.dockerfile import is_dockerfile
 from momlint.formats.filesystem import ContainerFiles
+from momlint.formats.known_products import Products
 from momlint.formats.model import Project, Service
 from momlint.formats.scripts import api_calls, concerns_brokers
 from momlint.formats.scripts.leftovers import is_copied_config, unread_calls, unread_files
 from momlint.formats.scripts.overlay import moved, overlay
 from momlint.formats.scripts.reduction import broker_starts, reduce_command, words_of
 from momlint.formats.scripts.runs import Run, record_inputs, run_command, unfinished
-from momlint.formats.scripts.shell.artemis import CONFIG, creation
-from momlint.formats.scripts.shell.disk import Disk
+from momlint.formats.scripts.shell.disk import ABRIDGED, Disk
+from momlint.formats.scripts.shell.instances import created_config
 from momlint.formats.scripts.shell.state import Call, State, Variable
 from momlint.formats.scripts.shell.strings import MARKER, UNSET, Str, with_unknowns
-from momlint.formats.scripts.stock_files import stock_files
-from momlint.products.registry import PRODUCTS, may_be_native
 from momlint.source.origin import Sourced
 from momlint.source.values import Scalar
 
 _Files = dict[str, Str | None]
 _ADDRESS = re.compile(r"(?:^|_)(?:UR[IL]|HOST|ADDR|ADDRESS|CONNECTION|SERVER)$")
-_BROKER_IMAGE = re.compile("|".join(PRODUCTS))
-#: Stock images whose configuration files have no links, so that appended text is all that matters.
-_STOCK_IMAGE = re.compile(r"(?:^|/)(?:eclipse-mosquitto|emqx|vernemq|nanomq)$|^(?:.*library/)?[^/]+$")
 
 
 class Startups:
     """Evaluates the services of one project."""
 
-    def __init__(self, project: Project, variables: Mapping[str, str], *, is_compose: bool) -> None:
+    def __init__(self, project: Project, variables: Mapping[str, str], products: Products, *, is_compose: bool) -> None:
         self._project = project
         self._variables = variables
+        self._products = products
         self._is_compose = is_compose
         #: The lines of each file that were evaluated.
         self._lines: dict[str, set[int]] = defaultdict(set)
@@ -55,19 +52,19 @@ class Startups:
             for path, volume in init.volumes.items():
                 volumes |= moved(_written(init, run, run.shell.state), path, f"/{volume}")
             if {*init.volumes.values()} & {*service.volumes.values()}:
-                steps = [words_of(call) for call in run.shell.calls if _may_write(call, init)]
+                steps = [words_of(call) for call in run.shell.calls if _may_write(call, init, self._products)]
                 service.container = service.container._replace(steps=[*service.container.steps, *steps])
         built, builds = self._build(service)
         run = self._run(service, command, built | _mounted(service, volumes), builds)
         hook = self._run(service, service.post_start, run.shell.state.files)
-        is_broker = bool(broker_starts(run) or _BROKER_IMAGE.search(service.container.image_name))
+        is_broker = bool(broker_starts(run) or re.search(self._products.kind_pattern, service.container.image_name))
         done = self._account(service, run, keeps_files=is_broker or self._feeds(service))
         for build in builds:
             self._account(service, build, keeps_files=is_broker)
         self._account(service, hook, keeps_files=True)
         state = reduce_command(service, run, done) if command else run.shell.state
-        overlay(self._project, service, _files(service), _written(service, run, state), state.folder)
-        _ignore_system_files(service, built, state)
+        overlay(self._project, service, _files(service), _written(service, run, state), state.folder, self._products)
+        _ignore_system_files(service, built, state, self._products)
         _keep_blanks_unknown(service, state)
         service.container = service.container._replace(is_scripted=bool(state.files or run.shell.scripts or builds))
 
@@ -77,7 +74,7 @@ class Startups:
             is_packaging = self._is_compose or is_dockerfile(file)
             if is_packaging and (text := self._project.texts.get(file)) and file not in self._project.covers:
                 rest = "\n".join("" if number in evaluated else line for number, line in enumerate(text.lines, 1))
-                if not unread.find(file, rest.encode("utf-8", "replace"), built=True):
+                if not unread.find(file, rest.encode("utf-8", "replace"), self._products, built=True):
                     self._project.covers.add(file)
 
     def _build(self, service: Service) -> tuple[_Files, list[Run]]:
@@ -122,9 +119,14 @@ class Startups:
         variables = {name: Variable({"0": value}, exported=True) for name, value in values.items()}
         is_closed = "*" not in values and service.environment_known
         state = State(variables, files.working_dir, written, (), closed=is_closed, user="0")
-        disk = Disk(files)
+        disk = Disk(files, self._products)
         disk.image = container.image
-        disk.stock = {path: one for path, one in stock_files(container.image, at).items() if not files.hides(path)}
+        stock = (
+            item
+            for stock_files in self._products.images.stock_files
+            for item in load(stock_files)(container.image).items()
+        )
+        disk.stock = {path: at.with_value(ABRIDGED + text) for path, text in stock if not files.hides(path)}
         disk.extended = {path for one in earlier for path in one.shell.extended if path in written}
         run = run_command(words, state, disk, at, self._variables)
         if run.shell.abort and is_closed and not broker_starts(run):
@@ -145,20 +147,22 @@ class Startups:
 
     def _account(self, service: Service, run: Run, *, keeps_files: bool) -> set[int]:
         """Add a run's set-ups, inputs and gaps to the project. Return the ids of the translated calls."""
-        project, shell = self._project, run.shell
+        project, shell, products = self._project, run.shell, self._products
         found = api_calls.translate(shell, service.name)
         project.setups += found.setups
         handled = found.done | {id(call) for call in (*broker_starts(run), *_creations(service, run))}
-        problems = [*unread_calls(call for call in shell.calls if id(call) not in handled)]
+        problems = [*unread_calls((call for call in shell.calls if id(call) not in handled), products)]
         if not keeps_files:
             problems += unread_files(shell, {one.value for one in found.inputs})
         stops = [run.problem] if run.problem else [] if broker_starts(run) else [*unfinished(run)]
-        if stops and any(concerns_brokers(one.text.encode("utf-8", "replace")) for one in shell.scripts):
+        if stops and any(concerns_brokers(one.text.encode("utf-8", "replace"), products) for one in shell.scripts):
             problems += stops
         elif stops:
             service.problems = [*service.problems, *stops]
         project.problems += [one for one in problems if one not in project.problems]
-        written = [one for one in shell.state.files.values() if one and keeps_files and not is_copied_config(one)]
+        written = [
+            one for one in shell.state.files.values() if one and keeps_files and not is_copied_config(one, products)
+        ]
         arguments = [word for call in shell.calls if id(call) in handled for word in call.words]
         record_inputs(project, run, [*found.inputs, *written, *arguments])
         for piece in (piece for one in (*written, *arguments) for piece in one.pieces):
@@ -174,23 +178,26 @@ def _files(service: Service) -> ContainerFiles:
 
 
 def _creations(service: Service, run: Run) -> list[Call]:
-    """Return the ``artemis create`` calls, except those of a build step whose result a volume hides."""
-    mounted, own = Disk(_files(service)), run.shell.disk
-    paths = ((one.call, one.folder + CONFIG) for one in map(creation, run.shell.calls) if one)
+    """Return the calls that create instances, except those of a build step whose result a volume hides."""
+    mounted, own = Disk(_files(service), run.shell.products), run.shell.disk
+    paths = ((call, path) for call in run.shell.calls if (path := created_config(call, own.products)))
     return [call for call, path in paths if own.is_opaque(path) or mounted.has(path) or not mounted.is_opaque(path)]
 
 
-def _may_write(call: Call, service: Service) -> bool:
+def _may_write(call: Call, service: Service, products: Products) -> bool:
     """Return whether a call in an init container may change a shared volume in an unknown way."""
-    return not is_harmless(call.program) and (
+    return not products.is_harmless(call.program) and (
         call.program.endswith((".sh", ".py")) or any(path in call.line for path in service.volumes)
     )
 
 
-def _ignore_system_files(service: Service, built: _Files, state: State) -> None:
+def _ignore_system_files(service: Service, built: _Files, state: State, products: Products) -> None:
     """Ignore the build's unknown files that no product is named in. A reader that needs such a file reports it."""
-    unrelated = {path for path, one in built.items() if one and not one.value and not _BROKER_IMAGE.search(path)}
-    instances = tuple(path.removesuffix(CONFIG) for path in built if path.endswith(CONFIG))
+    unrelated = {
+        path for path, one in built.items() if one and not one.value and not re.search(products.kind_pattern, path)
+    }
+    configs = [generator.config for generator in products.scripts.generators]
+    instances = tuple(path.removesuffix(config) for config in configs for path in built if path.endswith(config))
     unrelated = {path for path in unrelated if not path.startswith(instances)}
     edited = service.container.edited.items()
     kept = {path: at for path, at in edited if path not in unrelated or state.files.get(path) is not built[path]}
@@ -214,7 +221,7 @@ def _generated(run: Run) -> _Files:
         call.state.path(word.value.rpartition("=")[2]): word.with_value("").doubted(call.words[0])
         for call in calls
         for word in call.words[1:]
-        if may_be_native(word.value)
+        if run.shell.products.may_be_config(word.value)
     }
 
 
@@ -225,10 +232,11 @@ def _mounted(service: Service, volumes: _Files) -> _Files:
 
 def _written(service: Service, run: Run, state: State) -> _Files:
     """Return the written files. One that extends an unseen file of a custom image or a volume is uncertain."""
-    files = dict(state.files)
-    is_custom = _STOCK_IMAGE.search(service.container.repository) is None
+    files, products = dict(state.files), run.shell.products
+    stock_image = rf"(?:^|/)(?:{products.images.without_links})$|^(?:.*library/)?[^/]+$"
+    is_custom = re.search(stock_image, service.container.repository) is None
     for path in run.shell.extended & run.shell.writers.keys():
-        is_main = _BROKER_IMAGE.match(posixpath.basename(path)) is not None
+        is_main = re.match(products.kind_pattern, posixpath.basename(path)) is not None
         if (content := files.get(path)) and is_main and (is_custom or run.shell.disk.is_opaque(path)):
             files[path] = content.doubted(run.shell.writers[path])
     return files

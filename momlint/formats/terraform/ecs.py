@@ -14,7 +14,7 @@ from momlint.formats.strings import Located
 from momlint.formats.terraform.bodies import Body
 from momlint.formats.terraform.evaluation import Run, reference_name
 from momlint.formats.terraform.modules import Module
-from momlint.formats.terraform.resources import Resource, uncertainty
+from momlint.formats.terraform.resources import Instance, uncertainty
 from momlint.formats.terraform.text_functions import Encoded
 from momlint.formats.terraform.values import to_scalar
 from momlint.source.decoding import Text
@@ -38,7 +38,7 @@ _KINDS = {
 }
 
 
-def add_ecs(project: Project, run: Run, tasks: Sequence[Resource], modules: Sequence[Module]) -> None:
+def add_ecs(project: Project, run: Run, tasks: Sequence[Instance], modules: Sequence[Module]) -> None:
     """Add the containers of `tasks`, and mark the expressions and files that they account for."""
     declared: list[AwsResource] = []
     read: set[Scalar] = set()
@@ -52,11 +52,11 @@ def add_ecs(project: Project, run: Run, tasks: Sequence[Resource], modules: Sequ
         for block in (*module.declared.all("resource"), *module.declared.all("data")):
             if kind := _KINDS.get(block.labels[0].replace("aws_alb", "aws_lb")):
                 declared += [_converted(kind, one, project) for one in module.instances(block)]
-    if add_tasks(project, declared, run.files.access):
+    if add_tasks(project, declared, run.files.access, run.products):
         run.consumed |= read - unread
 
 
-def _converted(kind: str, resource: Resource, project: Project) -> AwsResource:
+def _converted(kind: str, resource: Instance, project: Project) -> AwsResource:
     at, problems = resource.block.at, [uncertainty(resource)] if resource.uncertain else []
     return AwsResource(
         kind, reference_name(resource.address), at.with_value(resource.name), _table(resource, at, project), problems

@@ -10,6 +10,7 @@ from functools import partial
 from typing import Any
 
 from momlint.formats.filesystem import exists
+from momlint.formats.known_products import Products
 from momlint.formats.strings import Located, concatenate
 from momlint.formats.terraform.expressions import parse_template
 from momlint.formats.terraform.files import ModuleFiles
@@ -50,6 +51,7 @@ class Run:
     folder: str
     files: ModuleFiles
     overrides: Mapping[str, str]
+    products: Products
     budget: Budget = field(default_factory=Budget)
     opened: set[str] = field(default_factory=set)
     used: set[Scalar] = field(default_factory=set)

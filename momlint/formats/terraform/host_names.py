@@ -7,7 +7,7 @@ from typing import Any
 
 from momlint.formats.terraform.blocks import Block
 from momlint.formats.terraform.bodies import Body
-from momlint.formats.terraform.resources import Resource
+from momlint.formats.terraform.resources import Instance
 
 #: The argument that holds the target of each kind of record.
 _DNS_RECORDS = {"aws_route53_record": "records", "google_dns_record_set": "rrdatas", "cloudflare_record": "content"}
@@ -20,7 +20,7 @@ def gives_names(block: Block) -> bool:
     return block.labels[0].removesuffix("_v1") in (*_DNS_RECORDS, _SERVICE, *_WORKLOADS)
 
 
-def dns_names(host: str, resources: Iterable[Resource]) -> set[str]:
+def dns_names(host: str, resources: Iterable[Instance]) -> set[str]:
     """Return the names of the DNS records that point only to `host`."""
     records = (one for one in resources if one.type in _DNS_RECORDS)
     return {
@@ -28,7 +28,7 @@ def dns_names(host: str, resources: Iterable[Resource]) -> set[str]:
     } - {""}
 
 
-def service_names(config: Resource, resources: Sequence[Resource]) -> Iterator[str]:
+def service_names(config: Instance, resources: Sequence[Instance]) -> Iterator[str]:
     """Yield the names of the Services whose pods mount a ConfigMap or Secret."""
     name, namespace = _metadata(config, "name"), _metadata(config, "namespace")
     near = [one for one in resources if _metadata(one, "namespace") == namespace] if name else []

@@ -12,7 +12,7 @@ from momlint.formats.terraform.bodies import Body, Cache, Namespace, expand
 from momlint.formats.terraform.constraints import conform
 from momlint.formats.terraform.declarations import Declarations
 from momlint.formats.terraform.evaluation import Run, Scope
-from momlint.formats.terraform.resources import Resource
+from momlint.formats.terraform.resources import Instance
 from momlint.formats.terraform.values import Lazy, Unknown
 from momlint.source.values import Invalid
 
@@ -20,7 +20,7 @@ MAX_MODULE_DEPTH = 16
 
 
 class Call(NamedTuple):
-    """How a module is called. `path` holds the names and keys of the calls. See `Resource` for `uncertain`."""
+    """How a module is called. `path` holds the names and keys of the calls. See `Instance` for `uncertain`."""
 
     inputs: Body | dict[str, Any]
     parent: Module | None = None
@@ -106,10 +106,10 @@ class Module(Lazy):
             return Body(block, self.scope, key[1]).given("value")
         return expand(block, self.scope, partial(self._create, block))
 
-    def _create(self, block: Block, scope: Scope, key: tuple[str, ...], uncertain: str = "") -> Resource | Module:
+    def _create(self, block: Block, scope: Scope, key: tuple[str, ...], uncertain: str = "") -> Instance | Module:
         uncertain = self.call.uncertain or uncertain
         if block.type != "module":
-            return Resource(block, scope, self.call.path, key, uncertain)
+            return Instance(block, scope, self.call.path, key, uncertain)
         if self.call.depth >= MAX_MODULE_DEPTH:
             raise Invalid(block.at, f"its modules are nested more than {MAX_MODULE_DEPTH} levels deep")
         path = (*self.call.path, block.labels[0], *key)

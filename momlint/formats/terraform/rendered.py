@@ -16,9 +16,8 @@ from momlint.formats.terraform import MODULE_SUFFIXES
 from momlint.formats.terraform.bodies import Body
 from momlint.formats.terraform.evaluation import Run
 from momlint.formats.terraform.host_names import dns_names, service_names
-from momlint.formats.terraform.resources import Resource, uncertainty
+from momlint.formats.terraform.resources import Instance, uncertainty
 from momlint.formats.terraform.text_functions import Encoded
-from momlint.products.registry import kind_of
 
 #: The arguments that name the file whose content is in the same block.
 _DESTINATIONS = ("destination", "filename", "file", "path", "key")
@@ -30,12 +29,12 @@ class _File(NamedTuple):
     path: str
     content: Located
     kind: str | None
-    resource: Resource
+    resource: Instance
 
 
-def add_rendered(project: Project, run: Run, resources: Sequence[Resource], records: Sequence[Resource]) -> None:
+def add_rendered(project: Project, run: Run, resources: Sequence[Instance], records: Sequence[Instance]) -> None:
     """Add a service for each main configuration file that `resources` render. `records` give further host names."""
-    machines: dict[str, list[Resource]] = {}
+    machines: dict[str, list[Instance]] = {}
     for resource in resources:
         machines.setdefault(_host(resource), []).append(resource)
     for host, owners in machines.items():
@@ -61,14 +60,14 @@ def _name(file: _File, host: str) -> str:
     return host.removesuffix(".computed") if host.endswith(".computed") else file.resource.name
 
 
-def _host(resource: Resource) -> str:
+def _host(resource: Instance) -> str:
     """Return the machine that receives a resource's files, or an empty string for Terraform's own machine."""
     owners = (resource, *resource.blocks("provisioner"))
     stated = (connection.string("host") for owner in owners for connection in owner.blocks("connection"))
     return next(filter(None, stated), "" if resource.type.startswith("local_") else resource.host)
 
 
-def _stated_names(resource: Resource) -> Iterator[str]:
+def _stated_names(resource: Instance) -> Iterator[str]:
     yield from map(resource.string, ("name", "hostname", "private_ip"))
     for network in resource.blocks("networks_advanced"):
         yield network.string("ipv4_address")
@@ -76,7 +75,7 @@ def _stated_names(resource: Resource) -> Iterator[str]:
             yield from (one for one in aliases if isinstance(one, str))
 
 
-def _copied(resource: Resource, run: Run) -> Iterator[Mount]:
+def _copied(resource: Instance, run: Run) -> Iterator[Mount]:
     for block in (*resource.blocks("provisioner"), *resource.blocks("upload")):
         source, target = block.string("source"), block.string("destination") or block.string("file")
         if source and target:
@@ -84,7 +83,7 @@ def _copied(resource: Resource, run: Run) -> Iterator[Mount]:
             yield host_mount(container_path("/", target), at, run.files.access, run.folder)
 
 
-def _files(resource: Resource) -> Iterator[_File]:
+def _files(resource: Instance) -> Iterator[_File]:
     for path, content in _texts(resource, ""):
         # A start-up script is not a configuration, but it may contain a template that is one.
         if _WRAPPER.match(content):
@@ -95,7 +94,7 @@ def _files(resource: Resource) -> Iterator[_File]:
         for name, part in parts:
             template = _TEMPLATE_SUFFIX.sub("", part.pieces[0].source.file)
             names = [one for one in (name, template) if one and not one.endswith(MODULE_SUFFIXES)]
-            kinds = (kind_of(one, part.encode(errors="replace")) for one in names)
+            kinds = (resource.scope.run.products.kind_of(one, part.encode(errors="replace")) for one in names)
             if names:
                 yield _File(container_path("/", names[0]), part, next(filter(None, kinds), None), resource)
 
@@ -108,7 +107,7 @@ def _texts(value: Any, path: str) -> Iterator[tuple[str, Located]]:
         yield path, value
     elif isinstance(value, list):
         for item in value:
-            yield from () if isinstance(item, Resource) else _texts(item, "")
+            yield from () if isinstance(item, Instance) else _texts(item, "")
     elif isinstance(value, Body | dict):
         entries: Mapping[str, Any] = {key: value[key] for key in value if key not in ("triggers", "triggers_replace")}
         stated = next((entries[key] for key in _DESTINATIONS if isinstance(entries.get(key), str)), "")

@@ -2,16 +2,20 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterator
+from functools import cached_property
 from typing import Any
 
+from momlint.base.loading import load
 from momlint.findings import Problem
-from momlint.formats import amazon_mq
 from momlint.formats.config_services import symbolic_host
-from momlint.formats.strings import concatenate, unknown_value
+from momlint.formats.resources import Attribute, Attributes, Resource
+from momlint.formats.strings import placeholder, unknown_value
 from momlint.formats.terraform.blocks import Block
 from momlint.formats.terraform.bodies import Body
-from momlint.formats.terraform.evaluation import Scope
-from momlint.formats.terraform.values import text
+from momlint.formats.terraform.evaluation import Scope, reference_name
+from momlint.formats.terraform.values import Failure, text
+from momlint.source.values import Scalar
 
 #: The resources that are one machine, and their computed addresses.
 MACHINES = {
@@ -29,7 +33,7 @@ MACHINES = {
 }
 
 
-class Resource(Body):
+class Instance(Body):
     """One instance. `name` joins the names and keys of its modules and of itself.
 
     `host` is a symbolic name for the addresses that the instance receives when it is created. `uncertain` names the
@@ -53,49 +57,34 @@ class Resource(Body):
             value = self._cache.once(("computed", name), lambda: self._computed(name))
         return super().__getitem__(name) if value is None else value
 
+    @cached_property
+    def resource(self) -> Resource:
+        """Return the instance as a generic resource."""
+        type_, at = "data." * (self.block.type == "data") + self.type, self.block.at
+        doubt = uncertainty(self) if self.uncertain else None
+        return Resource(type_, reference_name(self.address), at.with_value(self.name), _attributes(self), doubt=doubt)
+
     def _computed(self, name: str) -> Any:
-        at = self.block.at
         match self.type, name:
-            case ("rabbitmq_vhost" | "rabbitmq_user", "id") | ("aws_route53_record", "fqdn"):
+            case "aws_route53_record", "fqdn":
                 return self["name"]
-            case (
-                "rabbitmq_exchange" | "rabbitmq_queue" | "rabbitmq_permissions" | "rabbitmq_topic_permissions",
-                "vhost",
-            ):
-                return "/"
-            case kind, "id" if kind.startswith("rabbitmq_") and "name" in self.names():
-                return concatenate(text(part, at) for part in (self["name"], "@", self["vhost"]))
             case "template_file", "rendered":
                 return self.scope.render(self.at("template"), self["template"], as_map(self.given("vars")) or {})
             case "local_file", "content" if self.block.type == "data":
-                return self.scope.read(at, self["filename"])
+                return self.scope.read(self.block.at, self["filename"])
             case "terraform_data", "output":
                 return self["input"]
-            case "aws_mq_broker", "id":
-                return self._broker_host()
-            case "aws_mq_broker", "instances":
-                return self._broker_instances(host) if (host := self._broker_host()) else None
-            case "aws_mq_configuration", "id":
-                return self.address
-            case "cloudamqp_instance", _:
-                url = f"amqps://user:password@{self.host}/{self.name}"
-                return {"host": self.host, "host_internal": self.host, "vhost": self.name, "url": url}.get(name)
-        return self.host if self.block.type == "resource" and name in MACHINES.get(self.type, ()) else None
+        if self.block.type == "resource" and name in MACHINES.get(self.type, ()):
+            return self.host
+        return next((value for value in self._from_products(name) if value is not None), None)
 
-    def _broker_host(self) -> str | None:
-        """Derive an Amazon MQ broker's host from its name, so that a data source finds the same broker."""
-        called = self.string("broker_name")
-        if self.block.type == "data" and not called:
-            return self.string("broker_id") if self.string("broker_id").endswith(".computed") else None
-        return symbolic_host(called) if called else self.host
-
-    def _broker_instances(self, host: str) -> list[Any]:
-        is_rabbitmq = self.string("engine_type").lower() == "rabbitmq"
-        protocols = ["amqps://{}:5671"] if is_rabbitmq else amazon_mq.ENDPOINTS.values()
-        console = f"https://{host}" if is_rabbitmq else f"https://{host}:8162"
-        instance = {"console_url": console, "ip_address": host, "endpoints": [one.format(host) for one in protocols]}
-        has_standby = self.block.type == "data" or self.string("deployment_mode") == "ACTIVE_STANDBY_MULTI_AZ"
-        return [instance] * (1 + has_standby)
+    def _from_products(self, name: str) -> Iterator[Any]:
+        declared = self.scope.run.products.terraform
+        for adapter in declared.adapters:
+            if adapter.computed and (self.type in adapter.types or f"data.{self.type}" in adapter.types):
+                yield load(adapter.computed)(self.resource, name)
+        for provider in declared.providers:
+            yield load(provider.computed)(self, name)
 
 
 def as_map(value: Any) -> Any:
@@ -103,6 +92,25 @@ def as_map(value: Any) -> Any:
     return dict(value[0]) if isinstance(value, list) and value and isinstance(value[0], Body) else value
 
 
-def uncertainty(resource: Resource) -> Problem:
+def uncertainty(resource: Instance) -> Problem:
     """Report a resource whose `count` or `for_each` is unknown."""
     return unknown_value(resource.block.at, "the number of these resources", resource.uncertain)
+
+
+def _attributes(body: Body) -> Attributes:
+    return Attributes({name: body.at(name) for name in body}, lambda name: _attribute(body.given(name), body.at(name)))
+
+
+def _attribute(value: Any, at: Scalar) -> Attribute:
+    if isinstance(value, Instance):
+        return placeholder(reference_name(value.address), at)
+    if isinstance(value, Body):
+        return _attributes(value)
+    if isinstance(value, dict):
+        return Attributes(dict.fromkeys(value, at), lambda name: _attribute(value[name], at))
+    if isinstance(value, list):
+        return tuple(_attribute(item, at) for item in value)
+    try:
+        return None if value is None else text(value, at)
+    except Failure:
+        return placeholder("an invalid value", at)

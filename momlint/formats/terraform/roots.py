@@ -10,12 +10,13 @@ from collections.abc import Iterator, Sequence
 from typing import NamedTuple
 
 from momlint.base.access import Access
+from momlint.formats.known_products import Products
 from momlint.formats.terraform import VARIABLE_SUFFIXES
 from momlint.source.decoding import decode
 from momlint.source.values import folder_of, join
 
-#: Words of which a module needs one to configure a broker.
-_KEYWORDS = (b"mq", b"nats", b"mosquitto", b"artemis", b"templatefile", b"template_file", b"mm2", b"aws_ecs_task")
+#: A module needs one of these, or a keyword of a product, to configure a broker.
+_KEYWORDS = (b"mq", b"templatefile", b"template_file", b"aws_ecs_task")
 _LOCAL_SOURCE = re.compile(rb'(?m)^[^#/\n]{0,200}?\bsource[ \t]*=[ \t]*"(\.\.?(?:/[^"\n\0]*)?)"')
 
 
@@ -26,7 +27,7 @@ class Root(NamedTuple):
     variable_files: list[str]
 
 
-def find_roots(files: Sequence[str], access: Access) -> Iterator[Root]:
+def find_roots(files: Sequence[str], access: Access, products: Products) -> Iterator[Root]:
     """Yield the relevant root modules among the folders of `files`."""
     if all(file.endswith(VARIABLE_SUFFIXES) for file in files):
         # A variable file that is named on its own stands for the module next to it.
@@ -35,13 +36,17 @@ def find_roots(files: Sequence[str], access: Access) -> Iterator[Root]:
         ]
     calls: dict[str, set[str]] = defaultdict(set)
     relevant: set[str] = set()
+    types = (type_.removeprefix("data.") for adapter in products.terraform.adapters for type_ in adapter.types)
+    names = (provider.name for provider in products.terraform.providers)
+    keywords = [*_KEYWORDS, *products.terraform.keywords]
+    keywords += [word for word in map(str.encode, (*types, *names)) if not any(part in word for part in keywords)]
     for file in files:
         if not file.endswith(VARIABLE_SUFFIXES):
             folder, data = join("", folder_of(file)), access.read(file)
             data = decode(data)[0].text.encode() if b"\0" in data else data
             sources = _LOCAL_SOURCE.findall(data) if b"module" in data else ()
             calls[folder].update(join(folder, os.fsdecode(source)) for source in sources)
-            if any(word in data for word in _KEYWORDS):
+            if any(word in data for word in keywords):
                 relevant.add(folder)
     reached = {folder: _reachable(folder, calls) for folder in calls}
     # A module that calls itself has no root, so it counts as one.

@@ -26,4 +26,5 @@ ACTIVEMQ = Product(
     f"{__name__}.launch:launch",
     comments=("<!--",),
     images=r"apache/activemq(?:-classic)?|(?:rmohr|webcenter|symptoma)/activemq",
+    packaging=f"{__name__}.packaging:PACKAGING",
 )

@@ -3,6 +3,8 @@
 from momlint.products.product import Family, Product, has, has_line
 from momlint.products.xml_detection import outline
 
+#: The first line of the outline of a generated ``broker.xml``.
+OUTLINE = "<!--\u2026-->"
 #: The root elements of included files that define links.
 _FRAGMENTS = (b"cluster-connections", b"federations", b"bridges", b"broker-connections")
 _COLLECTIONS = rb"(?:AMQPConnections|(?:bridge|cluster|federation|acceptor)Configurations)"
@@ -42,4 +44,5 @@ ARTEMIS = Product(
     f"{__name__}.launch:launch",
     comments=("<!--", "#"),
     images="apache/(?:activemq-)?artemis|vromero/activemq-artemis",
+    packaging=f"{__name__}.packaging:PACKAGING",
 )

@@ -10,10 +10,9 @@ from collections.abc import Iterator
 from typing import Final, NamedTuple
 
 from momlint.base.versions import Version
+from momlint.products.artemis import OUTLINE
 from momlint.products.artemis.create_options import CreateOptions
 
-#: Marks a text as an outline. It has no letters that a script's patterns could match.
-OUTLINE: Final = "<!--\u2026-->"
 _BUFFERS: Final = "tcpSendBufferSize=1048576;tcpReceiveBufferSize=1048576;"
 #: The default port and the protocols of each acceptor.
 _ACCEPTORS: Final = {

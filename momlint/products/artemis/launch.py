@@ -7,9 +7,8 @@ import re
 from typing import Final
 
 from momlint.formats.containers import Container
-from momlint.products.artemis import ARTEMIS, is_properties
+from momlint.products.artemis import ARTEMIS, OUTLINE, is_properties
 from momlint.products.artemis.create_options import CLUSTERED
-from momlint.products.artemis.created import OUTLINE
 from momlint.products.artemis.image_cluster import created_config
 from momlint.products.artemis.instance import instance_configs, report_replacements
 from momlint.products.artemis.reader import read_layers

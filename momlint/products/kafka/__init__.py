@@ -39,4 +39,5 @@ MIRRORMAKER = Product(
     f"{__name__}.reader:read",
     f"{__name__}.launch:launch",
     images=r"(?:apache|bitnami|bitnamilegacy)/kafka",
+    packaging=f"{__name__}.packaging:PACKAGING",
 )

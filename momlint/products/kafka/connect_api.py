@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
-from dataclasses import replace
 from typing import Final, NamedTuple
 
 from momlint.formats.containers import Request
@@ -11,6 +10,7 @@ from momlint.network.locations import Token
 from momlint.products.form import NativeFile
 from momlint.products.properties_syntax import read_properties
 from momlint.source.decoding import Text
+from momlint.source.gaps import as_fault
 from momlint.source.json_values import parse_json
 from momlint.source.template_variables import unknown_names
 from momlint.source.values import Invalid, Scalar, Source, Table, Value, folder_of
@@ -35,7 +35,7 @@ def connectors_in(native: NativeFile, file: str, text: Text) -> list[Connector]:
         return list(_search(parse_json(Scalar(text.text, source, 0, len(text.text), text.text))))
     except Invalid as error:
         is_template = unknown_names(text.text) or "{%" in text.text
-        native.problems.append(error.problem if is_template else replace(error.problem, code="MOM101"))
+        native.problems.append(error.problem if is_template else as_fault(error.problem, "MOM101"))
         return []
 
 

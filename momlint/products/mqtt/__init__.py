@@ -63,6 +63,7 @@ MOSQUITTO = Product(
     f"{__name__}.mosquitto:read",
     f"{__name__}.mosquitto:launch",
     images="eclipse-mosquitto",
+    packaging=f"{__name__}.packaging:PACKAGING",
 )
 RSMB = Product("rsmb", "RSMB", _FAMILY, (), _SUFFIXES, _is_rsmb, f"{__name__}.rsmb:read")
 VERNEMQ = Product(
@@ -75,6 +76,7 @@ VERNEMQ = Product(
     f"{__name__}.vernemq:read",
     f"{__name__}.vernemq:launch",
     images="vernemq/vernemq|erlio/docker-vernemq",
+    packaging=f"{__name__}.packaging:PACKAGING",
 )
 NANOMQ = Product(
     "nanomq",
@@ -87,6 +89,7 @@ NANOMQ = Product(
     f"{__name__}.emqx:launch_nanomq",
     images="(?:emqx|nanomq)/nanomq",
     comments=("#", "//"),
+    packaging=f"{__name__}.packaging:PACKAGING",
 )
 EMQX = Product(
     "emqx",
@@ -99,4 +102,5 @@ EMQX = Product(
     f"{__name__}.emqx:launch",
     images="^emqx|library/emqx|emqx/emqx(?:-enterprise|-ee)?",
     comments=("#", "//"),
+    packaging=f"{__name__}.packaging:PACKAGING",
 )

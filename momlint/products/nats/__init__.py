@@ -60,4 +60,5 @@ NATS = Product(
     f"{__name__}.launching:launch",
     comments=("#", "//"),
     images=r"(?:^|library/|docker\.io/|bitnami/|bitnamilegacy/)nats|synadia/nats-server",
+    packaging=f"{__name__}.packaging:PACKAGING",
 )

@@ -24,4 +24,5 @@ QPID = Product(
     _detect,
     f"{__name__}.reader:read",
     f"{__name__}.launching:launch",
+    packaging=f"{__name__}.packaging:PACKAGING",
 )

@@ -41,4 +41,5 @@ RABBITMQ = Product(
     f"{__name__}.launch:launch",
     comments=("#", "%%", "%"),
     images=r"^rabbitmq|(?:library|docker\.io|bitnami|bitnamilegacy|amd64|arm\d+v\d)/rabbitmq",
+    packaging=f"{__name__}.packaging:PACKAGING",
 )

@@ -1,5 +1,7 @@
 """Compares the values of expressions with those that OpenTofu computed."""
 
+from __future__ import annotations
+
 import json
 from functools import partial
 from pathlib import Path
@@ -12,6 +14,7 @@ from momlint.formats.terraform.evaluation import Run
 from momlint.formats.terraform.files import ModuleFiles
 from momlint.formats.terraform.modules import Call, Module
 from momlint.formats.terraform.values import Unknown
+from momlint.inputs.packagings import known_products
 from tests.inputs.support import write
 
 HERE = Path(__file__).parent
@@ -21,7 +24,7 @@ pytestmark = pytest.mark.usefixtures("repository")
 def evaluate(declarations, expression):
     write({"main.tf": f'{declarations}\noutput "result" {{\nvalue = {expression}\n}}\n'})
     files = ModuleFiles(Access("."))
-    module = Module(Run(".", files, {}), partial(load, files=files), ".", Call({}))
+    module = Module(Run(".", files, {}, known_products()), partial(load, files=files), ".", Call({}))
     assert not module.declared.problems
     return module["result"]
 

@@ -1,5 +1,7 @@
 """Checks small Terraform repositories from end to end."""
 
+from __future__ import annotations
+
 import random
 from pathlib import Path
 
@@ -9,6 +11,7 @@ from momlint.base.access import Access
 from momlint.findings import OWN_FAULT
 from momlint.formats.request_bodies import plain_value
 from momlint.formats.terraform.reading import read
+from momlint.inputs.packagings import known_products
 from tests.budget import examples
 from tests.formats.token_mutation import mutated
 from tests.inputs.support import check, codes, inspect, run, verdict, write
@@ -146,7 +149,7 @@ def test_requests_follow_the_provider():
         }"""
         }
     )
-    requests = read(["main.tf"], Access("."), {})[0].setups[0].requests
+    requests = read(["main.tf"], Access("."), {}, known_products())[0].setups[0].requests
     assert [(one.method, " ".join(part.value for part in one.path), plain_value(one.body)) for one in requests] == [
         ("PUT", "queues / a", {"arguments": {"x-message-ttl": "5"}, "durable": "false", "auto_delete": "false"}),
         ("POST", "bindings / e amq.topic q a@/", {"routing_key": ""}),

@@ -10,6 +10,7 @@ from itertools import filterfalse
 
 from momlint.base.access import Access
 from momlint.formats.filesystem import open_source
+from momlint.formats.known_products import Products
 from momlint.formats.kubernetes.commands.kubectl import Commands, is_document, read_commands
 from momlint.formats.kubernetes.commands.shell_code import code_blocks, recipes
 from momlint.formats.scripts.runs import repository_disk
@@ -32,8 +33,8 @@ _SUPPLIES = re.compile(r"envsubst|\bsed | process | new-app |--from-file|skupper
 class Scripts:
     """Evaluates each file at most once. `variables` are the environment of the commands."""
 
-    def __init__(self, access: Access, variables: Mapping[str, str]) -> None:
-        self._access, self._variables = access, variables
+    def __init__(self, access: Access, variables: Mapping[str, str], products: Products) -> None:
+        self._access, self._variables, self._products = access, variables, products
         self._sources: dict[str, list[Source]] = {}
         self._commands: dict[str, Commands] = {}
         self._near: dict[str, list[Commands]] = {}
@@ -67,7 +68,9 @@ class Scripts:
 
     def _read(self, source: Source) -> Commands:
         if source.file not in self._commands:
-            self._commands[source.file] = read_commands(source, _evaluate(source, self._access, self._variables))
+            self._commands[source.file] = read_commands(
+                source, _evaluate(source, self._access, self._variables, self._products)
+            )
         return self._commands[source.file]
 
 
@@ -80,9 +83,9 @@ def _deploying(sources: list[Source]) -> Iterator[Source]:
             yield one
 
 
-def _evaluate(source: Source, access: Access, variables: Mapping[str, str]) -> Shell:
+def _evaluate(source: Source, access: Access, variables: Mapping[str, str], products: Products) -> Shell:
     text = Str.of(source.whole())
-    disk, path = repository_disk(source.whole(), access)
+    disk, path = repository_disk(source.whole(), access, products)
     given = {**variables, "0": path, "BASH_SOURCE": path, "IFS": " \t\n"}
     environment = {name: Variable({"0": text.with_value(one)}, name in variables) for name, one in given.items()}
     shell = Interpreter(State(environment, disk.files.working_dir), disk, text, variables)

@@ -8,10 +8,11 @@ from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 
+from momlint.formats.known_products import Products
 from momlint.formats.kubernetes import STORES
 from momlint.formats.kubernetes.commands.kubectl import Application, Commands, is_document
 from momlint.formats.kubernetes.manifests import Manifest, Supplied, read_manifest
-from momlint.formats.kubernetes.objects import Resource
+from momlint.formats.kubernetes.objects import KubernetesObject
 from momlint.formats.kubernetes.relevance import references
 from momlint.formats.model import Project
 from momlint.source.template_variables import unknown_names
@@ -22,7 +23,9 @@ MAX_INSTANCES = 32
 _BLANK = re.compile(r"(?i:^$|\.\.\.|…|xxx|^your|change.?me|^todo$)|^\[[\w -]+\]$|^[A-Z_]+_(?:HOST|PORT|URL|NAME|HERE)$")
 
 
-def deployed(manifest: Manifest, nearby: Sequence[Commands], variables: Mapping[str, str]) -> Manifest:
+def deployed(
+    manifest: Manifest, nearby: Sequence[Commands], variables: Mapping[str, str], products: Products
+) -> Manifest:
     """Return the objects of each instance that the commands create. A script takes precedence over a README."""
     if manifest.relevant and any(
         join("", manifest.file) in one.edited for one in nearby if not is_document(one.source)
@@ -46,7 +49,7 @@ def deployed(manifest: Manifest, nearby: Sequence[Commands], variables: Mapping[
     result.exposures = [each for one in found for each in one.exposures]
     for use in map(_without_blanks, uses[:MAX_INSTANCES]) if is_example else uses[:MAX_INSTANCES]:
         supplied = Supplied(dict(_replaced(use, manifest, variables, is_example)), use.parameters or {}, is_example)
-        instance = read_manifest(manifest.source, variables, supplied)
+        instance = read_manifest(manifest.source, variables, products, supplied)
         for resource in instance.resources:
             result.resources.append(resource.placed(use.namespace))
             result.relevant.update(result.resources[-1:] if resource in instance.relevant else ())
@@ -101,7 +104,7 @@ def _replaced(
             yield old, new
 
 
-def placed_resources(manifests: Sequence[Manifest]) -> list[Resource]:
+def placed_resources(manifests: Sequence[Manifest]) -> list[KubernetesObject]:
     """Return all objects. One that no command applies gets the namespace that commands use for its neighbours."""
     used = defaultdict(set)
     for manifest in manifests:
@@ -115,7 +118,9 @@ def placed_resources(manifests: Sequence[Manifest]) -> list[Resource]:
     return resources
 
 
-def created_stores(project: Project, resources: Sequence[Resource], nearby: Sequence[Commands]) -> Iterator[Resource]:
+def created_stores(
+    project: Project, resources: Sequence[KubernetesObject], nearby: Sequence[Commands]
+) -> Iterator[KubernetesObject]:
     """Yield each missing ConfigMap or Secret on whose files the commands agree, and record its script."""
     defined = {(one.kind, one.name.value) for one in resources}
     missing = {key for one in resources for key in references(one) if key[0] in STORES} - defined

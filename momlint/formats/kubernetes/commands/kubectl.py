@@ -12,7 +12,7 @@ from momlint.findings import Problem
 from momlint.formats.env_variables import parse_env
 from momlint.formats.kubernetes.commands.missed import edits_links, fills_placeholders, missed_manifests
 from momlint.formats.kubernetes.commands.replacements import replacements
-from momlint.formats.kubernetes.objects import Exposure, Resource, store_of
+from momlint.formats.kubernetes.objects import Exposure, KubernetesObject, store_of
 from momlint.formats.leftovers import leftovers
 from momlint.formats.scripts import SUFFIXES
 from momlint.formats.scripts.leftovers import copied_file, unread_files
@@ -46,7 +46,7 @@ class Commands:
     called: set[str]
     inputs: list[Source]
     applications: list[Application] = field(default_factory=list)
-    stores: list[Resource] = field(default_factory=list)
+    stores: list[KubernetesObject] = field(default_factory=list)
     exposures: list[Exposure] = field(default_factory=list)
     #: The base names of the manifests whose instances are not all known.
     missed: set[str] = field(default_factory=set)
@@ -78,7 +78,7 @@ def read_commands(source: Source, shell: Shell) -> Commands:
     if commands.written:
         pieces = (piece for one in commands.written for piece in one.pieces)
         used = [(one.start, one.end) for one in pieces if one.text == source.text.text[one.start : one.end]]
-        commands.unread += leftovers(source.file, source.text, used)
+        commands.unread += leftovers(source.file, source.text, used, shell.products)
         commands.unread += unread_files(shell, {one.value for one in commands.written})
     return commands
 
@@ -95,7 +95,7 @@ class _Reader:
         self.applied: list[tuple[Call, set[str]]] = []
         self._namespace = ""
         #: What the previous call has printed for the next one to apply.
-        self._printed: list[Application | Resource] = []
+        self._printed: list[Application | KubernetesObject] = []
 
     def read(self, call: Call) -> None:
         options = Options(call.words[1:], _VALUED)
@@ -123,7 +123,7 @@ class _Reader:
             case ["annotate" | "expose", *words]:
                 self._expose(call, options, " ".join(words), namespace)
 
-    def _add(self, call: Call, objects: list[Application | Resource], namespace: str) -> None:
+    def _add(self, call: Call, objects: list[Application | KubernetesObject], namespace: str) -> None:
         self.applied.append((call, {os.path.basename(one.file) for one in objects if isinstance(one, Application)}))
         for one in objects:
             if isinstance(one, Application):
@@ -165,7 +165,7 @@ class _Reader:
         for name in options.all("f filename file") or [one for one in operands if one.value.endswith(_MANIFESTS)]:
             yield from (one._replace(parameters=parameters) for one in self._manifests(call, name.value))
 
-    def _store(self, call: Call, options: Options) -> Iterator[Resource]:
+    def _store(self, call: Call, options: Options) -> Iterator[KubernetesObject]:
         """Yield the ConfigMap or Secret of a command whose sources are unchanged files or text from the script."""
         values: dict[str, Scalar] = {}
         for argument in options.all("from-file"):

@@ -13,7 +13,7 @@ from momlint.formats.kubernetes import WORKLOADS
 from momlint.formats.kubernetes.kustomize.generators import generate
 from momlint.formats.kubernetes.kustomize.tree import GENERATORS, Tree
 from momlint.formats.kubernetes.manifests import Manifest, read_manifest
-from momlint.formats.kubernetes.objects import Resource, labels, rewritten, tables
+from momlint.formats.kubernetes.objects import KubernetesObject, labels, rewritten, tables
 from momlint.source.values import Invalid, Scalar, Table, walk
 
 MAX_OBJECTS = 20_000
@@ -46,22 +46,24 @@ class Build:
 
     def __init__(self, tree: Tree, variables: Mapping[str, str]) -> None:
         self._tree, self._variables = tree, variables
-        self._built: dict[str, list[Resource]] = {}
+        self._built: dict[str, list[KubernetesObject]] = {}
         self.manifests: list[Manifest] = []
         self.problems: list[Problem] = []
         self.resources = self._objects(tree.file)
 
-    def _objects(self, file: str) -> list[Resource]:
+    def _objects(self, file: str) -> list[KubernetesObject]:
         if file not in self._built:
             if file in self._tree.documents:
                 self._built[file] = self._kustomization(self._tree.documents[file][0])
             else:
-                self.manifests.append(read_manifest(open_source(file, self._tree.access), self._variables))
+                self.manifests.append(
+                    read_manifest(open_source(file, self._tree.access), self._variables, self._tree.products)
+                )
                 self._built[file] = self.manifests[-1].resources
         return self._built[file]
 
-    def _kustomization(self, body: Table) -> list[Resource]:
-        resources: list[Resource] = []
+    def _kustomization(self, body: Table) -> list[KubernetesObject]:
+        resources: list[KubernetesObject] = []
         for path in (*body.scalars("resources"), *body.scalars("bases")):
             if path in self._tree.missing:
                 self.problems.append(self._tree.missing[path])
@@ -75,7 +77,7 @@ class Build:
         return [_transformed(one, body) for one in resources]
 
 
-def _transformed(resource: Resource, body: Table) -> Resource:
+def _transformed(resource: KubernetesObject, body: Table) -> KubernetesObject:
     common = dict(resource.common_labels)
     for entry in tables(body, "labels"):
         if entry.string("includeSelectors") == "true":

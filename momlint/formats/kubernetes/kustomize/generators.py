@@ -8,11 +8,11 @@ from collections.abc import Iterator
 
 from momlint.formats.filesystem import open_source
 from momlint.formats.kubernetes.kustomize.tree import Tree, file_of
-from momlint.formats.kubernetes.objects import Resource, store_of, unknown
+from momlint.formats.kubernetes.objects import KubernetesObject, store_of, unknown
 from momlint.source.values import Edit, Invalid, Scalar, Table
 
 
-def generate(tree: Tree, kind: str, entry: Table, resources: list[Resource]) -> None:
+def generate(tree: Tree, kind: str, entry: Table, resources: list[KubernetesObject]) -> None:
     """Add the generated object to `resources`, or merge it into an earlier one.
 
     The name gets no hash suffix. Kustomize adds the suffix to all references too, so it changes no link.

@@ -8,6 +8,7 @@ from collections.abc import Mapping, Sequence
 
 from momlint.base.access import Access
 from momlint.formats.filesystem import ContainerFiles, open_source
+from momlint.formats.known_products import Products
 from momlint.formats.kubernetes.assembly import assemble
 from momlint.formats.kubernetes.kustomize.direct import Build, first_unsupported
 from momlint.formats.kubernetes.kustomize.tree import Tree
@@ -17,20 +18,19 @@ from momlint.formats.kubernetes.rendering.output import add_rendered
 from momlint.formats.kubernetes.rendering.programs import RenderError, run
 from momlint.formats.kubernetes.screening import may_concern_broker
 from momlint.formats.model import Project
-from momlint.products.registry import kind_of
 from momlint.source.decoding import decode
 from momlint.source.generated import TextBuilder
 from momlint.source.values import Invalid, Scalar, Table, folder_of, join
 
 
 def read_overlays(
-    files: Sequence[str], access: Access, variables: Mapping[str, str], *, render: bool
+    files: Sequence[str], access: Access, variables: Mapping[str, str], products: Products, *, render: bool
 ) -> tuple[list[Project], set[str]]:
     """Return the overlays that concern brokers, and the files that belong to any of the kustomizations."""
     owned: set[str] = set()
     projects, invalid = [], []
     # An overlay has more files than its bases, so it comes first.
-    for tree in sorted((Tree(file, access) for file in files), key=lambda one: (-len(one.files), one.file)):
+    for tree in sorted((Tree(file, access, products) for file in files), key=lambda one: (-len(one.files), one.file)):
         if tree.file not in owned and any(_concerns_broker(file, tree) for file in tree.files):
             projects.append(_project(tree, variables, render))
         elif tree.file not in owned and tree.problems:
@@ -50,21 +50,21 @@ def _unloaded_paths(tree: Tree) -> set[str]:
 
 def _concerns_broker(file: str, tree: Tree) -> bool:
     data = tree.files[file]
-    if kind_of(file, data):
+    if tree.products.kind_of(file, data):
         return True
-    if not may_concern_broker(data):
+    if not may_concern_broker(data, tree.products):
         return False
     source = open_source(file, tree.access)
     if file in tree.documents or b"apiVersion" not in data:
-        return mentions_broker(source.text.text)
-    manifest = read_manifest(source, {})
+        return mentions_broker(source.text.text, tree.products)
+    manifest = read_manifest(source, {}, tree.products)
     return manifest.is_broken or bool(manifest.relevant)
 
 
 def _project(tree: Tree, variables: Mapping[str, str], render: bool) -> Project:
     texts = {file: decode(data)[0] for file, data in tree.files.items()}
     project = Project(tree.file, texts=texts, covers=set(texts))
-    configs = [file for file, data in tree.files.items() if kind_of(file, data)]
+    configs = [file for file, data in tree.files.items() if tree.products.kind_of(file, data)]
     field = first_unsupported(tree)
     try:
         if tree.problems or (field and render and tree.missing):
@@ -72,7 +72,7 @@ def _project(tree: Tree, variables: Mapping[str, str], render: bool) -> Project:
         elif field is None:
             build = Build(tree, variables)
             project.problems += build.problems
-            assemble(project, build.manifests, build.resources, tree.access, variables)
+            assemble(project, build.manifests, build.resources, tree.access, variables, tree.products)
         elif render:
             _render(project, tree, field, variables)
             return project
@@ -101,7 +101,7 @@ def _render(project: Project, tree: Tree, at: Scalar, variables: Mapping[str, st
     except RenderError as error:
         project.problems.append(at.problem(f"this overlay was not rendered: {error}", error.help))
     else:
-        add_rendered(project, output, {}, tree.access, variables)
+        add_rendered(project, output, {}, tree.access, variables, tree.products)
 
 
 def _as_json(documents: Sequence[Table], at: Scalar) -> bytes:

@@ -9,6 +9,7 @@ from collections.abc import Iterator
 from momlint.base.access import Access
 from momlint.findings import Problem
 from momlint.formats.filesystem import exists, open_source
+from momlint.formats.known_products import Products
 from momlint.formats.kubernetes import KUSTOMIZATIONS
 from momlint.source.value_parsing import parse
 from momlint.source.values import Invalid, Scalar, Table, join, walk
@@ -36,8 +37,8 @@ class Tree:
     `missing` reports the paths that were not read, and `problems` reports malformed files and plugins.
     """
 
-    def __init__(self, file: str, access: Access) -> None:
-        self.file, self.access = file, access
+    def __init__(self, file: str, access: Access, products: Products) -> None:
+        self.file, self.access, self.products = file, access, products
         self.files = {file: access.read(file)}
         self.documents: dict[str, list[Table]] = {}
         self.targets: dict[Scalar, str] = {}

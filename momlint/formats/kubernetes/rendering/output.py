@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 
 from momlint.base.access import Access
+from momlint.formats.known_products import Products
 from momlint.formats.kubernetes.assembly import assemble
 from momlint.formats.kubernetes.manifests import read_manifest
 from momlint.formats.kubernetes.rendering.locations import Locator
@@ -20,6 +21,7 @@ def add_rendered(
     templates: Mapping[str, str],
     access: Access,
     variables: Mapping[str, str],
+    products: Products,
     namespace: str = "",
 ) -> None:
     """Read `output`, which was rendered from the project's `texts`. For `templates`, see `Locator`.
@@ -29,8 +31,8 @@ def add_rendered(
     source = Source(f"{project.file}#rendered.yaml", decode(output)[0], folder_of(project.file))
     texts = dict(project.texts)
     project.origins[source.file] = Origin(project.file, texts, Locator(source.text, texts, project.file, templates))
-    manifest = read_manifest(source, variables)
+    manifest = read_manifest(source, variables, products)
     for resource in manifest.resources:
         if namespace and not resource.has_namespace:
             resource.namespace, resource.has_namespace = namespace, True
-    assemble(project, [manifest], manifest.resources, access, variables)
+    assemble(project, [manifest], manifest.resources, access, variables, products)

@@ -7,6 +7,7 @@ import posixpath
 from collections.abc import Iterator, Sequence
 
 from momlint.formats.filesystem import ContainerFiles, below
+from momlint.formats.known_products import Products
 from momlint.formats.scripts.shell.strings import MAX_CHARACTERS, Piece, Str
 from momlint.source.decoding import Text, decode
 from momlint.source.values import Source, folder_of, join
@@ -26,8 +27,9 @@ class Disk:
     looked up in the others. A remote file matches the longest tail of its path in these folders.
     """
 
-    def __init__(self, files: ContainerFiles, search: Sequence[str] = ()) -> None:
+    def __init__(self, files: ContainerFiles, products: Products, search: Sequence[str] = ()) -> None:
         self.files = files
+        self.products = products
         self.texts: dict[str, Text] = {}
         self.search = search
         self.image = ""

@@ -11,13 +11,11 @@ from momlint.formats.filesystem import container_path
 from momlint.formats.scripts.shell.arithmetic import calculate, integer
 from momlint.formats.scripts.shell.jq import jq
 from momlint.formats.scripts.shell.options import Options
-from momlint.formats.scripts.shell.outline_edits import ROUTING
 from momlint.formats.scripts.shell.patterns import expand_classes, regex
 from momlint.formats.scripts.shell.perl import perl
 from momlint.formats.scripts.shell.state import Shell
 from momlint.formats.scripts.shell.strings import Str
 from momlint.formats.scripts.shell.words import ESCAPE, unescape
-from momlint.products.artemis.created import OUTLINE
 
 _REFERENCE = re.compile(r"\$(\{)?([A-Za-z_]\w*)(?(1)\})", re.ASCII)
 
@@ -116,8 +114,9 @@ def _grep(shell: Shell, words: Sequence[Str]) -> Str | None:
         return None
     search = pattern.fullmatch if options.get("x") else pattern.search
     found = [line.plus("\n") for line in lines if bool(search(line.value)) != bool(options.get("v"))]
-    if not found and not ROUTING.search(text) and any(line.value == OUTLINE for line in lines):
-        return None
+    for generator in () if found else shell.products.scripts.generators:
+        if not re.search(generator.routing, text) and any(line.value == generator.marker for line in lines):
+            return None
     shell.status = bool(found)
     return shell.at.join([] if options.get("q") else found)
 

@@ -18,8 +18,6 @@ from momlint.formats.scripts.shell.syntax import Status
 
 SHELLS = ("sh", "bash", "ash", "dash", "ksh", "zsh")
 _PATH = ("/usr/local/sbin", "/usr/local/bin", "/usr/sbin", "/usr/bin", "/sbin", "/bin")
-#: A repository may hold a copy of a product's own launcher, which is recognised by its name.
-_LAUNCHER = re.compile(r"rabbitmq(?:ctl|admin|-server)|activemq|artemis|emqx|vernemq|connect-(?:mirror|distributed).*")
 #: The entrypoints of stock images, which run their arguments.
 _ENTRYPOINT = re.compile(r"(?:^|/)docker-entrypoint\.sh$|^/opt/bitnami/scripts/\w+/entrypoint\.sh$")
 
@@ -59,7 +57,8 @@ def run_file(shell: Shell, words: Sequence[Str], *, is_bash: bool = False) -> St
     folders = [*_PATH, *(path.value.split(":") if (path := shell.get("PATH")) else ())]
     if "/" in name or name.endswith(".sh") or shell.state.closed:
         folders.insert(0, "")
-    for folder in [] if _LAUNCHER.fullmatch(posixpath.basename(name)) else folders[: 1 if "/" in name else None]:
+    is_launcher = re.fullmatch(shell.products.scripts.launchers, posixpath.basename(name))
+    for folder in [] if is_launcher else folders[: 1 if "/" in name else None]:
         if folder and any(shell.state.target):
             break
         script = shell.state.read(posixpath.join(folder, name), shell.disk)

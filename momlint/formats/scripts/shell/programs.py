@@ -6,21 +6,17 @@ import re
 from collections.abc import Sequence
 from itertools import pairwise
 
-from momlint.formats.scripts.shell import artemis
+from momlint.base.loading import load
 from momlint.formats.scripts.shell.state import Call, Shell
 from momlint.formats.scripts.shell.strings import Str
 from momlint.formats.scripts.shell.syntax import Status
 
 #: Programs whose status answers a question.
 _PREDICATE = re.compile(r"[efp]?grep|cmp|diff|which|type|hash|command|getent|id|pidof|jq|ping|nc|nslookup|ls|stat")
-#: Calls that ask a broker about its objects.
-QUERY = re.compile(r"rabbitmq(?:ctl|admin)\b.*\b(?:list|show|shovel_status)|curl\b.*/(?:api/\w+/|connectors)")
-#: Calls that succeed once a broker has started.
+#: Calls that succeed once a broker has started, besides those that its product lists.
 _SUCCEEDS = re.compile(
-    r"(?:command -v|which|type|hash) (?:docker|curl|rabbitmq|envsubst|nats|mosquitto)|docker (?:info|compose version)"
-    r"|rabbitmq|sleep|mkdir|ch(?:mod|own)|nc .*\b(?:1?5672|8083)\b"
-    r"|(?:curl|wget) .*(?:\b(?:X?PUT|X?POST)\b| -d | --data|/api/(?:overview|health|aliveness|whoami)"
-    r"|(?::1567\d|:8083|/connectors|/connector-plugins)/?(?!\S))"
+    r"(?:command -v|which|type|hash) (?:docker|curl|envsubst)|docker (?:info|compose version)"
+    r"|sleep|mkdir|ch(?:mod|own)|(?:curl|wget) .*(?:\b(?:X?PUT|X?POST)\b| -d | --data)"
 )
 _EDITOR = re.compile(r"perl|g?awk|yq|xmlstarlet|patch|ed|crudini|dockerize|gomplate|envtpl|j2|sponge|dd|truncate|rsync")
 _OUTPUT_OPTION = re.compile(r"-[a-zA-Z]*[oO]|--?out(?:put|file)?")
@@ -34,14 +30,18 @@ def call(shell: Shell, words: Sequence[Str]) -> Status:
     line = " ".join([record.program, *(word.text for word in words[1:])])
     shell.calls.append(record)
     shell.trace.append(line)
-    artemis.apply(shell, record)
+    scripts = shell.products.scripts
+    for generator in scripts.generators:
+        load(generator.apply)(shell, record)
     for name in _changed_files(record):
         shell.write(name, shell.unknown_output())
     if record.program not in ("sleep", "mkdir", "chmod", "chown"):
         shell.stdout.append(shell.unknown_output())
-    if _SUCCEEDS.match(line) and not (record.program == "rabbitmqadmin" and QUERY.match(line) and "name" in line):
+    if _SUCCEEDS.match(line) or re.match(scripts.succeeding, line):
         return True
-    return None if shell.in_condition or _PREDICATE.fullmatch(record.program) or QUERY.match(line) else True
+    return (
+        None if shell.in_condition or _PREDICATE.fullmatch(record.program) or re.match(scripts.queries, line) else True
+    )
 
 
 def _changed_files(record: Call) -> list[str]:

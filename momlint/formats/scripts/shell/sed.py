@@ -7,13 +7,13 @@ from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from typing import TypeAlias
 
+from momlint.base.loading import load
+from momlint.formats.packaging import Generator
 from momlint.formats.scripts.shell.options import Options
-from momlint.formats.scripts.shell.outline_edits import is_exact
 from momlint.formats.scripts.shell.patterns import regex
 from momlint.formats.scripts.shell.state import Shell
 from momlint.formats.scripts.shell.strings import MARKER, Str
 from momlint.formats.scripts.shell.syntax import Status
-from momlint.products.artemis.created import OUTLINE
 
 _ADDRESS = r"[1-9][0-9]{0,8}|\$|/(?:[^/\\]|\\.)++/"
 _FIELD = r"(?:\\.|(?!(?P=mark))[^\\])"
@@ -60,23 +60,25 @@ def sed(shell: Shell, words: Sequence[Str]) -> Status:
     options = Options([word for word in others if word.value], "e expression f file")
     scripts = options.all("e expression") + [shell.read(one.value) for one in options.all("f file")]
     script = shell.at.join(scripts or options.operands[:1], "\n")
+    generated = tuple(generator.config.rpartition("/")[2] for generator in shell.instances.values())
     in_place = len(others) < len(words) or options.get("i")
     for name in [word.value for word in options.operands[not scripts :]] or ["-"]:
         content = shell.read(name)
+        generator = shell.products.generator_of(content.value)
         is_unseen = shell.state.read(name, shell.disk) is None and not _may_be_copied(shell, name)
         try:
             commands = [*_commands(shell, script, options)]
-            if is_unseen and shell.instances and name.endswith("broker.xml"):
+            if is_unseen and name.endswith(generated):
                 raise _Unsupported  # This may be another path to a created file.
             if in_place and is_unseen and shell.state.closed and not _may_add_links(script, commands):
                 continue
             if in_place and is_unseen and all(map(_appends, commands)):
                 shell.write(name, script.join(one.text for one in commands), append=True)
                 continue
-            if shell.is_partial(name) and not all(_is_decided(one, content) for one in commands):
+            if shell.is_partial(name) and not all(_is_decided(one, content, generator) for one in commands):
                 raise _Unsupported
             result = Str(content.join(_edit(shell, commands, content, bool(options.get("n")))).pieces, content.doubt)
-            if OUTLINE in content.value and OUTLINE not in result.value:
+            if generator and generator.marker not in result.value:
                 raise _Unsupported
         except _Unsupported:
             result = shell.unknown_output()
@@ -103,15 +105,17 @@ def _appends(command: _Command) -> bool:
     return command.name in "ar" and command.addresses == ["$"] and not command.negated
 
 
-def _is_decided(command: _Command, content: Str) -> bool:
+def _is_decided(command: _Command, content: Str, generator: Generator | None) -> bool:
     """Return whether a command has the same effect on links in the known part of a file as in the whole file."""
     patterns = [one for one in (*command.addresses, command.pattern) if isinstance(one, re.Pattern)]
     if _appends(command):
         return True
     if len(patterns) < len(command.addresses) + bool(command.pattern) or command.negated:
         return False  # The line numbers are unknown.
-    if OUTLINE in content.value:
-        return is_exact(patterns, command.text, content, is_range=len(command.addresses) == 2)
+    if generator:
+        return bool(
+            load(generator.is_exact_edit)(patterns, command.text, content, is_range=len(command.addresses) == 2)
+        )
     if command.text.known and not _ROUTING.search(" ".join([command.text.value, *(one.pattern for one in patterns)])):
         return True
     return bool(patterns) and all(any(map(one.search, content.value.splitlines())) for one in patterns)

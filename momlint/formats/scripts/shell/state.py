@@ -12,7 +12,6 @@ from momlint.formats.filesystem import below, container_path
 from momlint.formats.scripts.shell.disk import ABRIDGED, REMOTE, Disk
 from momlint.formats.scripts.shell.strings import UNKNOWN, UNSET, Str
 from momlint.formats.scripts.shell.syntax import Statement, Status
-from momlint.products.artemis.created import OUTLINE
 from momlint.source.values import Invalid
 
 #: The work that one evaluation may do. A statement, a word and a processed line each take about one step.
@@ -131,6 +130,7 @@ class Shell(ABC):
         self.given = given
         self.state = state
         self.disk = disk
+        self.products = disk.products
         #: The text that is being evaluated, and the start of the current statement.
         self.script = self.at = at
         self.status: Status = True
@@ -154,9 +154,11 @@ class Shell(ABC):
         self.extended = set(disk.extended)
         #: The variables and commands that have switched a config fragment on or off.
         self.switches: set[str] = set()
-        #: The folders of the Artemis instances that were created.
+        #: The folders of the instances that were created, each with its generator.
         self.instances = {
-            path.removesuffix("/etc/broker.xml") for path, one in state.files.items() if one and OUTLINE in one.value
+            path.removesuffix(generator.config): generator
+            for path, content in state.files.items()
+            if content and (generator := self.products.generator_of(content.value))
         }
         #: The last command that wrote each file.
         self.writers: dict[str, Str] = {}
@@ -233,7 +235,9 @@ class Shell(ABC):
     def is_partial(self, name: str) -> bool:
         """Return whether a file of the image has more lines than the known ones."""
         text = self.read(name).value
-        return self.state.path(name) in self.extended or ABRIDGED in text or OUTLINE in text
+        return (
+            self.state.path(name) in self.extended or ABRIDGED in text or self.products.generator_of(text) is not None
+        )
 
     def write(self, name: str, content: Str | None, *, append: bool = False) -> None:
         """Write a file, or remove it if `content` is None."""

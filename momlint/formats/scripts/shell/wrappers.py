@@ -97,7 +97,7 @@ def _docker(shell: Shell, words: Sequence[Str]) -> list[Str] | None:
         return None
     outer, host = shell.state.environment(), shell.state.target.host
     # If the container has a generic name, its machine identifies the broker.
-    is_generic = host and re.fullmatch("rabbit(?:mq)?|r?mq|broker", options.operands[0].value)
+    is_generic = host and re.fullmatch(f"mq|broker|{shell.products.scripts.generic_names}", options.operands[0].value)
     target = Target(host=host) if is_generic else Target(options.operands[0].text)
     if command == "compose exec" and not host:
         target = _in_project(shell, target, Options(words[1 : -len(rest)], _DOCKER_OPTIONS))

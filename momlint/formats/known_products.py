@@ -1,0 +1,59 @@
+"""What the formats know about the products. Every reader receives it as an argument."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+from dataclasses import dataclass
+from functools import cached_property
+from typing import NamedTuple
+
+from momlint.formats.containers import Container
+from momlint.formats.packaging import Generator, Packaging
+from momlint.source.files import Files
+
+
+class BrokerSummary(NamedTuple):
+    """The broker that a container runs."""
+
+    kind: str
+    has_problems: bool
+    has_remote_addresses: bool
+
+
+@dataclass(frozen=True, eq=False, kw_only=True)
+class Products(Packaging):
+    """The merged packaging of all products, and the functions that depend on all of them."""
+
+    #: In the order of detection.
+    kinds: tuple[str, ...]
+    #: The suffixes of config files.
+    suffixes: tuple[str, ...]
+    #: Words that many unrelated brokers have in their names.
+    common_words: frozenset[str]
+    #: Returns the product that a file with this name and content configures.
+    kind_of: Callable[[str, bytes], str | None]
+    #: Returns whether a file with this name could be a config file.
+    may_be_config: Callable[[str], bool]
+    #: Returns the name of the file that a template produces.
+    without_template_suffix: Callable[[str], str]
+    #: Returns the name that a broker takes from its file.
+    stem_of: Callable[[str], str]
+    starts_broker: Callable[[Sequence[str]], bool]
+    #: Returns whether a program neither starts a broker nor changes a config.
+    is_harmless: Callable[[str], bool]
+    #: Reads a container with its files. Returns None if it runs no broker.
+    broker_in: Callable[[Container, Files], BrokerSummary | None]
+
+    @cached_property
+    def kind_pattern(self) -> str:
+        """Return a pattern for the kind of any product."""
+        return "|".join(self.kinds)
+
+    @cached_property
+    def tool_pattern(self) -> str:
+        """Return a pattern for the programs that configure a running broker."""
+        return "|".join(self.scripts.tools) or "(?!)"
+
+    def generator_of(self, text: str) -> Generator | None:
+        """Return the generator that has written a text, if the text is an outline."""
+        return next((generator for generator in self.scripts.generators if generator.marker in text), None)

@@ -1,1 +1,0 @@
-"""The readers of custom resources. `momlint.formats.kubernetes.registry` lists them."""

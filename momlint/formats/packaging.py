@@ -1,0 +1,323 @@
+"""The record in which a product tells the formats how it is packaged.
+
+All fields are optional. `merged` combines the records of all products, so a format needs no product's name. In the
+sections of `Packaging`, a field of type `str` is a regular expression. Functions and objects that have the type
+`Reference` are named as ``module:name``, and load only when a file needs them.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Mapping, Sequence
+from dataclasses import dataclass, field, fields
+from typing import Any, NamedTuple, TypeAlias
+
+from momlint.formats.signatures import Signature
+
+Reference: TypeAlias = str
+
+
+class Adapter(NamedTuple):
+    """Reads the generic resources that have one of the `types`.
+
+    `read` names ``(resources: ResourceSet) -> None``, which runs once for each set that has such a resource.
+    `computed` names ``(resource: Resource, attribute: str) -> Any``. It returns the value that an attribute has after
+    deployment, as strings, lists and dictionaries, or None. An attribute without a value becomes a placeholder.
+    """
+
+    types: tuple[str, ...]
+    read: Reference
+    computed: Reference = ""
+
+
+class Layout(NamedTuple):
+    """An official image and the config file that it loads. `other_configs` names the file for each other suffix."""
+
+    image: str
+    config: str
+    other_configs: Mapping[str, str] = {}
+
+
+class Images(NamedTuple):
+    """The container images of a product."""
+
+    #: By product kind.
+    layouts: Mapping[str, Layout] = {}
+    #: The names of public images without a namespace, and the namespaces to which a repository cannot push.
+    official: str = ""
+    vendors: str = ""
+    #: Words besides the kind that name the product in the name of a private image, and in a Dockerfile.
+    name_words: str = ""
+    dockerfile_words: str = ""
+    #: The entrypoint and default command of each official image. A repository may replace the entrypoint's file.
+    entrypoints: Mapping[str, tuple[str, str]] = {}
+    #: The official images that take no setting from a variable, unless their config file refers to it.
+    ignore_environment: str = ""
+    #: The images whose own config files have no links, so that appended text is all that matters.
+    without_links: str = ""
+    #: Words in the images whose replicas are separate brokers, and in those whose replicas act as one broker.
+    separate: str = ""
+    clustered: str = ""
+    #: By a word in the image, a pattern for the config folders whose variables need no value.
+    config_folders: Mapping[str, str] = {}
+    #: Functions ``(image: str) -> dict[str, str]`` that return the abridged config files of an image by path.
+    stock_files: tuple[Reference, ...] = ()
+    #: By the name of a Debian package, its config folder and the content of the files in it.
+    packages: Mapping[str, tuple[str, Mapping[str, str]]] = {}
+    #: The ports that clients connect to.
+    ports: tuple[int, ...] = ()
+
+
+class Server(NamedTuple):
+    """A program that starts a broker. The stock `image` has the same defaults."""
+
+    image: str
+    #: Whether its first operand is the config file.
+    has_config_operand: bool = False
+    #: Whether it reads several files that no config file includes.
+    reads_other_files: bool = False
+
+
+class Generator(NamedTuple):
+    """A command that creates an instance folder with the file `config`.
+
+    momlint writes an outline of that file, which has the line `marker` and every element that can affect routing.
+    The pattern `routing` matches the words in those elements. `command` finds the command in a Dockerfile, and
+    `changes` finds the later commands that may change the file.
+    """
+
+    config: str
+    marker: str
+    routing: str
+    command: str
+    changes: str
+    #: ``(shell, call) -> None`` applies any call to the instances.
+    apply: Reference
+    #: ``(call) -> str | None`` returns the folder that a call creates.
+    created_folder: Reference
+    #: ``(project, shell, names) -> Iterator[Launch]`` yields the instances on the user's machine.
+    launches: Reference
+    #: ``(patterns, text, content, *, is_range) -> bool`` says whether an edit of the outline can be evaluated.
+    is_exact_edit: Reference
+
+
+class Scripts(NamedTuple):
+    """The commands of a product in shell scripts."""
+
+    #: Pairs of a literal and the pattern that must follow it. A script without any of them is not evaluated.
+    keywords: tuple[tuple[bytes, bytes], ...] = ()
+    #: Words that make a ``docker run`` worth evaluating.
+    image_keywords: str = ""
+    #: Programs at the start of a line that show that a file without a suffix is a script.
+    programs: str = ""
+    #: By program, ``(words: Sequence[Scalar], read) -> Setup | None``. `read` returns a file's content, if it is known.
+    tools: Mapping[str, Reference] = {}
+    #: The `Api` objects that ``curl`` and ``wget`` may call.
+    apis: tuple[Reference, ...] = ()
+    #: By program.
+    servers: Mapping[str, Server] = {}
+    generators: tuple[Generator, ...] = ()
+    #: The product's own launchers. A repository may hold a copy of one, which is not evaluated.
+    launchers: str = ""
+    #: Calls that ask a broker about its objects, and calls that succeed once it has started.
+    queries: str = ""
+    succeeding: str = ""
+    #: Commands whose loss makes a result incomplete, besides those that have a signature.
+    set_up: str = ""
+    #: Container names that do not identify a broker.
+    generic_names: str = ""
+    #: The flags of a server that define links, without dashes, and the programs that exist only to link brokers.
+    link_flags: str = ""
+    link_programs: str = ""
+    #: Words besides the kind in the image of a ``docker run``, and the ends of the commands that start its broker.
+    run_images: str = ""
+    run_commands: str = ""
+
+
+class Documents(NamedTuple):
+    """Set-up instructions for `product` in documents.
+
+    Such a document has one of the `keywords` and matches the pattern `command`, which messages call `what`.
+    `reader` names a `DocumentReader`.
+    """
+
+    product: str
+    keywords: tuple[bytes, ...]
+    command: str
+    what: str
+    reader: Reference
+
+
+class Operator(NamedTuple):
+    """Turns the Kubernetes objects that have one of `kinds`, and whose ``apiVersion`` contains `group`, into pods.
+
+    `read` names ``(cluster: Cluster) -> None``. It runs once for each set of objects, after the workloads and the
+    operators with a lower `rank`. That is also the order of the brokers in a report.
+    """
+
+    kinds: tuple[str, ...]
+    read: Reference
+    group: str = ""
+    rank: int = 100
+    #: For a kind that also serves other purposes, a pattern in the files in which it concerns brokers.
+    contexts: Mapping[str, str] = {}
+    #: Selects the references that can affect routing, by their path and their lower-case field name.
+    follows: Callable[[Sequence[str], str], bool] | None = None
+    #: ``(objects) -> dict[KubernetesObject, str]`` returns the site of each object that has a namesake at another site.
+    sites: Reference = ""
+
+
+class ValuesChart(NamedTuple):
+    """A Helm chart whose values are read without rendering. Its ``Chart.yaml`` has `name` and contains `source`.
+
+    `detect` and `read` are as in `momlint.formats.registry.Format`, but `detect` does not take the products.
+    """
+
+    name: str
+    source: str
+    detect: Callable[[str, bytes], bool]
+    read: Reference
+
+
+class Kubernetes(NamedTuple):
+    """A product in manifests and Helm charts. Keywords and patterns are in lower case."""
+
+    #: A file without any of these, or of the `api_paths`, is not parsed for its own sake.
+    keywords: tuple[bytes, ...] = ()
+    api_paths: str = ""
+    #: Words in the names of the product's images and charts, and of other images that may run it.
+    names: str = ""
+    other_images: str = ""
+    #: Programs, file names and link settings. A client's broker address must not match.
+    settings: str = ""
+    operators: tuple[Operator, ...] = ()
+    #: A type is ``GROUP/Kind``.
+    adapters: tuple[Adapter, ...] = ()
+    #: The charts whose broker only rendering shows.
+    charts: str = ""
+    values_charts: tuple[ValuesChart, ...] = ()
+
+
+class Provider(NamedTuple):
+    """The Terraform provider `name`, which configures running brokers of the product that messages call `title`.
+
+    `read` names ``(modules: Sequence[Module], records: Sequence[Instance]) -> list[Setup]``. `computed` names
+    ``(instance: Instance, attribute: str) -> Any``, as in `Adapter`, and receives the instances of all providers.
+    """
+
+    name: str
+    title: str
+    read: Reference
+    computed: Reference
+
+
+class Terraform(NamedTuple):
+    """A product in Terraform modules."""
+
+    #: A module without any of these, or of the adapters' types, is not parsed.
+    keywords: tuple[bytes, ...] = ()
+    providers: tuple[Provider, ...] = ()
+    #: The type of a data source is ``data.TYPE``.
+    adapters: tuple[Adapter, ...] = ()
+
+
+class Aws(NamedTuple):
+    """A product in CloudFormation templates and ECS task definitions."""
+
+    #: A task definition without any of these words is not parsed.
+    task_words: str = ""
+    adapters: tuple[Adapter, ...] = ()
+
+
+class Installation(NamedTuple):
+    """A broker on a host. It is checked as a container of an `image` that has no links and reads `folder`.
+
+    `command` starts it with the config file ``{}``. Without a command, a host has one broker, or one for each file
+    that is called `main`. The patterns `names` and `paths` identify a config file whatever its content is.
+    """
+
+    image: str
+    folder: str
+    command: str = ""
+    main: str = ""
+    names: str = ""
+    paths: str = ""
+    #: ``(files, own: Sequence[str]) -> dict[str, Installed]`` adds the package's files to those that tasks write.
+    with_packaged_files: Reference = ""
+
+
+class Modules(NamedTuple):
+    """Ansible modules that call the API of a `product`, whose main file is `config`.
+
+    `apply` names ``(task: Task, requests: list[Request]) -> None``.
+    """
+
+    product: str
+    names: tuple[str, ...]
+    apply: Reference
+    config: str
+
+
+class Ansible(NamedTuple):
+    """A product in playbooks and roles."""
+
+    #: Words in the names of its roles, files and folders.
+    words: str = ""
+    #: By product kind.
+    installations: Mapping[str, Installation] = {}
+    modules: tuple[Modules, ...] = ()
+
+
+class Unread(NamedTuple):
+    """How to recognise a product in input that has no reader. `momlint.formats.shared_signatures` uses the patterns."""
+
+    signatures: tuple[Signature, ...] = ()
+    #: Programs at the start of a line that show that a file without a suffix is not prose.
+    programs: str = ""
+    #: The names of its main config files, and lower-case keywords of which each name contains one.
+    configs: str = ""
+    keywords: tuple[bytes, ...] = ()
+    #: The same for other files whose edit matters.
+    edited_files: str = ""
+    edited_keywords: tuple[bytes, ...] = ()
+    #: The names of the files whose unknown content replaces a broker's config.
+    replaced_configs: str = ""
+    #: The Terraform resources that define links.
+    terraform_types: str = ""
+    #: The custom resources that start brokers: their kinds, their API groups, and keywords in those groups.
+    kinds: str = ""
+    groups: str = ""
+    group_keywords: tuple[bytes, ...] = ()
+    #: Keywords for the charts whose names contain none of the `keywords`.
+    chart_keywords: tuple[bytes, ...] = ()
+
+
+@dataclass(frozen=True, eq=False, kw_only=True)
+class Packaging:
+    """How one product, or the products of one folder, are packaged. Records with a lower `rank` are merged first."""
+
+    rank: int = 100
+    images: Images = field(default_factory=Images)
+    scripts: Scripts = field(default_factory=Scripts)
+    documents: tuple[Documents, ...] = ()
+    kubernetes: Kubernetes = field(default_factory=Kubernetes)
+    terraform: Terraform = field(default_factory=Terraform)
+    aws: Aws = field(default_factory=Aws)
+    ansible: Ansible = field(default_factory=Ansible)
+    unread: Unread = field(default_factory=Unread)
+
+
+def merged(records: Iterable[Packaging]) -> dict[str, Any]:
+    """Return the combined sections of one or more records. A pattern that no record gives matches nothing."""
+    ordered = sorted(records, key=lambda record: record.rank)
+    sections = (section.name for section in fields(Packaging) if section.name != "rank")
+    return {name: _merged([getattr(record, name) for record in ordered]) for name in sections}
+
+
+def _merged(values: Sequence[Any]) -> Any:
+    if isinstance(values[0], str):
+        return "|".join(filter(None, values)) or "(?!)"
+    if isinstance(values[0], Mapping):
+        return {key: item for value in values for key, item in value.items()}
+    if type(values[0]) is tuple:
+        return tuple(item for value in values for item in value)
+    return type(values[0])(*map(_merged, zip(*values, strict=True)))

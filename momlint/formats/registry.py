@@ -1,0 +1,70 @@
+"""Lists the packaging formats."""
+
+from __future__ import annotations
+
+from typing import Final, NamedTuple
+
+#: The format of instructions for people. They count only if no other file links their brokers.
+DOCUMENT: Final = "document"
+DOCUMENT_SUFFIXES: Final = (".md", ".txt", ".rst", ".adoc", "readme")
+
+
+class Format(NamedTuple):
+    """A packaging format. Functions are named as ``module:function``, so that they load only when needed.
+
+    `detect` is ``(name, data, products) -> bool``, and receives the files that have one of the `suffixes`. `read` is
+    ``(files, access, variables, products) -> list[Project]``. If the format `renders`, `read` also takes the keyword
+    arguments ``render`` and ``values``. If it `joins_roots`, files from several paths on the command line can form one
+    project. If it `reads_together`, reading each file alone would lose links.
+    """
+
+    suffixes: tuple[str, ...]
+    detect: str
+    read: str
+    renders: bool = False
+    joins_roots: bool = False
+    reads_together: bool = False
+
+
+_YAML: Final = (".yaml", ".yml")
+
+#: Detection tries the formats in this order.
+FORMATS: Final = {
+    "cloudformation": Format(
+        (*_YAML, ".json", ".template"),
+        "momlint.formats.cloudformation:detect",
+        "momlint.formats.cloudformation.projects:read",
+    ),
+    "ansible": Format(
+        _YAML,
+        "momlint.formats.ansible:detect",
+        "momlint.formats.ansible.projects:read",
+        reads_together=True,
+    ),
+    "compose": Format(_YAML, "momlint.formats.compose:detect", "momlint.formats.compose.projects:read"),
+    "ecs": Format((".json",), "momlint.formats.ecs:detect", "momlint.formats.ecs.projects:read"),
+    "helm": Format(_YAML, "momlint.formats.helm:detect", "momlint.formats.helm.releases:read", renders=True),
+    "kubernetes": Format(
+        (*_YAML, ".json", "kustomization"),
+        "momlint.formats.kubernetes:detect",
+        "momlint.formats.kubernetes.projects:read",
+        joins_roots=True,
+        reads_together=True,
+        renders=True,
+    ),
+    "terraform": Format(
+        (".tf", ".tofu", ".tfvars", ".tfvars.json"),
+        "momlint.formats.terraform:detect",
+        "momlint.formats.terraform.reading:read",
+        joins_roots=True,
+        reads_together=True,
+    ),
+    "helm-values": Format(_YAML, "momlint.formats.helm.values:detect", "momlint.formats.helm.values:read"),
+    DOCUMENT: Format(
+        DOCUMENT_SUFFIXES,
+        "momlint.formats.documents:detect",
+        "momlint.formats.documents:read",
+    ),
+    # A script may have no suffix.
+    "script": Format(("",), "momlint.formats.scripts:detect", "momlint.formats.scripts.projects:read"),
+}

@@ -1,0 +1,36 @@
+"""Passes the generic resources of one root module, template or set of manifests to the adapters."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Collection, Sequence
+from typing import NamedTuple
+
+from momlint.base.access import Access
+from momlint.base.loading import load
+from momlint.formats.model import Project
+from momlint.formats.packaging import Adapter
+from momlint.formats.resources import Resource
+
+
+class ResourceSet(NamedTuple):
+    """The `resources` that have an adapter's types. The adapter adds services, set-ups and problems to `project`."""
+
+    resources: Sequence[Resource]
+    project: Project
+    access: Access
+    #: Returns the names of the DNS records that point to a host.
+    dns_names: Callable[[str], Collection[str]] = lambda _host: ()
+
+    def of_type(self, type_: str) -> list[Resource]:
+        """Return the resources of one type."""
+        return [resource for resource in self.resources if resource.type == type_]
+
+    def find(self, reference: str) -> list[Resource]:
+        """Return the resources that have the address in ``ADDRESS`` or ``ADDRESS.attribute``."""
+        addresses = reference, reference.rpartition(".")[0]
+        return [resource for resource in self.resources if resource.address in addresses]
+
+    def pass_to(self, adapter: Adapter) -> None:
+        """Let an adapter read the resources, if there are any."""
+        if self.resources:
+            load(adapter.read)(self)

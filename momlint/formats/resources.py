@@ -1,0 +1,89 @@
+"""The generic resources that a format yields for the types that it does not understand itself."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Callable, Iterator, Mapping
+from dataclasses import dataclass
+from functools import cache, cached_property
+from typing import TypeAlias
+
+from momlint.findings import Problem
+from momlint.formats.strings import Located
+from momlint.source.values import Invalid, Scalar
+
+#: An unknown value of any type is a placeholder. A Terraform block is a tuple of `Attributes`.
+Attribute: TypeAlias = "Located | tuple[Attribute, ...] | Attributes | None"
+#: A reference to a value that the format does not know, such as ``${aws_sqs_queue.orders.arn}`` or ``${Orders.Arn}``.
+REFERENCE = re.compile(r"\$\{([\w.-]+)\}")
+
+
+class Attributes(Mapping[str, Attribute]):
+    """Named values, each of which is evaluated on first use. `at` locates them.
+
+    A format accounts only for the text that an adapter has used, and searches the rest for links. Evaluation may
+    raise `Invalid`.
+    """
+
+    def __init__(self, at: Mapping[str, Scalar], evaluate: Callable[[str], Attribute]) -> None:
+        self.at = at
+        self._evaluate = cache(evaluate)
+
+    def __getitem__(self, name: str) -> Attribute:
+        if name not in self.at:
+            raise KeyError(name)
+        return self._evaluate(name)
+
+    def __iter__(self) -> Iterator[str]:
+        return iter(self.at)
+
+    def __len__(self) -> int:
+        return len(self.at)
+
+    def text(self, name: str) -> Located:
+        """Return a string, which is empty if it is absent. Raise `Invalid` for a value of another type."""
+        return text_of(self[name], self.at[name]) if name in self.at else Located(())
+
+    def known(self, name: str) -> str:
+        """Return a string without a placeholder, or else an empty string."""
+        value = self.get(name)
+        return str(value) if isinstance(value, Located) and "${" not in value else ""
+
+
+@dataclass(frozen=True, eq=False)
+class Resource:
+    """A Terraform instance, a CloudFormation resource or a Kubernetes object. Others refer to it by its `address`."""
+
+    type: str
+    address: str
+    #: The name in the format, located at the declaration.
+    name: Scalar
+    attributes: Attributes
+    #: False if its condition is false.
+    exists: bool = True
+    #: The gap to report if it matters that the resource may not exist.
+    doubt: Problem | None = None
+    #: The references that are plain names, as in Kubernetes.
+    named: tuple[str, ...] = ()
+
+    @cached_property
+    def references(self) -> tuple[str, ...]:
+        """Return everything that the resource refers to. This evaluates all its attributes."""
+        return tuple(dict.fromkeys([*self.named, *references_in(self.attributes)]))
+
+
+def text_of(value: Attribute, at: Scalar) -> Located:
+    """Return a string, which is empty for None. Raise `Invalid` at `at` for a value of another type."""
+    if isinstance(value, tuple | Attributes):
+        raise Invalid(at, "this value must be a string")
+    return Located(()) if value is None else value
+
+
+def references_in(value: Attribute) -> Iterator[str]:
+    """Yield the names of the placeholders in a value."""
+    values = [value]
+    for current in values:
+        if isinstance(current, Located):
+            yield from REFERENCE.findall(current)
+        elif current:
+            values += current.values() if isinstance(current, Attributes) else current

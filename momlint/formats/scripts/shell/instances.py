@@ -1,0 +1,26 @@
+"""Recognises the calls and conditions that concern the instance folders of a `momlint.formats.packaging.Generator`."""
+
+from __future__ import annotations
+
+import re
+
+from momlint.base.loading import load
+from momlint.formats.filesystem import below
+from momlint.formats.known_products import Products
+from momlint.formats.scripts.shell.state import Call, Guard, State
+from momlint.formats.scripts.shell.strings import UNKNOWN
+
+
+def created_config(call: Call, products: Products) -> str | None:
+    """Return the absolute path of the config file of the instance that a call creates, if any."""
+    for generator in products.scripts.generators:
+        if folder := load(generator.created_folder)(call):
+            return f"{folder}{generator.config}"
+    return None
+
+
+def is_first_start(guard: Guard, state: State, folder: str) -> bool:
+    """Return whether a condition only tests whether an instance, or a file in it, exists."""
+    tests = [re.fullmatch(r"test (?:! )?-[efdsx] (\S+)(?: -o .*)?", line) for line in guard.evidence.splitlines()]
+    paths = [one and state.path(one[1].replace("${", UNKNOWN + "{")) for one in tests]
+    return bool(paths) and all(path and below(path, folder) is not None for path in paths)

@@ -1,0 +1,85 @@
+"""The signatures that belong to no single product: pipelines, edits of config files, and the packaging of brokers."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from functools import cache
+
+from momlint.formats.known_products import Products
+from momlint.formats.packaging import Unread
+from momlint.formats.signatures import EXCLUDE, KIND, MANIFESTS, RENDER, Signature
+
+#: A broker protocol inside the `input` or `output` block of a pipeline.
+_BROKER_END = (
+    r"(?:_resources)?:(?:.*\n(?>(?:\1[ -].*| *)\n){0,200}?\1[ -]++|.{0,200}?[{,] *)"
+    r"(?:mqtt|nats\w*|amqp_\w+|kafka\w*|redpanda\w*): *(?:$|[{&*])"
+)
+_PIPELINE = Signature(
+    "the Redpanda Connect or Benthos pipeline",
+    "make sure that its output cannot return to its input or arrive twice" + EXCLUDE,
+    ("yaml", "template"),
+    (b"input:&output:",),
+    f"^( *+)input{_BROKER_END}",
+    f"^( *+)output{_BROKER_END}",
+)
+
+
+@cache
+def all_signatures(products: Products) -> tuple[Signature, ...]:
+    """Return the signatures of the products and the shared ones, in the order in which they are tried."""
+    signatures = *products.unread.signatures, _PIPELINE, *_configs(products.unread), *_charts(products)
+    return tuple(sorted(signatures, key=lambda signature: signature.is_fallback))
+
+
+def _configs(unread: Unread) -> Iterator[Signature]:
+    # After such a command, the broker runs something other than the checked text.
+    yield Signature(
+        "the edit of a broker config",
+        RENDER,
+        ("script", "compose", "yaml"),
+        (*unread.keywords, *unread.edited_keywords),
+        rf"\b(?:sed +(?:-\w+ +)?-(?:\w*i|-in-place)|cat +[^\s<>]+ *>>).{{0,400}}?"
+        rf"(?:{unread.configs}|{unread.edited_files})",
+        is_command=True,
+    )
+    yield Signature(
+        "the Terraform broker resource",
+        "write this file in HCL",
+        ("json",),
+        (b'"resource"',),
+        rf'"(?:{unread.terraform_types})"\s*:',
+        r"\A.*\.(?:tf|tofu)\.json$",
+    )
+    yield Signature(
+        "the broker or router resource",
+        RENDER,
+        MANIFESTS,
+        unread.group_keywords,
+        rf"{KIND}(?:{unread.kinds})\b",
+        rf"""apiVersion"? *: *["']?(?:{unread.groups})/""",
+    )
+    yield Signature(
+        "the broker config",
+        RENDER,
+        ("yaml", "json", "template"),
+        unread.keywords,
+        rf"""(?<![\w/.-])(?:{unread.configs})["']? *:\s""",
+        rf"{KIND}(?:ConfigMap|Secret|SealedSecret)\b|\A.*values",
+    )
+    context = rf"\A(?:{unread.configs})\."
+    yield Signature("the broker config", RENDER, ("template",), unread.keywords, r"\S", context, is_fallback=True)
+
+
+def _charts(products: Products) -> Iterator[Signature]:
+    def signature(key: str, charts: str, context: str) -> Signature:
+        pattern = rf"""{key}: *["']?(?:[\w-]+/)?(?:{charts})["' ]*$"""
+        return Signature("the broker chart", RENDER, ("yaml",), keywords, pattern, context, is_fallback=True)
+
+    keywords = (*products.unread.keywords, *products.unread.chart_keywords)
+    rendered = products.kubernetes.charts
+    with_values = "|".join(chart.name for chart in products.kubernetes.values_charts) or "(?!)"
+    yield signature(r"\b(?:name|chart)", rendered, r"\AChart\.yaml$|\Ahelmfile|^helmCharts:")
+    yield signature(r"\b(?:name|chart)", with_values, r"\Ahelmfile|^helmCharts:")
+    # A client's release also names the broker, in `dependsOn` and in references to Secrets.
+    key = r"(?:(?:(?<=^  )|(?<=^    )|\bchartRef:\s+(?:kind: \w+\s+)?)name|\bchart)"
+    yield signature(key, f"{rendered}|{with_values}", r"^kind: HelmRelease")

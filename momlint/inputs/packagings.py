@@ -1,0 +1,47 @@
+"""Collects the packaging records of the products for the formats. Nothing loads until a file needs them."""
+
+from __future__ import annotations
+
+from functools import cache
+from typing import TYPE_CHECKING
+
+from momlint.base.loading import load
+
+if TYPE_CHECKING:
+    from momlint.formats.containers import Container
+    from momlint.formats.known_products import BrokerSummary, Products
+    from momlint.source.files import Files
+
+
+@cache
+def known_products() -> Products:
+    """Return what the formats know about the products."""
+    from momlint.formats import commands
+    from momlint.formats.known_products import Products
+    from momlint.formats.packaging import merged
+    from momlint.products import naming, registry
+
+    references = dict.fromkeys(product.packaging for product in registry.PRODUCTS.values() if product.packaging)
+    return Products(
+        **merged(map(load, references)),
+        kinds=tuple(registry.PRODUCTS),
+        suffixes=registry.SUFFIXES,
+        common_words=naming.COMMON_WORDS,
+        kind_of=registry.kind_of,
+        may_be_config=registry.may_be_native,
+        without_template_suffix=registry.without_template_suffix,
+        stem_of=naming.stem_of,
+        starts_broker=commands.starts_broker,
+        is_harmless=commands.is_harmless,
+        broker_in=_broker_in,
+    )
+
+
+def _broker_in(container: Container, files: Files) -> BrokerSummary | None:
+    from momlint.formats.known_products import BrokerSummary
+    from momlint.products.context import Context
+    from momlint.products.reading import read_container
+
+    variables = {name: variable.value for name, variable in container.environment.items()}
+    broker = read_container(container, Context(container.service.value, files, variables))
+    return None if broker is None else BrokerSummary(broker.kind, bool(broker.problems), bool([*broker.addresses()]))

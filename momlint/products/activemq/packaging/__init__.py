@@ -1,0 +1,53 @@
+"""Describes ActiveMQ Classic and Amazon MQ to the packaging formats."""
+
+from __future__ import annotations
+
+from momlint.formats.packaging import (
+    Adapter,
+    Ansible,
+    Aws,
+    Images,
+    Installation,
+    Kubernetes,
+    Layout,
+    Packaging,
+    Scripts,
+    Terraform,
+    Unread,
+)
+from momlint.products.activemq.packaging.signatures import SIGNATURES
+
+_TERRAFORM_TYPES = ("aws_mq_broker", "aws_mq_configuration")
+_CLOUDFORMATION_TYPES = tuple(
+    f"AWS::AmazonMQ::{name}" for name in ("Broker", "Configuration", "ConfigurationAssociation")
+)
+
+PACKAGING = Packaging(
+    rank=4,
+    images=Images(
+        layouts={"activemq": Layout("apache/activemq-classic", "/opt/apache-activemq/conf/activemq.xml")},
+        separate="activemq",
+        # The start script takes its config folder from these variables.
+        config_folders={"activemq": r"/\$\{ACTIVEMQ_(?:(?:HOME|BASE)\}/conf|CONF\})(?:/[\w.-]+)?"},
+        ports=(61616,),
+    ),
+    scripts=Scripts(image_keywords="activemq", launchers="activemq"),
+    kubernetes=Kubernetes(names="active-?mq", settings=r"activemq\.xml|<networkconnector", charts="activemq"),
+    terraform=Terraform(
+        adapters=(Adapter(_TERRAFORM_TYPES, f"{__name__}.terraform:read", f"{__name__}.terraform:computed"),)
+    ),
+    aws=Aws(
+        adapters=(
+            Adapter(_CLOUDFORMATION_TYPES, f"{__name__}.cloudformation:read", f"{__name__}.cloudformation:computed"),
+        )
+    ),
+    ansible=Ansible(
+        words="activemq",
+        installations={
+            "activemq": Installation("apache/activemq-classic", "/etc/activemq", "activemq console xbean:{}")
+        },
+    ),
+    unread=Unread(
+        SIGNATURES, configs=r"activemq\.xml", keywords=(b"activemq",), terraform_types="aws_mq_configuration"
+    ),
+)

@@ -1,0 +1,70 @@
+"""Describes ActiveMQ Artemis to the packaging formats."""
+
+from __future__ import annotations
+
+from momlint.formats.packaging import (
+    Ansible,
+    Aws,
+    Generator,
+    Images,
+    Installation,
+    Kubernetes,
+    Layout,
+    Operator,
+    Packaging,
+    Scripts,
+    Terraform,
+    Unread,
+)
+from momlint.products.artemis import OUTLINE
+from momlint.products.artemis.packaging.signatures import SIGNATURES
+
+GENERATOR = Generator(
+    config="/etc/broker.xml",
+    marker=OUTLINE,
+    routing=r"connector|connections|-connection\b|bridge|federat|divert|include|plugin|interceptor|wild|hops|balanc|redistrib"
+    r"|router|acceptor|(?<![\w-])(?:address(?:es|-settings?)?|queues?|core)(?![\w-])|cast\b|group|ha-policy"
+    r"|security-setting|permission|property-prefix",
+    command=r"""\bartemis["',\s]+create\b""",
+    changes=r"(?:broker|\*)\.xml|\.py\b|\b(?:cp|mv) [^;&|]{0,300}[\w}]/etc/?(?![^\s;])"
+    r"|(?:xargs|-exec) [^;&|]{0,50}(?:sed|perl) ",
+    apply=f"{__name__}.creation:apply",
+    created_folder=f"{__name__}.creation:created_folder",
+    launches=f"{__name__}.instances:instances",
+    is_exact_edit=f"{__name__}.outline_edits:is_exact",
+)
+_IMAGE = "apache/activemq-artemis"
+_FOLDER = "/var/lib/artemis-instance/etc"
+# The groups are `broker.amq.io` and `broker.arkmq.org`.
+_OPERATOR = Operator(
+    ("ActiveMQArtemis", "ActiveMQArtemisAddress", "Broker"), f"{__name__}.operator:read", "broker.a", rank=2
+)
+
+PACKAGING = Packaging(
+    rank=5,
+    images=Images(
+        layouts={"artemis": Layout(_IMAGE, f"{_FOLDER}/broker.xml", {".properties": "broker.properties"})},
+        vendors="artemiscloud",
+        separate="artemis",
+        ports=(61616,),
+    ),
+    scripts=Scripts(keywords=((b"artemis", rb"[\"']?[\s\\]+create\b"),), generators=(GENERATOR,), launchers="artemis"),
+    kubernetes=Kubernetes(
+        keywords=(b"artemis", b"acceptorconf", b"connectorconf"),
+        names="artemis|amq-broker",
+        settings=r"broker\.xml|<cluster-connection",
+        operators=(_OPERATOR,),
+        charts="activemq-artemis",
+    ),
+    terraform=Terraform(keywords=(b"artemis",)),
+    aws=Aws(task_words="artemis"),
+    ansible=Ansible(words="artemis", installations={"artemis": Installation(_IMAGE, _FOLDER, main="broker.xml")}),
+    unread=Unread(
+        SIGNATURES,
+        configs=r"broker\.xml",
+        keywords=(b"broker.xml", b"activemq"),
+        kinds="ActiveMQArtemis",
+        groups=r"broker\.amq\.io",
+        group_keywords=(b"broker.amq.io",),
+    ),
+)

@@ -1,0 +1,79 @@
+"""Finds the Artemis instances that a stand-alone script creates on the user's machine."""
+
+from __future__ import annotations
+
+import posixpath
+import re
+from collections import defaultdict
+from collections.abc import Iterator, Sequence
+
+from momlint.base.labels import reserve
+from momlint.formats.containers import Container
+from momlint.formats.known_products import Products
+from momlint.formats.model import Project, Service
+from momlint.formats.scripts.launches import Launch
+from momlint.formats.scripts.leftovers import copied_file
+from momlint.formats.scripts.overlay import moved, overlay
+from momlint.formats.scripts.reduction import words_of
+from momlint.formats.scripts.shell.instances import is_first_start
+from momlint.formats.scripts.shell.state import Call, Shell
+from momlint.formats.scripts.shell.strings import MARKER, Str, visible
+from momlint.products.artemis.packaging import GENERATOR
+from momlint.products.artemis.packaging.creation import Creation, creation, release, started_folder
+
+_LINK = re.compile(r"<(?:cluster-connection|federation|bridge|amqp-connection|xi:include)\b")
+
+
+def instances(project: Project, shell: Shell, names: set[str]) -> Iterator[Launch]:
+    """Yield the created instances and their started copies. The user starts those that the script does not start."""
+    created = {one.folder: one for one in map(creation, shell.calls) if one}
+    starts: dict[str, list[Call]] = defaultdict(list)
+    for call in shell.calls if created else ():
+        if (folder := started_folder(call)) and (folder in created or folder + GENERATOR.config in call.state.files):
+            starts[folder].append(call)
+    for folder in dict.fromkeys([*created, *starts]):
+        origin = created.get(folder) or next(iter(created.values()))._replace(folder=folder)
+        if launch := _instance(project, shell, origin, starts[folder], names):
+            yield launch
+
+
+def _instance(
+    project: Project, shell: Shell, origin: Creation, starts: Sequence[Call], names: set[str]
+) -> Launch | None:
+    folder, path = origin.folder, origin.folder + GENERATOR.config
+    states = (*(one.state for one in starts), shell.state)
+    versions = [(state, content) for state in states if (content := state.read(path, shell.disk))]
+    if not versions:
+        return None
+    state, content = versions[0]
+    name = reserve(MARKER.sub("", posixpath.basename(folder)) or shell.products.stem_of(project.file), names)
+    service = Service(name, _container(origin, starts, name), shell.disk.files, shares_network="host")
+    written = moved(state.files, folder, folder)
+    overlay(project, service, shell.disk.files, written, state.folder, shell.products)
+    if any(one.value != content.value for _, one in versions):
+        message = "the script may change this broker's configuration after its first start"
+        service.problems.append(shell.writers[path].scalar().problem(message, "make all edits before the start"))
+    call = origin.call
+    call = call._replace(guards=[one for one in call.guards if not is_first_start(one, call.state, folder)])
+    contents = [one for _, one in versions]
+    is_needed = bool(origin.options.cluster_option) or any(
+        _has_new_links(content, shell.products) for content in contents
+    )
+    return Launch(call, service, contents, is_needed)
+
+
+def _container(origin: Creation, starts: Sequence[Call], name: str) -> Container:
+    at = origin.call.words[1]
+    command = [at.with_value(one).scalar().sourced() for one in (f"{origin.folder}/bin/artemis", "run")]
+    command += words_of(starts[0])[2:] if starts else []
+    command.append(command[0]._replace(value=f"--broker={visible(origin.folder)}{GENERATOR.config}"))
+    exported = (starts[0] if starts else origin.call).state.environment()
+    environment = {key: value.scalar().sourced() for key, value in exported.items()}
+    image = f"apache/artemis:{'.'.join(map(str, release(origin.call).numbers)) or 'latest'}"
+    return Container(command[0]._replace(value=name), image, (), command, environment, (), ())
+
+
+def _has_new_links(content: Str, products: Products) -> bool:
+    """Return whether a configuration has links and is not a copy of a file that is checked anyway."""
+    original = copied_file(content)
+    return _LINK.search(content.value) is not None and not (original and products.may_be_config(original))

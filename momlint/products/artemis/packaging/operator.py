@@ -1,0 +1,149 @@
+"""Translates the resources of the Artemis (ArkMQ, AMQ Broker) operator to pods that run broker properties."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator
+from typing import Final
+
+from momlint.formats.kubernetes.cluster import Cluster, Pod
+from momlint.formats.kubernetes.objects import KubernetesObject, labels, tables
+from momlint.formats.kubernetes.outer_names import route_host
+from momlint.formats.strings import unknown_value
+from momlint.source.generated import TextBuilder
+from momlint.source.values import Invalid, Scalar
+
+#: The largest number of pods that are read from one resource.
+MAX_SIZE: Final = 16
+_FOLDER: Final = "/amq/properties/"
+_ORDINAL: Final = re.compile(r"broker-([0-9]{1,9})\.")
+_STOCK_INIT: Final = re.compile(r"(?:artemiscloud|arkmq-org|amq7)/[\w-]*broker-init|^placeholder$")
+
+
+def read(cluster: Cluster) -> None:
+    """Add a pod for each broker of each resource."""
+    for resource in cluster.of_kind("ActiveMQArtemis", "Broker", group="broker.a"):
+        with cluster.reading(resource):
+            size = _size(resource, cluster)
+            cluster.pods += [_pod(resource, cluster, ordinal, size) for ordinal in range(size)]
+
+
+def _size(resource: KubernetesObject, cluster: Cluster) -> int:
+    size = resource.spec.table("deploymentPlan").scalar("size")
+    if size is None:
+        return 1
+    if size.unset:
+        cluster.project.problems.append(unknown_value(size, "the number of brokers", size.unset))
+        return 1
+    if not re.fullmatch("[0-9]{1,9}", size.value) or int(size.value) > MAX_SIZE:
+        raise Invalid(size, f"`size` must be a number up to {MAX_SIZE}")
+    return int(size.value)
+
+
+def _pod(resource: KubernetesObject, cluster: Cluster, ordinal: int, size: int) -> Pod:
+    at, name, spec = resource.name, resource.name.value, resource.spec
+    plan, host = spec.table("deploymentPlan"), f"{name}-ss-{ordinal}"
+    # AMQ Broker numbers its releases from 7, which does not give the Artemis release.
+    image = f"apache/artemis:{spec.string('version') if spec.string('version').startswith('2.') else 'latest'}"
+    pod = Pod(resource, name if size == 1 else host, "artemis", image, hosts=[f"{host}.{name}-hdls-svc"])
+    pod.labels = labels(plan.table("labels")) | {"ActiveMQArtemis": name, "application": f"{name}-app"}
+    pod.labels["statefulset.kubernetes.io/pod-name"] = host
+    # A connection to the headless Service reaches one pod.
+    pod.services = [f"{name}-hdls-svc"] * (ordinal == 0) + [
+        f"{name}-{one.string('name')}-{ordinal}-svc" for one in tables(spec, "acceptors")
+    ]
+    pod.routes = [*_routes(resource, ordinal)]
+    pod.container.put(at.with_value("env"), spec.get("env"))
+    variables = {"STATEFUL_SET_ORDINAL": str(ordinal), "HOSTNAME": host, "CR_NAME": name, "ARTEMIS_PROPERTIES": _FOLDER}
+    pod.environment = {key: at.with_value(value) for key, value in variables.items()}
+    layers: list[Scalar | TextBuilder] = [
+        _properties(resource, cluster, ordinal, size),
+        *_mounted(pod, cluster, ordinal),
+    ]
+    pod.files = {f"{_FOLDER}{number:04}.properties": layer for number, layer in enumerate(layers)}
+    if (init := plan.scalar("initImage")) and init.value and not _STOCK_INIT.search(init.value):
+        help_ = "keep connections in `brokerProperties`, and then suppress this note"
+        pod.problems.append(init.problem("a custom init image can change the broker's configuration", help_))
+    return pod
+
+
+def _routes(resource: KubernetesObject, ordinal: int) -> Iterator[str]:
+    """Yield the host of the Route or Ingress of each exposed acceptor."""
+    name, domain = resource.name.value, resource.spec.string("ingressDomain")
+    for acceptor in (one for one in tables(resource.spec, "acceptors") if one.string("expose").lower() == "true"):
+        mode, item = acceptor.string("exposeMode"), acceptor.string("name")
+        for kind in {"route": ["rte"], "ingress": ["ing"]}.get(mode, ["rte", "ing"]):
+            host = acceptor.string("ingressHost")[:500]
+            values = {"CR_NAME": name, "CR_NAMESPACE": resource.namespace, "BROKER_ORDINAL": str(ordinal)}
+            for key, value in (values | {"ITEM_NAME": item, "RES_TYPE": kind, "INGRESS_DOMAIN": domain}).items():
+                host = host.replace(f"$({key})", value)[:500]
+            yield host.lower() or route_host(f"{name}-{item}-{ordinal}-svc-{kind}", resource.namespace, domain)
+
+
+def _properties(resource: KubernetesObject, cluster: Cluster, ordinal: int, size: int) -> TextBuilder:
+    """Return the properties of one pod: the operator's own settings, the shared ones and then the pod's own."""
+    text = TextBuilder(resource.name)
+    text.add("# Generated\n")
+    for line, at in (*_generated(resource, ordinal, size), *_addresses(resource, cluster)):
+        text.add(f"{line}\n", at)
+    for one in sorted(resource.spec.scalars("brokerProperties"), key=lambda one: bool(_ORDINAL.match(one.value))):
+        prefix = _ORDINAL.match(one.value)
+        if prefix is None or int(prefix[1]) == ordinal:
+            text.copy(one, prefix.end() if prefix else 0)
+            text.add("\n")
+    return text
+
+
+def _generated(resource: KubernetesObject, ordinal: int, size: int) -> Iterator[tuple[str, Scalar]]:
+    """Yield the properties that stand for the ``broker.xml`` that the operator generates."""
+    spec, name = resource.spec, resource.name.value
+    plan = spec.table("deploymentPlan")
+    at = plan.scalar("size") or resource.name
+    yield f"connectorConfigurations.artemis.params.host={name}-ss-{ordinal}.{name}-hdls-svc", at
+    if size > 1 and plan.string("clustered").lower() != "false" and spec.string("restricted").lower() != "true":
+        yield f"connectorConfigurations.first-pod.params.host={name}-ss-0.{name}-hdls-svc", at
+        yield "clusterConfigurations.my-cluster.staticConnectors=first-pod", at
+    for connector in tables(spec, "connectors"):
+        for key in ("host", "port"):
+            if value := connector.scalar(key):
+                yield f'connectorConfigurations."{connector.string("name")}".params.{key}={value.value}', value
+    for setting in tables(spec.table("addressSettings"), "addressSetting"):
+        if delay := setting.scalar("redistributionDelay"):
+            yield f'addressSettings."{setting.string("match")}".redistributionDelay={delay.value}', delay
+
+
+def _addresses(broker: KubernetesObject, cluster: Cluster) -> Iterator[tuple[str, Scalar]]:
+    """Yield the properties for the ``ActiveMQArtemisAddress`` resources that apply to a broker."""
+    for resource in cluster.of_kind("ActiveMQArtemisAddress"):
+        spec = resource.spec
+        address, targets = spec.scalar("addressName"), {one.value for one in spec.scalars("applyToCrNames")} or {"*"}
+        if (
+            address is None
+            or resource.namespace != broker.namespace
+            or targets.isdisjoint(("*", "", broker.name.value))
+        ):
+            continue
+        key = f'addressConfigurations."{_escaped(address)}"'
+        yield f"{key}.routingTypes={spec.string('routingType') or 'MULTICAST'}", address
+        if queue := spec.scalar("queueName"):
+            selector = spec.table("queueConfiguration").scalar("filterString") or queue.with_value("")
+            yield f'{key}.queueConfigs."{_escaped(queue)}".filterString={_escaped(selector)}', selector
+
+
+def _escaped(text: Scalar) -> str:
+    return re.sub(r"[\\:=\s]", r"\\\g<0>", text.value)
+
+
+def _mounted(pod: Pod, cluster: Cluster, ordinal: int) -> Iterator[Scalar]:
+    """Yield the property files in the mounted Secrets whose names end with ``-bp``."""
+    mounts = pod.owner.spec.table("deploymentPlan").table("extraMounts")
+    for name in mounts.scalars("secrets"):
+        data = cluster.data("Secret", name.value, pod.owner.namespace) if name.value.endswith("-bp") else {}
+        if data is None:
+            help_ = "add the Secret to the repository, or keep connections in `brokerProperties`"
+            pod.problems.append(name.problem(f"the broker properties in `{name.value[:80]}` are unknown", help_))
+            continue
+        for key in sorted(data, key=lambda key: (bool(_ORDINAL.match(key)), key)):
+            prefix = _ORDINAL.match(key)
+            if key.endswith((".properties", ".json")) and (prefix is None or int(prefix[1]) == ordinal):
+                yield data[key]

@@ -1,0 +1,85 @@
+"""Describes Kafka MirrorMaker to the packaging formats."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+from momlint.formats.packaging import (
+    Ansible,
+    Aws,
+    Images,
+    Installation,
+    Kubernetes,
+    Layout,
+    Operator,
+    Packaging,
+    Scripts,
+    Server,
+    Terraform,
+    Unread,
+)
+from momlint.products.kafka.packaging.signatures import SIGNATURES
+
+
+def _affects_replication(path: Sequence[str], field: str) -> bool:
+    """Strimzi's other references supply metrics, logging and credentials."""
+    return "env" in path or field.endswith("/cluster")
+
+
+_STRIMZI = Operator(
+    ("KafkaMirrorMaker2", "KafkaMirrorMaker", "KafkaConnector", "KafkaConnect"),
+    f"{__name__}.strimzi:read",
+    rank=1,
+    contexts=dict.fromkeys(("KafkaConnector", "KafkaConnect"), "Mirror|Replicator"),
+    follows=_affects_replication,
+    sites=f"{__name__}.mirror_sites:mirror_sites",
+)
+_SERVERS = {
+    "connect-mirror-maker": Server("apache/kafka", has_config_operand=True),
+    **dict.fromkeys(("kafka-mirror-maker", "kafka-run-class"), Server("apache/kafka", reads_other_files=True)),
+}
+
+PACKAGING = Packaging(
+    rank=6,
+    images=Images(
+        layouts={"mm2": Layout("mirrormaker", "/etc/mm2/mm2.properties")},
+        vendors="confluentinc",
+        name_words="mirror",
+        dockerfile_words="kafka",
+        clustered="kafka|mirror-?maker|mm2",
+    ),
+    scripts=Scripts(
+        keywords=(
+            (b"connect", rb"-mirror-maker|ors\b(?<=/connectors)"),
+            (b"kafka", rb"(?:-mirror-maker|\.tools\.MirrorMaker)(?s:.{0,1000}?)-consumer\.config"),
+        ),
+        apis=(f"{__name__}.api:API",),
+        servers={program + suffix: server for program, server in _SERVERS.items() for suffix in ("", ".sh")},
+        launchers="connect-(?:mirror|distributed).*",
+        queries=r"curl\b.*/connectors",
+        succeeding=r"nc .*\b8083\b|(?:curl|wget) .*(?::8083|/connectors|/connector-plugins)/?(?!\S)",
+        link_flags=r"clusters|consumer\.config",
+        link_programs=r"(?:connect|kafka)-mirror-maker(?:\.sh)?",
+        run_images="mirror-maker",
+        run_commands="maker",
+    ),
+    kubernetes=Kubernetes(
+        keywords=(b"kafka", b"mirror", b"mm2", b"/connectors"),
+        names="mirror-?maker|mm2",
+        other_images="kafka-connect",
+        settings=r"mm2\.properties|mirror-maker|mirrorsourceconnector|/connectors",
+        operators=(_STRIMZI,),
+    ),
+    terraform=Terraform(keywords=(b"mm2",)),
+    aws=Aws(task_words="kafka|mm2"),
+    ansible=Ansible(
+        words="mm2|mirror.?maker", installations={"mm2": Installation("mm2", "/etc/mm2", "connect-mirror-maker {}")}
+    ),
+    unread=Unread(
+        SIGNATURES,
+        configs=r"mm2\.properties",
+        keywords=(b"mm2",),
+        replaced_configs=r"mm2\..*",
+        terraform_types="aws_msk_replicator|confluent_cluster_link|aiven_mirrormaker_replication_flow",
+    ),
+)

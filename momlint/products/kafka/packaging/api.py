@@ -1,0 +1,32 @@
+"""Says which calls of the Kafka Connect API affect replication."""
+
+from __future__ import annotations
+
+import re
+
+from momlint.formats.containers import Request
+from momlint.formats.request_bodies import keys_in
+from momlint.formats.setups import Api
+from momlint.source.values import Scalar, Table
+
+_PATH = re.compile(r"(?<!/api/v5)/(connectors(?:/[^/]+(?:/(?:config|pause|stop|resume))?)?)$")
+
+
+class _ConnectApi(Api):
+    product = "mm2"
+
+    def find_path(self, path: str, *, has_unknown_base: bool) -> re.Match[str] | None:
+        return _PATH.search(path)
+
+    def accepts(self, path: str, context: str, *, has_body: bool) -> bool:
+        return not has_body or re.search("mirror|mm2|replicator", context) is not None
+
+    def name_of(self, request: Request) -> str:
+        name = request.body.get("name") if isinstance(request.body, Table) else None
+        return request.path[1].value if request.path[1:] else name.value if isinstance(name, Scalar) else ""
+
+    def may_link(self, request: Request) -> bool:
+        return any(key.startswith("source.cluster.") for key in keys_in(request.body))
+
+
+API = _ConnectApi()

@@ -1,0 +1,73 @@
+"""Checks the Kafka Connect cluster that Strimzi starts for each ``KafkaMirrorMaker2``."""
+
+from __future__ import annotations
+
+from typing import Final
+
+from momlint.findings import Severity
+from momlint.formats.kubernetes.cluster import Pod
+from momlint.formats.kubernetes.objects import tables
+from momlint.products.kafka.hosts import canonical
+from momlint.source.gaps import as_fault
+from momlint.source.template_variables import unknown_names
+from momlint.source.values import Scalar, Table
+
+_DEFAULT_GROUP: Final = "mirrormaker2-cluster"
+
+
+class Workers:
+    """Checks each resource by itself and against the earlier ones."""
+
+    def __init__(self) -> None:
+        #: The first resource and its source aliases, by target alias, bootstrap servers and group id.
+        self._groups: dict[tuple[str, frozenset[str], str], tuple[Pod, set[str]]] = {}
+
+    def check(self, pod: Pod) -> None:
+        """Add the problems of a resource to its pod."""
+        spec = pod.owner.spec
+        clusters = {one.string("alias"): one for one in tables(spec, "clusters")}
+        own = spec.table("target") or clusters.get(spec.string("connectCluster"))
+        if not own or not pod.requests or spec.string("replicas") == "0":
+            return
+        mirrors = [one for one in tables(spec, "mirrors") if one.get("sourceConnector") is not None]
+        for mirror in () if "target" in spec else mirrors:
+            if (alias := mirror.scalar("targetCluster")) and alias.value in clusters:
+                _check_target(pod, mirror, alias, own, clusters[alias.value])
+        sources = {one.string("sourceCluster") or one.table("source").string("alias") for one in mirrors}
+        self._check_group(pod, own, sources)
+
+    def _check_group(self, pod: Pod, own: Table, sources: set[str]) -> None:
+        """Report a shared group. Resources with a common source are usually alternatives, so they are skipped."""
+        group = own.string("groupId") or own.table("config").string("group.id") or _DEFAULT_GROUP
+        servers = _servers(pod, own)
+        if not servers or unknown_names(group):
+            return
+        first, others = self._groups.setdefault((own.string("alias"), servers, group), (pod, sources))
+        if first is not pod and sources.isdisjoint(others):
+            problem = pod.owner.name.problem(
+                f"`{pod.name}` and `{first.name}` share the Connect group `{group[:80]}`, "
+                "so the operator deletes the connectors of each in turn",
+                "list both mirrors in one resource, or give each resource its own group id and storage topics",
+            )
+            pod.problems.append(as_fault(problem, "MOM809", severity=Severity.WARNING, label="shared group"))
+
+
+def _check_target(pod: Pod, mirror: Table, alias: Scalar, own: Table, target: Table) -> None:
+    """Report a target that is not the worker's cluster. Before 0.41, Strimzi writes to the wrong cluster."""
+    has_override = "producer.override.bootstrap.servers" in mirror.table("sourceConnector").table("config")
+    if has_override or "producer.bootstrap.servers" in own.table("config"):
+        return
+    actual, intended = _servers(pod, own), _servers(pod, target)
+    if actual and intended and actual.isdisjoint(intended):
+        problem = alias.problem(
+            f"the target `{alias.value[:80]}` is not the `connectCluster`; Strimzi 0.41 and later refuse this resource",
+            "use one resource for each target cluster, and set its `connectCluster` to that target",
+        )
+        pod.problems.append(as_fault(problem, "MOM813", label="not the Connect cluster"))
+
+
+def _servers(pod: Pod, cluster: Table) -> frozenset[str]:
+    """Return the bootstrap servers of a cluster, or none if any is unknown."""
+    text = cluster.string("bootstrapServers")
+    listed = [] if unknown_names(text) else text.replace(",", " ").split()
+    return frozenset(canonical(one, pod.owner.namespace) for one in listed)

@@ -1,0 +1,147 @@
+"""Translates Strimzi's replication resources to Kafka Connect API calls and MirrorMaker 1 settings."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from momlint.formats.containers import Request
+from momlint.formats.kubernetes.cluster import Cluster, Pod
+from momlint.formats.kubernetes.objects import KubernetesObject, tables
+from momlint.products.kafka.connect_api import merged
+from momlint.products.kafka.hosts import NAMESPACE
+from momlint.products.kafka.legacy import STRIMZI
+from momlint.products.kafka.packaging.mirror_drafts import draft_problems
+from momlint.products.kafka.packaging.mirror_procedures import replacement_problem
+from momlint.products.kafka.packaging.mirror_workers import Workers
+from momlint.source.gaps import as_fault
+from momlint.source.template_variables import unknown_names
+from momlint.source.values import Invalid, Scalar, Table, table_of
+
+#: The connector setting for each field of a mirror. Later fields win.
+_PATTERNS = {
+    "topicsPattern": "topics",
+    "topicsBlacklistPattern": "topics.exclude",
+    "topicsExcludePattern": "topics.exclude",
+}
+
+
+def read(cluster: Cluster) -> None:
+    """Add a worker for each resource that replicates topics."""
+    for resource in cluster.of_kind("KafkaMirrorMaker2"):
+        with cluster.reading(resource):
+            pod = _worker(resource, resource.spec)
+            for mirror in tables(resource.spec, "mirrors"):
+                pod.requests += _mirror(mirror, pod)
+            if problem := replacement_problem(resource, cluster):
+                pod.requests, pod.problems = [], [problem]
+            _add(cluster, pod)
+    for pod, problem in draft_problems([one for one in cluster.pods if one.owner.kind == "KafkaMirrorMaker2"], cluster):
+        pod.requests, pod.problems = [], [problem]
+    workers = Workers()
+    for pod in [one for one in cluster.pods if one.owner.kind == "KafkaMirrorMaker2"]:
+        with cluster.reading(pod.owner):
+            workers.check(pod)
+    for resource in cluster.of_kind("KafkaConnector"):
+        with cluster.reading(resource):
+            _add(cluster, _connector(resource, cluster))
+    for resource in cluster.of_kind("KafkaMirrorMaker"):
+        with cluster.reading(resource):
+            if resource.spec.string("replicas") != "0":
+                cluster.pods.append(_legacy(resource))
+
+
+def _legacy(resource: KubernetesObject) -> Pod:
+    """Return a MirrorMaker 1 process. Its variables hold the topic pattern and the client settings."""
+    spec = resource.spec
+    topics = spec.scalar("include") or spec.scalar("whitelist")
+    if topics is None or not topics.value:
+        raise Invalid(resource.name, "it needs `include` or `whitelist`")
+    pod = _worker(resource, spec)
+    pod.environment[f"{STRIMZI}include"] = topics
+    for name in ("consumer", "producer"):
+        client = spec.table(name)
+        settings = {**_connection(client), "group.id": client.scalar("groupId")}
+        pod.environment |= {f"{STRIMZI}{name}.{key}": one for key, one in settings.items() if one}
+    return pod
+
+
+def _add(cluster: Cluster, pod: Pod) -> None:
+    if pod.requests or pod.problems:
+        cluster.pods.append(pod)
+
+
+def _worker(resource: KubernetesObject, spec: Table) -> Pod:
+    """Return a worker with the variables that config providers can read, and an image that states its version."""
+    pod = Pod(resource, resource.name.value, product="mm2", image=f"apache/kafka:{spec.string('version') or 'latest'}")
+    holders = spec.table("externalConfiguration"), spec.table("template").table("connectContainer")
+    pod.container.put(resource.name.with_value("env"), [one for holder in holders for one in tables(holder, "env")])
+    pod.environment[NAMESPACE] = resource.name.with_value(resource.namespace)
+    return pod
+
+
+def _connector(resource: KubernetesObject, cluster: Cluster) -> Pod:
+    labels = resource.body.table("metadata").table("labels")
+    name = next((labels.string(key) for key in labels if key.endswith("/cluster")), "")
+    connect = cluster.find("KafkaConnect", name, resource.namespace)
+    worker = Table() if connect is None else connect.spec
+    pod = _worker(resource, worker)
+    if servers := worker.table("config").scalar("producer.bootstrap.servers") or worker.scalar("bootstrapServers"):
+        pod.environment["CONNECT_BOOTSTRAP_SERVERS"] = servers
+    if class_ := resource.spec.scalar("class"):
+        config = merged(resource.spec.table("config"), table_of(**{"connector.class": class_}))
+        pod.requests += _requests(resource.name, config, resource.spec, worker)
+    return pod
+
+
+def _mirror(mirror: Table, pod: Pod) -> Iterator[Request]:
+    """Yield the calls for one mirror. Without `sourceConnector`, the operator replicates no topics."""
+    if mirror.get("sourceConnector") is None:
+        return
+    at, spec = mirror.at["sourceConnector"], pod.owner.spec
+    source = mirror.table("source") or _listed(mirror.scalar("sourceCluster"), at, pod)
+    target = spec.table("target") or _listed(mirror.scalar("targetCluster") or spec.scalar("connectCluster"), at, pod)
+    if source is None or target is None:
+        return
+    connector = mirror.table("sourceConnector")
+    fields = {key: value for field, key in _PATTERNS.items() if (value := mirror.scalar(field))}
+    fields["connector.class"] = at.with_value("MirrorSourceConnector")
+    config = merged(_end("source", source), _end("target", target), connector.table("config"), table_of(**fields))
+    yield from _requests(at.with_value(f"{source.string('alias')}->{target.string('alias')}"), config, connector, spec)
+    # The resource lists all its connectors, so a missing one is known to emit no heartbeats.
+    heartbeats, class_ = mirror.table("heartbeatConnector"), at.with_value("MirrorHeartbeatConnector")
+    fields = {"connector.class": class_, "emit.heartbeats.enabled": at.with_value(str("heartbeatConnector" in mirror))}
+    name = at.with_value(f"{source.string('alias')} heartbeats")
+    yield from _requests(name, merged(table_of(**fields), heartbeats.table("config")), heartbeats, spec)
+
+
+def _listed(alias: Scalar | None, mirror: Scalar, pod: Pod) -> Table | None:
+    """Return the entry of `clusters` that has an alias, as API versions before v1 need. Report a missing one."""
+    if alias is None:
+        raise Invalid(mirror, "a mirror needs a source and a target cluster")
+    clusters = {one.string("alias"): one for one in tables(pod.owner.spec, "clusters")}
+    if alias.value not in clusters:
+        problem = alias.problem(
+            f"`{alias.value[:80]}` is not an alias in `clusters`", "correct the alias, or add the cluster"
+        )
+        is_certain = not unknown_names(" ".join([alias.value, *clusters]))
+        pod.problems.append(as_fault(problem, "MOM808") if is_certain else problem)
+    return clusters.get(alias.value)
+
+
+def _end(end: str, cluster: Table) -> Table:
+    """Return the connector settings for the ``source`` or ``target`` cluster."""
+    settings = {"alias": cluster.scalar("alias"), **_connection(cluster)}
+    return table_of(**{f"{end}.cluster.{key}": value for key, value in settings.items() if value})
+
+
+def _connection(client: Table) -> dict[str, Scalar | None]:
+    protocol = None if client.get("tls") is None else client.at["tls"].with_value("SSL")
+    return {"bootstrap.servers": client.scalar("bootstrapServers"), "security.protocol": protocol}
+
+
+def _requests(name: Scalar, config: Table, connector: Table, worker: Table) -> Iterator[Request]:
+    path = name.with_value("connectors"), name
+    yield Request("PUT", (*path, name.with_value("config")), config, name)
+    state = connector.string("state") or ("paused" if connector.string("pause").lower() == "true" else "running")
+    if state in ("paused", "stopped") or worker.string("replicas") == "0":
+        yield Request("PUT", (*path, name.with_value("stop")), None, name)

@@ -1,0 +1,88 @@
+"""Describes the MQTT brokers to the packaging formats."""
+
+from __future__ import annotations
+
+from momlint.formats.packaging import (
+    Ansible,
+    Aws,
+    Images,
+    Installation,
+    Kubernetes,
+    Layout,
+    Packaging,
+    Scripts,
+    Server,
+    Terraform,
+    Unread,
+)
+from momlint.products.mqtt.packaging.signatures import SIGNATURES
+
+PACKAGING = Packaging(
+    rank=1,
+    images=Images(
+        layouts={
+            "mosquitto": Layout("eclipse-mosquitto", "/mosquitto/config/mosquitto.conf"),
+            "vernemq": Layout("vernemq/vernemq", "/vernemq/etc/vernemq.conf.local"),
+            "nanomq": Layout("emqx/nanomq", "/etc/nanomq.conf"),
+            "emqx": Layout("emqx/emqx", "/opt/emqx/etc/emqx.conf"),
+        },
+        official="emqx|eclipse-mosquitto",
+        vendors="emqx|vernemq",
+        entrypoints={"eclipse-mosquitto": ("/docker-entrypoint.sh", "mosquitto -c /mosquitto/config/mosquitto.conf")},
+        ignore_environment="eclipse-mosquitto",
+        without_links="eclipse-mosquitto|emqx|vernemq|nanomq",
+        separate="mosquitto|nanomq",
+        clustered="emqx|vernemq",
+        stock_files=(f"{__name__}.stock_files:stock_files",),
+        # The main file is reduced to its only routing setting.
+        packages={
+            "mosquitto": (
+                "/etc/mosquitto",
+                {"mosquitto.conf": "include_dir /etc/mosquitto/conf.d\n", "conf.d/README": "\n"},
+            )
+        },
+        ports=(1883, 8883),
+    ),
+    scripts=Scripts(
+        keywords=((b"mosquitto", rb"\b.{0,200} --?c"),),
+        image_keywords="mosquitto|emqx|nanomq|vernemq",
+        programs="mosquitto",
+        servers={"mosquitto": Server("eclipse-mosquitto")},
+        launchers="emqx|vernemq",
+        succeeding="(?:command -v|which|type|hash) mosquitto",
+        run_commands="mosquitto",
+    ),
+    kubernetes=Kubernetes(
+        keywords=(b"mosquitto", b".hocon", b"topic ", b"listener "),
+        names="mosquitto|emqx|nanomq|vernemq",
+        settings=r"(?:mosquitto|emqx|nanomq|vernemq)\.conf|/mosquitto/config|vmq_bridge"
+        r"|topic +\S{1,300} +(?:in|out|both)\b",
+        charts="mosquitto|emqx|nanomq|vernemq|hivemq",
+    ),
+    terraform=Terraform(keywords=(b"mosquitto",)),
+    aws=Aws(task_words="mosquitto"),
+    ansible=Ansible(
+        words="mosquitto|mqtt|emqx|nanomq|vernemq",
+        installations={
+            "mosquitto": Installation(
+                "eclipse-mosquitto",
+                "/mosquitto/config",
+                "mosquitto -c {}",
+                paths=r"mosquitto.*\.d/[^/]*\.conf$",
+                with_packaged_files=f"{__name__}.ansible:with_packaged_files",
+            ),
+            "nanomq": Installation("emqx/nanomq", "/etc/nanomq", "nanomq start --conf {}"),
+            "emqx": Installation("emqx", "/etc/emqx"),
+            "vernemq": Installation("vernemq/vernemq", "/etc/vernemq"),
+        },
+    ),
+    unread=Unread(
+        SIGNATURES,
+        configs=r"(?:mosquitto|emqx|nanomq|vernemq)\.conf",
+        keywords=(b"mosquitto", b"emqx", b"nanomq", b"vernemq"),
+        kinds="EMQX|EmqxBroker",
+        groups=r"apps\.emqx\.io",
+        group_keywords=(b"apps.emqx.io",),
+        chart_keywords=(b"hivemq",),
+    ),
+)

@@ -1,0 +1,77 @@
+"""Recognises MQTT bridges in input that has no reader."""
+
+from __future__ import annotations
+
+from momlint.formats.signatures import ALL, DESCRIBE, FILLED, KEY, LAUNCHERS, LINE, PACKAGED, RENDER, Signature
+from momlint.products.mqtt import RSMB_LISTENER
+
+SIGNATURES = (
+    Signature(
+        "the RSMB bridge", DESCRIBE, ("config",), (b"connection &address",), r"^[ \t]*connection ", RSMB_LISTENER
+    ),
+    Signature(
+        "the Mosquitto bridge",
+        RENDER,
+        ALL,
+        (b"connection &address", b"connection &topic", b"connection\t"),
+        rf"""{LINE}connection[ \t]+(?:[\w.-]*(?:\{{|<%|[$@]|%\w+%)|[\w.-]+ *(?:$|\\n|["'>]))""",
+        rf"\A(?!(?s:.*?){RSMB_LISTENER})(?s:.*?)"
+        rf"""{LINE}(?:address(?:es)?[ \t]+(?:[\w.-]*(?:\{{|<%|[$@]|%\w+%|:\d)|[\w.-]+ *(?:$|\\n|["']? *>))"""
+        r"""|topic +\S+ +(?:in|out|both)\b)""",
+    ),
+    Signature(
+        "the Mosquitto bridge topic",
+        RENDER,
+        PACKAGED,
+        (b"topic ",),
+        rf"""{LINE}topic +\S+ +(?:in|out|both)(?: +[012]\b| *(?:$|["']|\\n))""",
+    ),
+    Signature(
+        "the MQTT bridge settings",
+        RENDER,
+        LAUNCHERS,
+        (b"bridge&mqtt", b"vmq_bridge", b"mosquitto_bridge", b"emqx_c"),
+        r"\bbridges?\.mqtt\.[\w{$]|\bvmq_bridge\.(?:tcp|ssl)\.|VMQ_BRIDGE(?:__|\.)|EMQX_(?:BRIDGES?|CONNECTORS)__MQTT"
+        rf"|EMQX_CLUSTER__LINKS|\bmosquitto_bridges?{FILLED}",
+    ),
+    Signature(
+        "the MQTT bridge",
+        RENDER,
+        PACKAGED,
+        (b"mqtt",),
+        r"\b(?:bridges|connectors)(?:\.|[ =]*\{\s*)mqtt(?:\.[\w-]+)?[ =]*\{",
+    ),
+    Signature(
+        "the MQTT bridge settings",
+        RENDER,
+        ("yaml",),
+        (b"mosquitto", b"emqx", b"vernemq", b"nanomq", b"hivemq"),
+        r"^( *)bridges?: *\n(?!\s*enabled: false)(?:\1[ -].*\n){0,12}?\1[ -]+(?:address(?:es)?|server|host|topics?):",
+        r"^(?:mosquitto|emqx|vernemq|nanomq|hivemq):|repository:.*(?:mosquitto|emqx|vernemq|nanomq|hivemq)|\A.*mosquitto",
+    ),
+    Signature(
+        "the EMQX bridge set-up",
+        RENDER,
+        PACKAGED,
+        (b"api/v5/",),
+        r"api/v5/(?:bridges|connectors|cluster/links)",
+        rf"""type{KEY} *\\?["']mqtt|(?:-d|--data\S*) +["']?@|cluster/links""",
+        is_command=True,
+    ),
+    Signature(
+        "the HiveMQ bridge",
+        DESCRIBE,
+        ALL,
+        (b"hivemq", b"<mqtt-bridge"),
+        r"<hivemq-bridge-extension\b|<mqtt-bridge[\s>]",
+        has_reader=False,
+    ),
+    Signature(
+        "the HiveMQ bridge",
+        DESCRIBE,
+        PACKAGED,
+        (b"hivemq", b"/management/bridges"),
+        r"hivemq-(?:enterprise-)?bridge-extension(?![\"' ]*\n(?: +\w.*\n){0,3} +enabled: false)"
+        r"|/api/v1/management/bridges\b",
+    ),
+)

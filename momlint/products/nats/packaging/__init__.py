@@ -1,0 +1,81 @@
+"""Describes nats-server to the packaging formats."""
+
+from __future__ import annotations
+
+import re
+
+from momlint.formats.packaging import (
+    Ansible,
+    Aws,
+    Images,
+    Installation,
+    Kubernetes,
+    Layout,
+    Operator,
+    Packaging,
+    Scripts,
+    Server,
+    Terraform,
+    Unread,
+    ValuesChart,
+)
+from momlint.products.nats.packaging.signatures import SIGNATURES
+
+
+def _has_chart_values(name: str, data: bytes) -> bool:
+    """Return whether a file may hold values of the official Helm chart."""
+    is_related = b"nats" in data or b"leafnodes" in data or b"jetstream" in data or "nats" in name
+    if not is_related and not (b"config:" in data and (b"merge:" in data or b"  cluster:" in data)):
+        return False
+    has_section = re.search(rb"(?m)(?:^|[\r{,]) {0,8}['\"]?(?:nats|config|cluster|leafnodes|gateway)['\"]? *:", data)
+    return has_section is not None and re.search(rb"(?m)^(?:apiVersion:|Resources:)", data) is None
+
+
+PACKAGING = Packaging(
+    rank=3,
+    images=Images(
+        layouts={"nats": Layout("nats", "/etc/nats/nats-server.conf")},
+        official="nats",
+        vendors="synadia",
+        entrypoints={
+            "nats": ("/usr/local/bin/docker-entrypoint.sh", "nats-server --config /etc/nats/nats-server.conf")
+        },
+        ignore_environment="nats",
+        separate="nats",
+        ports=(4222,),
+    ),
+    scripts=Scripts(
+        keywords=((b"nats", rb"-(?:streaming-)?server|d\b"),),
+        image_keywords="nats",
+        programs="nats-server|gnatsd",
+        servers=dict.fromkeys(("nats-server", "gnatsd", "nats-streaming-server"), Server("nats")),
+        succeeding="(?:command -v|which|type|hash) nats",
+        link_flags="routes|cluster",
+    ),
+    kubernetes=Kubernetes(
+        keywords=(b"nats", b"leafnodes"),
+        names="(?<![a-z])g?nats",
+        settings=r"nats\.conf|nats-server|gnatsd|leafnodes|nats-route:",
+        operators=(Operator(("HelmRelease", "Application"), f"{__name__}.chart.releases:read", rank=5),),
+        values_charts=(
+            ValuesChart("nats", "github.com/nats-io/k8s", _has_chart_values, f"{__name__}.chart.projects:read"),
+        ),
+    ),
+    terraform=Terraform(keywords=(b"nats",)),
+    aws=Aws(task_words="nats"),
+    ansible=Ansible(
+        words="(?<![a-z])g?nats",
+        installations={
+            "nats": Installation("nats", "/etc/nats", "nats-server -c {}", names=r"(?:nats(?:-server)?|gnatsd)\.conf")
+        },
+    ),
+    unread=Unread(
+        SIGNATURES,
+        programs="nats|gnatsd",
+        configs=r"nats(?:-server)?\.conf",
+        keywords=(b"nats",),
+        kinds="NatsCluster",
+        groups=r"nats\.io",
+        group_keywords=(b"nats.io/v",),
+    ),
+)

@@ -1,0 +1,152 @@
+"""Derives the routing settings of ``nats.conf`` from values, for chart versions 0.x and for 1.0 and later."""
+
+from __future__ import annotations
+
+import re
+from typing import NamedTuple
+
+from momlint.formats.kubernetes.mappings import build, is_on, merged, pick, section
+from momlint.formats.kubernetes.objects import rewritten
+from momlint.products.nats.packaging.chart.patches import customised
+from momlint.source.values import Invalid, Scalar, Table, Value
+
+MAX_REPLICAS = 50
+_PORTS = {"leafnodes": "7422", "websocket": "8080", "mqtt": "1883", "cluster": "6222", "gateway": "7222"}
+
+
+class Servers(NamedTuple):
+    """A StatefulSet of servers. `headless` is the Service that names its pods. `prefix` starts each server's name."""
+
+    config: Table
+    name: str
+    replicas: int
+    service: str
+    headless: str
+    prefix: str
+    domain: str
+
+
+def is_current(values: Table) -> bool:
+    """Return whether values have the layout of chart 1.0 and later."""
+    config = values.get("config")
+    if not isinstance(config, Table):
+        return False
+    known = {*_PORTS, "jetstream", "nats", "monitor", "profiling", "resolver", "serverNamePrefix", "merge", "patch"}
+    has_section = (
+        "merge" in config or "patch" in config or _has(config, "cluster leafnodes gateway jetstream", "enabled merge")
+    )
+    return has_section and len(config.keys() & known) > len(config.keys() - known)
+
+
+def is_legacy(values: Table) -> bool:
+    """Return whether values have the layout of chart 0.x."""
+    is_cluster = _has(values, "cluster", "replicas") and (
+        "natsbox" in values or _has(values, "nats", "image jetstream")
+    )
+    return is_cluster or _has(values, "leafnodes", "enabled remotes") or _has(values, "gateway", "gateways")
+
+
+def _has(values: Table, sections: str, keys: str) -> bool:
+    return any(isinstance(one, Table) and one.keys() & keys.split() for one in map(values.get, sections.split()))
+
+
+def current(values: Table, full_name: str, namespace: str, at: Scalar) -> Servers:
+    """Return the servers of chart 1.0 and later."""
+    config, urls = values.table("config"), section(values, "config.cluster.routeURLs")
+    name = values.table("statefulSet").string("name") or full_name
+    headless = values.table("headlessService").string("name") or f"{full_name}-headless"
+    domain = urls.string("k8sClusterDomain") or "cluster.local"
+    replicas = _replicas(config.table("cluster"))
+    root = build(at, server_name="<< $SERVER_NAME >>", port=config.table("nats").get("port") or "4222")
+    for key in (*_PORTS, "jetstream", "resolver"):
+        if not is_on(own := config.table(key)):
+            continue
+        here = config.at[key]
+        block = build(
+            here, port=own.get("port") or _PORTS.get(key), name=name if key in ("cluster", "gateway") else None
+        )
+        if key == "cluster":
+            suffix = f"{headless}.{namespace}.svc.{domain}" if is_on(urls, "useFQDN") else headless
+            routes = _routes(here, name, replicas, f"{suffix}:{block.string('port')}")
+            block = merged(block, build(here, routes=routes, no_advertise=own.get("noAdvertise") or "true"))
+        elif key == "leafnodes":
+            block = merged(block, build(here, no_advertise="true"))
+        if is_on(own.table("tls")):
+            block.put(own.at["tls"], customised(Table(), own.table("tls")))
+        root.put(here, customised(block, own))
+    service = values.table("service").string("name") or full_name
+    return Servers(
+        customised(root, config), name, replicas, service, headless, config.string("serverNamePrefix"), domain
+    )
+
+
+def legacy(values: Table, name: str, namespace: str, at: Scalar, chart: str) -> Servers:
+    """Return the servers of chart 0.x. `chart` is the chart's name after overrides."""
+    nats, cluster, leaves, gateway = map(values.table, ("nats", "cluster", "leafnodes", "gateway"))
+    domain, replicas = values.string("k8sClusterDomain") or "cluster.local", _replicas(cluster)
+    root = build(at, server_name="<< $SERVER_NAME >>", port=nats.table("client").get("port") or "4222")
+    root = merged(root, pick(nats, "mappings"), _legacy_accounts(values.table("auth"), at))
+    if is_on(nats.table("jetstream")):
+        root.put(nats.at["jetstream"], pick(nats.table("jetstream"), "domain"))
+    if is_on(cluster):
+        here = values.at["cluster"]
+        routes = _routes(here, name, replicas, f"{name}.{namespace}.svc.{domain}:6222")
+        routes += [*cluster.scalars("extraRoutes"), *nats.scalars("extraRoutes")]
+        own_name = cluster.get("name") or (chart if "jetstream" in root else None)
+        root.put(here, build(here, port="6222", name=own_name, routes=routes, no_advertise=cluster.get("noAdvertise")))
+    if is_on(leaves) or leaves.get("remotes"):
+        here = values.at["leafnodes"]
+        remotes: list[Value] = [_legacy_remote(one) for one in leaves.entries("remotes") if isinstance(one, Table)]
+        port = (leaves.get("port") or "7422") if is_on(leaves) else None
+        block = merged(build(here, port=port, remotes=remotes), pick(leaves, "authorization"))
+        if is_on(leaves.table("tls"), "verifyAndMap"):
+            block.put(leaves.at["tls"], build(here, verify_and_map="true"))
+        root.put(here, block)
+    if is_on(gateway):
+        here = values.at["gateway"]
+        block = build(here, name="default", port="7522", reject_unknown_cluster=gateway.get("rejectUnknownCluster"))
+        root.put(here, merged(block, pick(gateway, "name", "port", "advertise", "gateways")))
+    for key, default in (("mqtt", "1883"), ("websocket", "443")):
+        if is_on(values.table(key)):
+            root.put(values.at[key], build(values.at[key], port=values.table(key).get("port") or default))
+    for entry in nats.entries("config"):
+        if isinstance(entry, Table) and (file := entry.scalar("name")):
+            root.put(file.with_value(f"{file.value}$include"), file.with_value(f"./{file.value}/{file.value}.conf"))
+    if custom := nats.table("customConfigSecret").scalar("name"):
+        raise Invalid(custom, "a Secret replaces the chart's configuration")
+    # The 0.x templates write ports without quotes.
+    root = rewritten(root, lambda key, one: one._replace(plain=True) if key == "port" else one)
+    return Servers(root, name, replicas, name, name, nats.string("serverNamePrefix"), domain)
+
+
+def _legacy_remote(remote: Table) -> Table:
+    result = pick(remote, "url", "urls", "account")
+    if secret := section(remote, "credentials.secret"):
+        at = remote.at["credentials"]
+        result.put(at, at.with_value(f"/etc/nats-creds/{secret.string('name')}/{secret.string('key')}"))
+    return result
+
+
+def _legacy_accounts(auth: Table, at: Scalar) -> Table:
+    if not is_on(auth):
+        return Table()
+    basic, resolver = auth.table("basic"), auth.table("resolver")
+    users = pick(basic, "users") or pick(auth.table("nkeys"), "users") or None
+    system = auth.get("systemAccount") or resolver.get("systemAccount")
+    root = build(at, system_account=system, no_auth_user=basic.get("noAuthUser"), authorization=users)
+    if (kind := resolver.scalar("type")) and kind.value != "none":
+        root = merged(root, build(kind, operator="operator.jwt", resolver=kind))
+    return merged(root, pick(basic, "accounts"))
+
+
+def _replicas(cluster: Table) -> int:
+    count = cluster.scalar("replicas")
+    if not is_on(cluster):
+        return 1
+    if count and not (re.fullmatch("[0-9]{1,3}", count.value) and int(count.value) <= MAX_REPLICAS):
+        raise Invalid(count, f"`replicas` must be a number up to {MAX_REPLICAS}")
+    return int(count.value) if count else 3
+
+
+def _routes(at: Scalar, name: str, replicas: int, suffix: str) -> list[Value]:
+    return [at.with_value(f"nats://{name}-{index}.{suffix}") for index in range(replicas)]

@@ -1,0 +1,138 @@
+"""Builds the pods of one release of the NATS chart."""
+
+from __future__ import annotations
+
+import json
+import re
+from dataclasses import replace
+from typing import NamedTuple
+
+from momlint.findings import Problem
+from momlint.formats.kubernetes.cluster import Pod
+from momlint.formats.kubernetes.mappings import build, merged
+from momlint.formats.kubernetes.objects import KubernetesObject
+from momlint.products.nats.packaging.chart import layouts
+from momlint.products.nats.packaging.chart.extra_resources import outer_names, read_extra_resources
+from momlint.products.nats.packaging.chart.patches import customised
+from momlint.source.generated import TextBuilder
+from momlint.source.values import Invalid, Scalar, Table, Value
+
+CONFIG = "/etc/nats-config/nats.conf"
+#: The largest number of values in the configuration after patches.
+MAX_VALUES = 50_000
+
+
+class Release(NamedTuple):
+    """An installation of the chart. `chart` is its name or alias. `version` may be a range, or empty."""
+
+    name: str
+    namespace: str
+    values: Table
+    chart: str = "nats"
+    version: str = ""
+
+    def servers(self, at: Scalar) -> layouts.Servers:
+        """Return the release's servers. Raise `Invalid` for malformed values."""
+        values = self.values
+        chart = values.string("nameOverride") or self.chart
+        name = values.string("fullnameOverride") or (self.name if chart in self.name else f"{self.name}-{chart}")
+        name, namespace = name[:63].removesuffix("-"), values.string("namespaceOverride") or self.namespace
+        major = re.match(r"[\^~=v ]*([0-9]+)\.", self.version)
+        if major[1] == "0" if major else "config" not in values:
+            return layouts.legacy(values, name, namespace, at, chart)
+        return layouts.current(values, name, namespace, at)
+
+
+def pods_of(release: Release, owner: KubernetesObject, problems: list[Problem]) -> list[Pod]:
+    """Return one pod for each replica, and add the values that are not read to `problems`."""
+    at, values = owner.name, release.values
+    servers = release.servers(at)
+    owner = replace(owner, namespace=values.string("namespaceOverride") or release.namespace)
+    container, spec = _container(values, at), customised(Table(), values.table("podTemplate")).table("spec")
+    store = values.table("configMap")
+    if "data" in store.table("merge") or store.get("patch"):
+        raise Invalid(values.at["configMap"], "it changes the chart's ConfigMap, which needs `--render`")
+    writer = _Writer(at)
+    writer.entries(servers.config, 0)
+    names, unread = read_extra_resources(values, servers.config)
+    names += outer_names(customised(Table(), values.table("service")))
+    problems += unread
+    pods = []
+    for index in range(servers.replicas):
+        name = f"{servers.name}-{index}"
+        pod = Pod(owner, name, "nats", _image(values), {CONFIG: writer.builder}, container=container, spec=spec)
+        pod.command = [at.with_value(word) for word in ("nats-server", "--config", CONFIG)]
+        pod.environment = {"POD_NAME": at.with_value(name), "SERVER_NAME": at.with_value(servers.prefix + name)}
+        pod.hostname, pod.subdomain = name, servers.headless
+        pod.hosts = [f"{name}.{servers.headless}.{owner.namespace}.svc.{servers.domain}"]
+        # A connection through a Service reaches one replica, and all replicas are alike.
+        if not index:
+            pod.services = [servers.service, servers.headless, *names]
+            labels = {
+                "name": values.string("nameOverride") or release.chart,
+                "instance": release.name,
+                "component": "nats",
+            }
+            pod.labels = {f"app.kubernetes.io/{key}": value for key, value in labels.items()}
+        pods.append(pod)
+    return pods
+
+
+def _image(values: Table) -> str:
+    """Return the server's image. Without a tag, the version is the current one."""
+    nats, image = values.table("nats"), values.table("container").table("image")
+    legacy = nats.get("image")
+    if isinstance(legacy, Scalar):
+        return legacy.value
+    tag = image.string("tag") or nats.table("image").string("tag")
+    return f"{image.string('repository') or 'nats'}:{tag or 'latest'}"
+
+
+def _container(values: Table, at: Scalar) -> Table:
+    variables = values.table("container").table("env")
+    entries: list[Value] = [
+        merged(build(at, name=variables.at[name]), value if isinstance(value, Table) else build(at, value=value))
+        for name, value in variables.items()
+    ]
+    return customised(build(at, env=entries), values.table("container"))
+
+
+class _Writer:
+    """Writes a configuration as the chart does: with sorted keys, ``$include`` entries and unquoted ``<< >>``."""
+
+    def __init__(self, at: Scalar) -> None:
+        self.builder = TextBuilder(at)
+        self._count = 0
+
+    def entries(self, table: Table, depth: int) -> None:
+        for key, value in sorted(table.items()):
+            at = table.at[key]
+            if key.startswith("$tplYaml"):
+                self.builder.add("{% include template %}\n", at)
+            elif value is not None:
+                self.builder.add(
+                    "include " if key.endswith("$include") else f"{json.dumps(key, ensure_ascii=False)}: ", at
+                )
+                self._value(value, at, depth + 1)
+                self.builder.add("\n")
+
+    def _value(self, value: Value, at: Scalar, depth: int) -> None:
+        self._count += 1
+        if self._count > MAX_VALUES or depth > 64:
+            raise Invalid(at, f"the configuration has more than {MAX_VALUES:,} values or 64 levels")
+        if isinstance(value, Table) and len(value) == 1 and (key := next(iter(value))).startswith("$tplYaml"):
+            self.builder.add("{{ a Helm template }}", value.at[key])
+        elif isinstance(value, Table):
+            self.builder.add("{\n", next(iter(value.at.values()), at))
+            self.entries(value, depth)
+            self.builder.add("}")
+        elif isinstance(value, list):
+            self.builder.add("[\n", at)
+            for item in value:
+                self._value(item, at, depth + 1)
+                self.builder.add("\n")
+            self.builder.add("]")
+        elif value and value.value.startswith("<< ") and value.value.endswith(" >>"):
+            self.builder.copy(value, 3, len(value.value) - 3)
+        else:
+            self.builder.add_json(value, at)

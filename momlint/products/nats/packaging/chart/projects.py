@@ -1,0 +1,195 @@
+"""Builds one project for each values file, with a variant for each environment."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator, Mapping, Sequence
+from glob import escape
+
+from momlint.base.access import Access
+from momlint.findings import Problem
+from momlint.formats import unread
+from momlint.formats.filesystem import exists, open_source
+from momlint.formats.known_products import Products
+from momlint.formats.kubernetes.assembly import assemble
+from momlint.formats.kubernetes.cluster import dns_names
+from momlint.formats.kubernetes.manifests import read_manifest
+from momlint.formats.kubernetes.mappings import build, is_on, merged, section
+from momlint.formats.kubernetes.objects import KubernetesObject, tables
+from momlint.formats.model import Project
+from momlint.products.nats.packaging.chart.layouts import is_current, is_legacy
+from momlint.products.nats.packaging.chart.pods import Release
+from momlint.products.nats.packaging.chart.release_names import (
+    Installation,
+    installation_of,
+    split_environment,
+)
+from momlint.products.nats.packaging.chart.set_options import apply_options
+from momlint.source.value_parsing import parse
+from momlint.source.values import Invalid, Scalar, Table, folder_of, join, walk
+
+
+def read(files: Sequence[str], access: Access, variables: Mapping[str, str], products: Products) -> list[Project]:
+    """Return the projects of the files that hold values of the NATS chart."""
+    projects = []
+    shared: set[str] = set()
+    for base in sorted({split_environment(file)[0] for file in files}):
+        siblings = [join("", one) for one in access.anew().find(f"{escape(folder_of(base))}/*ml") if access.has(one)]
+        variants = {split_environment(one)[1]: one for one in siblings if split_environment(one)[0] == base}
+        for variant, file in sorted(variants.items()):
+            reader = _Reader(
+                Project(variants[min(variants)], variant, environment_file=file), access, variables, products
+            )
+            try:
+                shared.update(reader.read(file, base, siblings))
+            except Invalid as error:
+                if reader.project.covers or (
+                    "values" in file and re.search(b"leafnodes:|jetstream:", access.read(file))
+                ):
+                    reader.project.problems.append(error.problem)
+            if reader.project.covers or reader.project.problems:
+                projects.append(reader.project)
+    # A file that is only passed before other values is not a release of its own.
+    return [one for one in projects if one.variant or one.file not in shared]
+
+
+class _Reader:
+    def __init__(self, project: Project, access: Access, variables: Mapping[str, str], products: Products) -> None:
+        self.project = project
+        self._access = access
+        self._variables = variables
+        self._products = products
+
+    def read(self, file: str, base: str, siblings: Sequence[str]) -> Sequence[str]:
+        """Add the releases of a values file. Return the files that its ``helm`` command passes before it."""
+        charts = (join(folder_of(file), one) for one in ("Chart.yaml", "../Chart.yaml"))
+        chart = next((one for one in charts if exists(self._access, one)), None)
+        if not chart and not any(
+            self._sections(merged(*(self._load(one) for one in (base, file) if one in siblings)), None)
+        ):
+            return ()
+        installation = installation_of(file, self._access)
+        defaults = [join(folder_of(chart), "values.yaml")] if chart else []
+        layers = [
+            one for one in dict.fromkeys([*defaults, base, *installation.earlier, file]) if exists(self._access, one)
+        ]
+        local = [join(one, "values.yaml") for one in installation.charts]
+        values = merged(*(self._load(one) for one in [*local, *layers] if exists(self._access, one)))
+        problems: list[Problem] = []
+        values = apply_options(values, installation.commands, problems)
+        sections = dict(self._sections(values, chart))
+        if not sections:
+            return ()
+        self.project.covers.update(layers)
+        self.project.problems += problems
+        self.project.texts.update(
+            (one.source.file, one.source.text) for one in installation.commands if "--set" in one.value
+        )
+        for layer in layers if "" not in sections else ():
+            self._report_other_sections(layer, sections)
+        resources = []
+        for key, version in sections.items():
+            own = values.table(key) if key else values
+            if version is not None:
+                at = values.at.get(key) or next(iter(values.at.values()))
+                release = Release(installation.name, installation.namespace, own, key or "nats", version)
+                resources.append(_resource(release if installation.is_stated else _named(release, at), at))
+        assemble(
+            self.project,
+            [],
+            [*resources, *self._companions(siblings, values)],
+            self._access,
+            self._variables,
+            self._products,
+        )
+        self._add_likely_names(installation, is_alone=len(resources) == 1)
+        return installation.earlier
+
+    def _load(self, file: str) -> Table:
+        source = open_source(file, self._access)
+        self.project.texts[file] = source.text
+        return next(iter(parse(source, unique_keys=False)), Table())
+
+    def _sections(self, values: Table, file: str | None) -> Iterator[tuple[str, str | None]]:
+        """Yield the key of each release's values, with the chart's version. That is None if nothing is installed."""
+        if file is None:
+            options = [("", values), *((key, one) for key, one in values.items() if "nats" in key)]
+            keys = [key for key, one in options if isinstance(one, Table) and (is_current(one) or is_legacy(one))]
+            yield from ((key, "") for key in keys if not key or "" not in keys)
+            return
+        chart = self._load(file)
+        if chart.string("name") == "nats" and ("natsBox" in values or "natsbox" in values):
+            is_customised = any(
+                is_on(one.table(key))
+                for one in (values, values.table("config"))
+                for key in ("cluster", "leafnodes", "gateway")
+            )
+            yield "", chart.string("version") if is_customised else None
+        if exists(self._access, requirements := join(folder_of(file), "requirements.yaml")):
+            chart = self._load(requirements)
+        for dependency in tables(chart, "dependencies"):
+            if dependency.string("name") != "nats" or not values:
+                continue
+            path, _, flag = dependency.string("condition").partition(",")[0].rpartition(".")
+            switch = section(values, path) if path else values
+            is_enabled = flag not in switch or is_on(switch, flag)
+            if "bitnami" not in dependency.string("repository"):
+                yield dependency.string("alias") or "nats", dependency.string("version") if is_enabled else None
+            elif is_enabled:
+                message = "only the official NATS chart is read without rendering"
+                self.project.problems.append(dependency.at["repository"].problem(message, "pass `--render`"))
+
+    def _report_other_sections(self, file: str, sections: Mapping[str, object]) -> None:
+        pattern = rf"(?m)^(?:{'|'.join(map(re.escape, sections))}):.*(?:\n(?:[ #\r].*)?$)*+"
+        rest = re.sub(pattern, lambda match: "\n" * match[0].count("\n"), self.project.texts[file].text)
+        self.project.problems += unread.find(file, rest.encode("utf-8", "replace"), self._products)
+
+    def _companions(self, files: Sequence[str], values: Table) -> Iterator[KubernetesObject]:
+        """Yield the NATS Services beside a values file, and the ConfigMaps and Secrets that it names."""
+        names = {one.value for _, one in walk(values)}
+        for file in files:
+            if re.search(rb"(?m)^kind: (?:Service|ConfigMap|Secret)\b", self._access.read(file)):
+                manifest = read_manifest(open_source(file, self._access), self._variables, self._products)
+                for one in manifest.resources:
+                    is_service = one.kind == "Service" and any("nats" in text for _, text in one.digest)
+                    if is_service or (one.kind in ("ConfigMap", "Secret") and one.name.value in names):
+                        self.project.texts[file] = manifest.source.text
+                        self.project.covers.update([file] if len(manifest.resources) == 1 else [])
+                        yield one
+
+    def _add_likely_names(self, installation: Installation, *, is_alone: bool) -> None:
+        """Let a release whose name and namespace are not stated answer to the usual choices."""
+        word = installation.name
+        for index, service in enumerate(() if installation.is_stated else self.project.services):
+            local = set(service.networks.get("kubernetes/default", ()))
+            names = set(local)
+            if is_alone and not index and service.name == f"{word}-nats-0":
+                local |= {word, f"nats-{word}"}
+                names |= local | dns_names("nats", word)
+            spaces = ("default", "nats", word, f"nats-{word}")
+            names |= {one for name in local for space in spaces for one in dns_names(name, space)}
+            service.networks = {**service.networks, "kubernetes": service.networks["kubernetes"] | names}
+
+
+def _named(release: Release, at: Scalar) -> Release:
+    """Avoid a mismatch between the name of a gateway and the cluster name that a guessed release name would give."""
+    values = release.values
+    if values.string("fullnameOverride") or not is_on(section(values, "config.gateway")):
+        return release
+    stated = (
+        section(values, f"config.{path}").get("name")
+        for path in ("gateway.merge", "cluster.merge", "merge.gateway", "merge.cluster")
+    )
+    name = next(filter(None, stated), values.table("statefulSet").get("name") or "${NATS_CLUSTER_NAME}")
+    block = build(at, merge=build(at, name=name))
+    return release._replace(values=merged(build(at, config=build(at, cluster=block, gateway=block)), values))
+
+
+def _resource(release: Release, at: Scalar) -> KubernetesObject:
+    """Describe a release as a HelmRelease, so that the Kubernetes reader connects its pods."""
+    values = merged(build(at, nameOverride=release.chart), release.values)
+    chart = build(at, spec=build(at, chart="nats", version=release.version))
+    body = build(at, kind="HelmRelease", spec=build(at, chart=chart, releaseName=release.name, values=values))
+    return KubernetesObject(
+        "HelmRelease", "helm.toolkit.fluxcd.io/v2", at.with_value(release.chart), release.namespace, body, False
+    )

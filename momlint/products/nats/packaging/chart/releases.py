@@ -1,0 +1,102 @@
+"""Reads the NATS chart's values from a Flux HelmRelease or an Argo CD Application."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator
+from pathlib import PurePath
+
+from momlint.formats.filesystem import exists, open_source
+from momlint.formats.kubernetes.cluster import Cluster
+from momlint.formats.kubernetes.mappings import is_on, merged, section
+from momlint.formats.kubernetes.objects import KubernetesObject, tables, unknown
+from momlint.products.nats.packaging.chart.patches import with_setting
+from momlint.products.nats.packaging.chart.pods import Release, pods_of
+from momlint.source.decoding import Text
+from momlint.source.generated import embedded
+from momlint.source.value_parsing import parse
+from momlint.source.values import Invalid, Scalar, Source, Table, join
+
+
+def read(cluster: Cluster) -> None:
+    """Add the pods of each release of the official chart."""
+    for resource in cluster.of_kind("HelmRelease", "Application"):
+        with cluster.reading(resource):
+            for release in (_flux if resource.kind == "HelmRelease" else _argo)(cluster, resource):
+                cluster.pods += pods_of(release, resource, cluster.project.problems)
+
+
+def _flux(cluster: Cluster, resource: KubernetesObject) -> Iterator[Release]:
+    spec = resource.spec
+    chart = section(spec, "chart.spec")
+    name = chart.string("chart") or spec.table("chartRef").string("name")
+    if name != "nats" or "bitnami" in chart.table("sourceRef").string("name"):
+        return
+    values, settings = Table(), []
+    for entry in tables(spec, "valuesFrom"):
+        key = entry.string("valuesKey") or "values.yaml"
+        content = cluster.value(entry.string("kind"), entry.string("name"), resource.namespace, key)
+        if target := entry.scalar("targetPath"):
+            settings.append((target, content or unknown(target, key)))
+        elif content:
+            values = merged(values, _inline(cluster, content))
+        else:
+            at = entry.scalar("name") or resource.name
+            cluster.project.problems.append(
+                at.problem(
+                    "the ConfigMap or Secret with these Helm values is not in the repository", "add its manifest"
+                )
+            )
+    values = merged(values, spec.table("values"))
+    for target, value in settings:
+        values = with_setting(values, target, value)
+    namespace = spec.string("targetNamespace")
+    release = spec.string("releaseName") or "-".join(filter(None, [namespace, resource.name.value]))
+    yield Release(release, namespace or resource.namespace, values, version=chart.string("version"))
+
+
+def _argo(cluster: Cluster, resource: KubernetesObject) -> Iterator[Release]:
+    spec = resource.spec
+    for source in tables(spec, "sources") or tables(spec, "source"):
+        is_nats = source.string("chart") == "nats" or "nats-io/k8s" in source.string("repoURL")
+        if (
+            not is_nats
+            or "bitnami" in source.string("repoURL")
+            or not f"/{source.string('path') or 'nats'}".endswith("/nats")
+        ):
+            continue
+        helm = source.table("helm")
+        files = [_values_file(cluster, path, helm) for path in helm.scalars("valueFiles") if path.value[:1] == "$"]
+        inline = helm.table("valuesObject") or _inline(cluster, helm.scalar("values"))
+        values = merged(*files, inline)
+        for parameter in tables(helm, "parameters"):
+            if (path := parameter.scalar("name")) and (value := parameter.scalar("value")):
+                values = with_setting(values, path, value._replace(plain=True))
+        name = helm.string("releaseName") or resource.name.value
+        namespace = spec.table("destination").string("namespace") or resource.namespace
+        yield Release(name, namespace, values, version=source.string("targetRevision"))
+
+
+def _inline(cluster: Cluster, content: Scalar | None) -> Table:
+    if content is None:
+        return Table()
+    name = f"{content.source.file}#values-{content.start}"
+    cluster.project.origins[name] = embedded(name, content)[1]
+    try:
+        return merged(*parse(Source(name, Text(content.value), content.source.folder), unique_keys=False))
+    except Invalid as error:
+        raise Invalid(content._replace(end=content.start), str(error)) from error
+
+
+def _values_file(cluster: Cluster, path: Scalar, helm: Table) -> Table:
+    """Read ``$REF/PATH``, where the path starts at the root of the repository."""
+    for folder in PurePath(path.source.file).parents:
+        file = join(str(folder), re.sub(r"^[^/]*/+", "", path.value))
+        if file.isprintable() and exists(cluster.access, file):
+            source = open_source(file, cluster.access)
+            cluster.project.texts[file] = source.text
+            cluster.project.covers.add(file)
+            return merged(*parse(source, unique_keys=False))
+    if not is_on(helm, "ignoreMissingValueFiles"):
+        raise Invalid(path, "this values file is not in the checked folder")
+    return Table()

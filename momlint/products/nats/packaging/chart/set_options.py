@@ -1,0 +1,51 @@
+"""Applies the ``--set`` options of a ``helm`` command to a release's values."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator, Sequence
+
+from momlint.findings import Problem
+from momlint.products.nats.packaging.chart.patches import with_setting
+from momlint.source.values import Scalar, Table, Value
+
+_OPTION = re.compile(r"""\s--set(-\w+)?[ =]+((?:"[^"]*"|'[^']*'|\$\([^)]*\)|[^\s"';])+)""")
+_ASSIGNMENT = re.compile(r"(?:\\,|\{[^{}]*\}|[^,])+")
+_VARIABLE = re.compile(r"\$[{(]([^})]*)[})]|\$(\w+)")
+_ROUTING = re.compile(
+    r"(?:^|\.)(?:config|cluster|leafnodes|gateway|auth|mappings|extraRoutes|extraResources|\w+Override|env|image)\b|^\$"
+)
+
+
+def apply_options(values: Table, commands: Sequence[Scalar], problems: list[Problem]) -> Table:
+    """Apply the options of the first command. Report unread options, and other commands with different ones."""
+    if not commands:
+        return values
+    options = list(_options(commands[0]))
+    help_ = "move these settings to a values file"
+    for kind, option in options:
+        path, _, text = option.value.partition("=")
+        if kind in ("-json", "-file") or "${" in path:
+            problems.append(option.problem("this `--set` option may affect routing and is not read", help_))
+            continue
+        value: Value = None if text == "null" else option.with_value(text)._replace(plain=not kind)
+        if text.startswith("{"):
+            value = [option.with_value(one) for one in text[1:-1].split(",") if one]
+        values = with_setting(values, option.with_value(path), value)
+    for command in commands[1:]:
+        if {one.value for _, one in _options(command)} != {one.value for _, one in options}:
+            message = "this command installs the same values with other `--set` options, and is not checked"
+            problems.append(command._replace(end=command.start).problem(message, help_))
+    return values
+
+
+def _options(command: Scalar) -> Iterator[tuple[str, Scalar]]:
+    """Yield the option's suffix and the ``path=value`` of each assignment that may affect routing."""
+    for match in _OPTION.finditer(command.value):
+        text = re.sub(r"""["']|\\(?=[\[\]])""", "", match[2])
+        if "'" not in match[2]:
+            text = _VARIABLE.sub(lambda one: "${" + re.split(r"\W", one[1] or one[2] or "value")[0] + "}", text)
+        for assignment in _ASSIGNMENT.findall(text):
+            if _ROUTING.search(assignment.partition("=")[0]):
+                start, end = (command.start + offset for offset in match.span(2))
+                yield match[1] or "", Scalar(assignment.replace("\\,", ","), command.source, start, end)

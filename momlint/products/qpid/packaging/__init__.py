@@ -1,0 +1,38 @@
+"""Describes Qpid Dispatch and the Skupper router to the packaging formats."""
+
+from __future__ import annotations
+
+from momlint.formats.packaging import (
+    Ansible,
+    Aws,
+    Images,
+    Installation,
+    Kubernetes,
+    Layout,
+    Operator,
+    Packaging,
+    Unread,
+)
+from momlint.products.qpid.packaging.signatures import SIGNATURES
+
+PACKAGING = Packaging(
+    rank=7,
+    images=Images(layouts={"qpid": Layout("qdrouterd", "/etc/qpid-dispatch/qdrouterd.conf")}, ports=(5671, 5672)),
+    kubernetes=Kubernetes(
+        keywords=(b"routerd", b"skupper", b"interconnect", b"qpid"),
+        names="qdrouterd|skupper-router|qpid-dispatch|amq-interconnect",
+        settings="(?:qd|sk)routerd|/etc/qpid-dispatch",
+        operators=(Operator(("Interconnect",), f"{__name__}.operator:read", "interconnectedcloud", rank=4),),
+    ),
+    aws=Aws(task_words="qdrouter|skupper"),
+    ansible=Ansible(
+        words="(?:qd|sk)router|qpid.dispatch|skupper.router",
+        installations={"qpid": Installation("qdrouterd", "/etc/qpid-dispatch", "qdrouterd -c {}")},
+    ),
+    unread=Unread(
+        SIGNATURES,
+        kinds="Interconnect|Link",
+        groups=r"(?:interconnectedcloud\.github|skupper)\.io",
+        group_keywords=(b"interconnectedcloud", b"skupper.io"),
+    ),
+)

@@ -1,0 +1,90 @@
+"""Translates the ``Interconnect`` resources of the Qpid Dispatch (AMQ Interconnect) operator to router pods."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import Final
+
+from momlint.formats.kubernetes.cluster import Cluster, Pod
+from momlint.formats.kubernetes.mappings import pick
+from momlint.formats.kubernetes.objects import KubernetesObject, number, tables
+from momlint.formats.kubernetes.outer_names import route_host
+from momlint.formats.kubernetes.workloads import MAX_REPLICAS
+from momlint.source.generated import TextBuilder
+from momlint.source.values import Invalid, Table, table_of
+
+_CONFIG: Final = "/etc/qpid-dispatch/qdrouterd.conf"
+_LISTENERS: Final = {"listeners": "normal", "interRouterListeners": "inter-router", "edgeListeners": "edge"}
+_CONNECTORS: Final = {"connectors": "normal", "interRouterConnectors": "inter-router", "edgeConnectors": "edge"}
+#: The operator opens 5671 and 55671 if cert-manager is installed, and 55672 if not. The repository does not show which.
+_DEFAULT_PORTS: Final = {"normal": ("5672", "5671", "8080"), "inter-router": ("55671", "55672"), "edge": ("45672",)}
+#: The lists that become sections of the configuration, with the fields that affect routing.
+_SECTIONS: Final = {
+    "addresses": ("address", "prefix pattern distribution waypoint ingressPhase egressPhase enableFallback"),
+    "autoLinks": ("autoLink", "address direction containerId connection externalAddress phase fallback"),
+    "linkRoutes": ("linkRoute", "prefix pattern direction containerId connection addExternalPrefix delExternalPrefix"),
+}
+
+
+def read(cluster: Cluster) -> None:
+    """Add a pod for each router of each resource."""
+    for resource in cluster.of_kind("Interconnect"):
+        with cluster.reading(resource):
+            size = resource.spec.table("deploymentPlan").scalar("size") or resource.name.with_value("1")
+            count = number(size.value)
+            if count is None or count > MAX_REPLICAS:
+                raise Invalid(size, f"`size` must be a number up to {MAX_REPLICAS}")
+            name = resource.name.value
+            pods = [_pod(resource, f"{name}-{one}" if count > 1 else name) for one in range(count or 1)]
+            pods[0].services, pods[0].routes = [name], [*_routes(resource)]
+            cluster.pods += pods
+
+
+def _mode(resource: KubernetesObject) -> str:
+    return resource.spec.table("deploymentPlan").string("role") or "interior"
+
+
+def _pod(resource: KubernetesObject, name: str) -> Pod:
+    at, text = resource.name, TextBuilder(resource.name)
+    for section, entry in _sections(resource):
+        text.add(f"{section} {{\n", next(iter(entry.at.values()), at))
+        for key in entry:
+            if (value := entry.scalar(key)) and value.value not in ("", "0"):
+                text.add(f"  {key}: {value.value}\n", value)
+        text.add("}\n")
+    variables = {"QDROUTERD_CONF": _CONFIG, "APPLICATION_NAME": at.value, "POD_NAMESPACE": resource.namespace}
+    if _mode(resource) == "interior":
+        variables["QDROUTERD_AUTO_MESH_DISCOVERY"] = "QUERY"
+    environment = {key: at.with_value(value) for key, value in variables.items()}
+    labels = dict.fromkeys(("application", "interconnect_cr"), at.value)
+    return Pod(resource, name, "qpid", "qdrouterd", {_CONFIG: text}, environment, labels=labels)
+
+
+def _sections(resource: KubernetesObject) -> Iterator[tuple[str, Table]]:
+    at = resource.name
+    yield "router", table_of(mode=at.with_value(_mode(resource)))
+    connectors = [(role, one) for field, role in _CONNECTORS.items() for one in tables(resource.spec, field)]
+    for section, entries in (("listener", [*_listeners(resource)]), ("connector", connectors)):
+        for role, entry in entries:
+            is_container = role == "normal" and entry.string("routeContainer") == "true"
+            settings = pick(entry, "name", "host", "port", "cost", "sslProfile")
+            place = next(iter(entry.at.values()), at)
+            settings.put(place.with_value("role"), place.with_value("route-container" if is_container else role))
+            yield section, settings
+    for field, (section, keys) in _SECTIONS.items():
+        yield from ((section, pick(one, *keys.split())) for one in tables(resource.spec, field))
+
+
+def _listeners(resource: KubernetesObject) -> Iterator[tuple[str, Table]]:
+    text = resource.name.with_value
+    for field, role in _LISTENERS.items():
+        ports = _DEFAULT_PORTS[role] if role == "normal" or _mode(resource) == "interior" else ()
+        defaults = [table_of(port=text(port), expose=text("true" if port == "55671" else "false")) for port in ports]
+        yield from ((role, one) for one in tables(resource.spec, field) or defaults)
+
+
+def _routes(resource: KubernetesObject) -> Iterator[str]:
+    for _, listener in _listeners(resource):
+        if listener.string("expose") == "true":
+            target = listener.string("name") or listener.string("port")
+            yield route_host(f"{resource.name.value}-{target}", resource.namespace)

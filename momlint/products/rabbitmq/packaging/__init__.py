@@ -1,0 +1,106 @@
+"""Describes RabbitMQ to the packaging formats."""
+
+from __future__ import annotations
+
+from momlint.formats.packaging import (
+    Ansible,
+    Documents,
+    Images,
+    Installation,
+    Kubernetes,
+    Layout,
+    Modules,
+    Operator,
+    Packaging,
+    Provider,
+    Scripts,
+    Terraform,
+    Unread,
+)
+from momlint.products.rabbitmq.packaging.signatures import SIGNATURES
+
+#: A command that declares a shovel or a federation upstream.
+LINK_COMMAND = (
+    r"\b(?:rabbitmq(?:ctl|admin)|curl)\b(?:\\\r?\n|.){0,600}?"
+    r"(?:set_parameter\b(?:\\\r?\n|.){0,100}?\s|component=|/api/parameters/)[\"']?(?:federation-upstream|shovel)\b"
+    r"|/api/parameters/(?:federation-upstream|shovel)/|\brabbitmqadmin\b.{0,300}?\b(?:shovels|federation) declare_"
+)
+_KINDS = (
+    "RabbitmqCluster Vhost Exchange SuperStream Queue Binding Policy OperatorPolicy User Permission TopicPermission "
+    "Federation Shovel"
+)
+_MODULES = tuple(f"rabbitmq_{name}" for name in ("vhost", "exchange", "queue", "binding", "policy", "parameter"))
+_OBJECTS = "parameters|policies|definitions|bindings|exchanges|queues"
+_LISTS = r"\b.*\b(?:list|show|shovel_status)"
+
+PACKAGING = Packaging(
+    rank=2,
+    images=Images(
+        layouts={"rabbitmq": Layout("rabbitmq", "/etc/rabbitmq/definitions.json", {".config": "advanced.config"})},
+        official="rabbitmq",
+        name_words="rabbit",
+        entrypoints={"rabbitmq": ("/usr/local/bin/docker-entrypoint.sh", "rabbitmq-server")},
+        clustered="rabbit",
+        ports=(5671, 5672),
+    ),
+    scripts=Scripts(
+        keywords=(
+            (b"rabbitmq", rb"ctl|admin"),
+            (b"1567", rb"[1-9]\b"),
+            (b"/api/", _OBJECTS.encode()),
+            (b"federation-upstream", b""),
+            (b"/shovel", b""),
+        ),
+        image_keywords="rabbitmq",
+        programs=r"rabbitmq\w+",
+        tools={tool: f"{__name__}.{tool}:translate" for tool in ("rabbitmqctl", "rabbitmqadmin")},
+        apis=(f"{__name__}.api:API",),
+        launchers="rabbitmq(?:ctl|admin|-server)",
+        queries=rf"rabbitmq(?:ctl|admin){_LISTS}|curl\b.*/api/\w+/",
+        # A query of `rabbitmqadmin` for a named object fails if the object does not exist.
+        succeeding=rf"(?:command -v|which|type|hash) rabbitmq|rabbitmq(?!admin(?= (?s:.*)name){_LISTS})|nc .*\b1?5672\b"
+        r"|(?:curl|wget) .*(?:/api/(?:overview|health|aliveness|whoami)|:1567\d/?(?!\S))",
+        set_up="set_policy|import_definitions|rabbitmqadmin.* (?:declare|import)|/api/(?:bindings|definitions)",
+        generic_names="rabbit(?:mq)?|rmq",
+    ),
+    documents=(
+        Documents(
+            "rabbitmq",
+            (b"amqp://", b"amqps://"),
+            LINK_COMMAND,
+            "the RabbitMQ federation or shovel command",
+            f"{__name__}.documents:READER",
+        ),
+    ),
+    kubernetes=Kubernetes(
+        keywords=(b"rabbit", b"vhost"),
+        api_paths=f"/api/(?:{_OBJECTS})",
+        names="rabbitmq",
+        settings=r"rabbitmq(?:\.conf|ctl|admin|-server)|federation-upstream|src-uri",
+        operators=(Operator(tuple(_KINDS.split()), f"{__name__}.cluster_operator:read", "rabbitmq.com", rank=3),),
+    ),
+    terraform=Terraform(
+        providers=(
+            Provider("rabbitmq", "RabbitMQ", f"{__name__}.terraform:setups_of", f"{__name__}.terraform:computed"),
+        )
+    ),
+    ansible=Ansible(
+        words="rabbit(?:mq)?",
+        installations={
+            "rabbitmq": Installation(
+                "rabbitmq",
+                "/etc/rabbitmq",
+                names=r"rabbitmq\.conf(?:ig)?",
+                paths=r"rabbit.*/(?:advanced\.config|conf\.d/.*\.conf)$",
+            )
+        },
+        modules=(Modules("rabbitmq", _MODULES, f"{__name__}.ansible:apply", "/etc/rabbitmq/rabbitmq.conf"),),
+    ),
+    unread=Unread(
+        SIGNATURES,
+        programs=r"rabbitmq\w+",
+        edited_files=r"rabbit\S*/definitions\.json",
+        edited_keywords=(b"definitions.json",),
+        terraform_types="rabbitmq_(?:binding|exchange|queue|(?:operator_)?policy)",
+    ),
+)

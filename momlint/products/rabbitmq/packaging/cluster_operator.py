@@ -1,0 +1,91 @@
+"""Reads the RabbitMQ Cluster Operator's clusters, and applies the Messaging Topology Operator's objects to them."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+
+from momlint.formats.kubernetes.cluster import Cluster, Pod, dns_names
+from momlint.formats.kubernetes.objects import KubernetesObject, tables
+from momlint.formats.setups import Setup
+from momlint.network.addresses import read_address, read_port
+from momlint.network.locations import TOP
+from momlint.products.rabbitmq.packaging.api import API
+from momlint.products.rabbitmq.packaging.topology_operator import KINDS, requests_of
+from momlint.source.values import Invalid, Table
+
+_GROUP = "rabbitmq.com"
+#: The container paths of the files in ``spec.rabbitmq``.
+_FILES = {
+    "additionalConfig": "/etc/rabbitmq/conf.d/90-userDefinedConfiguration.conf",
+    "advancedConfig": "/etc/rabbitmq/advanced.config",
+}
+_MAX_REPLICAS = 100
+
+
+def read(cluster: Cluster) -> None:
+    """Add a pod for each ``RabbitmqCluster``, and API calls for the objects that refer to a cluster."""
+    brokers: dict[tuple[str, int | None], Pod | Setup] = {}
+    for resource in _objects(cluster, "RabbitmqCluster"):
+        with cluster.reading(resource):
+            cluster.pods.append(_pod(resource))
+            brokers.update(
+                {(name, None): cluster.pods[-1] for name in dns_names(resource.name.value, resource.namespace)}
+            )
+    for resource in _objects(cluster, *KINDS):
+        if resource.body.get("spec") in (None, {}):
+            continue  # A scaffold names no cluster, so the operator cannot apply it.
+        with cluster.reading(resource):
+            setup = _reference(resource, cluster)
+            broker = brokers.get((setup.host, None)) or brokers.setdefault((setup.host, setup.port), setup)
+            if broker is setup:
+                cluster.project.setups.append(setup)
+            try:
+                broker.requests += requests_of(resource, cluster)
+            except Invalid as error:
+                # As a problem of the broker, this prevents findings about the missing object.
+                broker.problems.append(replace(error.problem, message=f"this {resource.kind} was not read: {error}"))
+
+
+def _objects(cluster: Cluster, *kinds: str) -> list[KubernetesObject]:
+    """Return the objects that the operators watch. They ignore other API groups."""
+    return [one for one in cluster.of_kind(*kinds) if one.api_version.partition("/")[0] == _GROUP]
+
+
+def _pod(resource: KubernetesObject) -> Pod:
+    """Return one pod that stands for all replicas, because they form one cluster."""
+    name, spec = resource.name.value, resource.spec
+    template = spec.table("override").table("statefulSet").table("spec").table("template").table("spec")
+    replicas = min(read_port(spec.string("replicas")) or 1, _MAX_REPLICAS)
+    return Pod(
+        resource,
+        name,
+        product="rabbitmq",
+        image=spec.string("image") if "rabbitmq:" in spec.string("image") else "rabbitmq",
+        files={path: text for key, path in _FILES.items() if (text := spec.table("rabbitmq").scalar(key))},
+        labels={
+            "app.kubernetes.io/name": name,
+            "app.kubernetes.io/component": "rabbitmq",
+            "app.kubernetes.io/part-of": "rabbitmq",
+        },
+        services=[name, f"{name}-nodes"],
+        hosts=[f"{name}-server-{number}.{name}-nodes" for number in range(replicas)],
+        container=next((one for one in tables(template, "containers") if one.string("name") == "rabbitmq"), Table()),
+        spec=template,
+    )
+
+
+def _reference(resource: KubernetesObject, cluster: Cluster) -> Setup:
+    """Return an empty set-up for the broker that ``rabbitmqClusterReference`` names."""
+    reference = resource.spec.table("rabbitmqClusterReference")
+    secret = reference.table("connectionSecret").scalar("name")
+    name = reference.scalar("name") or secret
+    if name is None:
+        raise Invalid(resource.name, "it has no `rabbitmqClusterReference`")
+    namespace = reference.string("namespace") or resource.namespace
+    uri = secret and cluster.value("Secret", secret.value, namespace, "uri")
+    address = read_address(uri.value, TOP) if uri else None
+    if address and not address.unknown and "." in address.host:
+        return Setup(API, name, host=address.host, port=address.port)
+    service = address.host if address and address.host and not address.unknown else name.value
+    host = f"{service}.{namespace}".lower()
+    return Setup(API, name, host=host, name=service, aliases=dns_names(service, namespace))

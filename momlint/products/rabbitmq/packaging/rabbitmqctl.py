@@ -1,0 +1,95 @@
+"""Translates ``rabbitmqctl`` commands to management API calls."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Sequence
+from typing import Final, NamedTuple
+
+from momlint.base.hosts import is_loopback
+from momlint.formats.setups import Setup
+from momlint.products.rabbitmq.packaging.tool_calls import Call, Read, literal
+from momlint.source.json_values import parse_json
+from momlint.source.values import Invalid, Scalar, Value
+
+
+class _Command(NamedTuple):
+    """A command's API call. A word of `path` in braces is an argument or the virtual host."""
+
+    arguments: str
+    method: str
+    path: str
+
+
+_COMMANDS: Final = {
+    "add_vhost": _Command("name", "PUT", "vhosts {name}"),
+    "update_vhost_metadata": _Command("name", "PUT", "vhosts {name}"),
+    "delete_vhost": _Command("name", "DELETE", "vhosts {name}"),
+    "delete_queue": _Command("name", "DELETE", "queues {vhost} {name}"),
+    "set_parameter": _Command("component name value", "PUT", "parameters {component} {vhost} {name}"),
+    "clear_parameter": _Command("component name", "DELETE", "parameters {component} {vhost} {name}"),
+    "delete_shovel": _Command("name", "DELETE", "parameters shovel {vhost} {name}"),
+    "set_policy": _Command("name pattern definition", "PUT", "policies {vhost} {name}"),
+    "clear_policy": _Command("name", "DELETE", "policies {vhost} {name}"),
+    "set_operator_policy": _Command("name pattern definition", "PUT", "operator-policies {vhost} {name}"),
+    "clear_operator_policy": _Command("name", "DELETE", "operator-policies {vhost} {name}"),
+    "set_cluster_name": _Command("name", "PUT", "cluster-name"),
+    "set_global_parameter": _Command("name value", "PUT", "global-parameters {name}"),
+    "set_permissions": _Command("user configure write read", "PUT", "permissions {vhost} {user}"),
+    "clear_permissions": _Command("user", "DELETE", "permissions {vhost} {user}"),
+    "set_topic_permissions": _Command("user exchange write read", "PUT", "topic-permissions {vhost} {user}"),
+    "join_cluster": _Command("node", "PUT", "nodes {node}"),
+}
+#: Commands that define no link, so that unreadable arguments do not make the result incomplete.
+_AUXILIARY: Final = re.compile(r"vhost|permissions|join_cluster|global_parameter")
+_SHORT: Final = {"n": "node", "p": "vhost", "t": "timeout", "?": "help"}
+_SWITCHES: Final = (
+    "q", "quiet", "s", "silent", "l", "longnames", "help", "ram", "disc", "e", "if-empty", "u", "if-unused", "force",
+    "skip-if-unchanged", "no-table-headers",
+)  # fmt: skip
+#: Erlang functions that change routing.
+_CHANGES: Final = re.compile(
+    r"rabbit_(?:runtime_parameters|policy|binding|exchange|amqqueue|definitions)\s*:\s*(?:parse_|set|add|declare|import)"
+)
+
+
+def translate(words: Sequence[Scalar], read: Read) -> Setup | None:
+    """Return the calls that a command makes, or None if it does not affect routing."""
+    call = Call(words, _SHORT, _SWITCHES)
+    if node := call.options.get("node"):
+        name, _, host = node.value.partition("@")
+        call.setup.host = "" if is_loopback(host) or "${hostname}" in host.lower() else host
+        call.setup.name = "" if name == "rabbit" or call.setup.host else name
+    return call.result(lambda: _translate(call, read))
+
+
+def _translate(call: Call, read: Read) -> None:
+    verb, *arguments = call.arguments
+    may_route = any(one.value in _COMMANDS or re.search("shovel$|federation-upstream", one.value) for one in arguments)
+    if verb.unset and (may_route or not arguments):
+        raise Invalid(verb, f"`{verb.unset}` has no value")
+    if verb.value == "import_definitions":
+        call.import_file(next(iter(arguments), None), read)
+    elif verb.value in ("eval", "eval_file"):
+        source = next(iter(arguments), verb.with_value("-"))
+        code = source if arguments and verb.value == "eval" else read(source)
+        if code is None or _CHANGES.search(code.value):
+            raise Invalid(verb, "it runs Erlang code that may change routing")
+    elif command := _COMMANDS.get(verb.value):
+        names = command.arguments.split()
+        if len(arguments) == len(names):
+            _request(call, command, dict(zip(names, arguments, strict=True)))
+        elif not _AUXILIARY.search(verb.value):
+            raise Invalid(verb, f"`{verb.value}` takes {len(names)} arguments, but has {len(arguments)}")
+
+
+def _request(call: Call, command: _Command, arguments: dict[str, Scalar]) -> None:
+    body: dict[str, Value] = {
+        key: parse_json(word) if key in ("value", "definition") else word for key, word in arguments.items()
+    }
+    body["priority"] = literal(call.options.get("priority"))
+    body["apply-to"] = call.options.get("apply-to")
+    body["default_queue_type"] = call.options.get("default-queue-type")
+    named = {**arguments, "vhost": call.vhost}
+    path = [named[part[1:-1]] if part.startswith("{") else part for part in command.path.split()]
+    call.request(command.method, path, call.body(body))

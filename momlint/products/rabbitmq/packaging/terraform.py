@@ -1,0 +1,96 @@
+"""Collects the RabbitMQ resources of a root module into one set-up for each provider configuration."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Sequence
+from typing import Any
+
+from momlint.base.hosts import is_loopback
+from momlint.formats.config_services import with_symbolic_hosts
+from momlint.formats.setups import Setup
+from momlint.formats.strings import concatenate, unknown_value
+from momlint.formats.terraform.bodies import Body
+from momlint.formats.terraform.host_names import dns_names
+from momlint.formats.terraform.modules import Module
+from momlint.formats.terraform.resources import Instance, uncertainty
+from momlint.formats.terraform.values import Failure, NotKnown, Unknown, text
+from momlint.network.addresses import read_address
+from momlint.network.locations import TOP
+from momlint.products.rabbitmq.packaging.api import API
+from momlint.products.rabbitmq.packaging.terraform_resources import RESOURCES, requests_of
+from momlint.source.template_variables import unknown_names
+
+#: Resources that never affect routing.
+_IGNORED = ("rabbitmq_user",)
+#: Resources that only restrict what the other resources set up.
+_OPTIONAL = ("rabbitmq_vhost", "rabbitmq_permissions", "rabbitmq_topic_permissions")
+
+
+def setups_of(modules: Sequence[Module], records: Sequence[Instance]) -> list[Setup]:
+    """Return the set-ups. `records` give further host names."""
+    setups: dict[str, Setup] = {}
+    for module in modules:
+        for block in module.declared.all("resource"):
+            if not block.labels[0].startswith("rabbitmq_") or block.labels[0] in _IGNORED:
+                continue
+            for resource in module.instances(block):
+                name, provider = module.provider(block.literal("provider") or "rabbitmq")
+                if name not in setups:
+                    setups[name] = _setup(name, provider, resource, records)
+                _add(setups[name], resource)
+    for setup in setups.values():
+        names = unknown_names(setup.host)
+        others = (host for other in setups.values() if other is not setup for host in API.link_hosts(other.requests))
+        if names and any(host and not is_loopback(host) and not unknown_names(host) for host in others):
+            setup.problems.append(unknown_value(setup.at, "the endpoint of this provider", names[0]))
+    return list(setups.values())
+
+
+def computed(instance: Instance, attribute: str) -> Any:
+    """Return an attribute that the RabbitMQ provider or the CloudAMQP provider computes."""
+    match instance.type, attribute:
+        case "rabbitmq_vhost" | "rabbitmq_user", "id":
+            return instance["name"]
+        case "rabbitmq_exchange" | "rabbitmq_queue" | "rabbitmq_permissions" | "rabbitmq_topic_permissions", "vhost":
+            return "/"
+        case type_, "id" if type_.startswith("rabbitmq_") and "name" in instance.names():
+            return concatenate(text(part, instance.block.at) for part in (instance["name"], "@", instance["vhost"]))
+        case "cloudamqp_instance", _:
+            host, name = instance.host, instance.name
+            url = f"amqps://user:password@{host}/{name}"
+            return {"host": host, "host_internal": host, "vhost": name, "url": url}.get(attribute)
+    return None
+
+
+def _setup(name: str, provider: Body | None, resource: Instance, records: Sequence[Instance]) -> Setup:
+    run = resource.scope.run
+    at = (resource if provider is None else provider).block.at
+    alias = "-".join(word for word in name.split(".") if word != "rabbitmq")
+    endpoint = None if provider is None else provider.given("endpoint")
+    if not isinstance(endpoint, str | Unknown) or not endpoint:
+        endpoint = run.reference(f"{name}.endpoint" if alias else "RABBITMQ_ENDPOINT")
+    address = read_address(str(with_symbolic_hosts(text(endpoint, at))), TOP)
+    if address.host.endswith(".computed"):
+        alias = alias or address.host.removesuffix(".computed")
+    elif address.unknown or is_loopback(address.host):
+        alias = alias or os.path.basename(os.path.abspath(run.folder))
+    aliases = frozenset(dns_names(address.host, records))
+    return Setup(API, at, host=address.host, port=address.port, name=alias, aliases=aliases)
+
+
+def _add(setup: Setup, resource: Instance) -> None:
+    at = resource.block.at
+    if resource.type not in RESOURCES:
+        message = f"momlint does not read `{resource.type}` resources"
+        setup.problems.append(at.problem(message, "use the resources of the `cyrilgdn/rabbitmq` provider"))
+    elif resource.uncertain:
+        if resource.type not in _OPTIONAL:
+            setup.problems.append(uncertainty(resource))
+    else:
+        try:
+            setup.requests += requests_of(resource)
+        except NotKnown as missing:
+            setup.problems.append(unknown_value(at, "this resource", missing.name))
+        except Failure as failure:
+            setup.problems.append(at.problem(f"this resource was not read: {failure}", "run `terraform validate`"))

@@ -1,0 +1,111 @@
+"""Translates the resources of the ``cyrilgdn/rabbitmq`` provider to the management API calls that it makes."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator
+from typing import Any
+
+from momlint.formats.config_services import with_symbolic_hosts
+from momlint.formats.containers import Request
+from momlint.formats.strings import Located
+from momlint.formats.terraform.bodies import Body
+from momlint.formats.terraform.resources import Instance, as_map
+from momlint.formats.terraform.text_functions import jsondecode
+from momlint.formats.terraform.values import Failure, NotKnown, Unknown, present, to_document, to_scalar
+from momlint.source.values import Scalar, Table, Value
+
+#: The API path of each resource, where ``:name`` is an argument, and the block that holds the body.
+RESOURCES = {
+    "rabbitmq_vhost": ("vhosts/:name", ""),
+    "rabbitmq_exchange": ("exchanges/:vhost/:name", "settings"),
+    "rabbitmq_queue": ("queues/:vhost/:name", "settings"),
+    "rabbitmq_binding": ("bindings/:vhost/e/:source/:destination_type/:destination", ""),
+    "rabbitmq_policy": ("policies/:vhost/:name", "policy"),
+    "rabbitmq_operator_policy": ("operator-policies/:vhost/:name", "policy"),
+    "rabbitmq_federation_upstream": ("parameters/federation-upstream/:vhost/:name", "definition"),
+    "rabbitmq_shovel": ("parameters/shovel/:vhost/:name", "info"),
+    "rabbitmq_permissions": ("permissions/:vhost/:user", "permissions"),
+    "rabbitmq_topic_permissions": ("topic-permissions/:vhost/:user", "permissions"),
+}
+#: The provider's defaults, where they affect routing and differ from the API's.
+_DEFAULTS: dict[str, dict[str, Any]] = {
+    "rabbitmq_exchange": {"durable": False, "auto_delete": False},
+    "rabbitmq_queue": {"durable": False, "auto_delete": False},
+    "rabbitmq_binding": {"routing_key": ""},
+}
+#: The arguments whose strings the provider converts to numbers or booleans.
+_TYPED = re.compile(
+    r"durable|auto_delete|priority|max_hops|expires|message_ttl|trust_user_id|.*_(?:count|delay|headers?)"
+)
+_KEY_WORDS = {"source": "src", "destination": "dest", "arguments": "args"}
+
+
+def requests_of(resource: Instance) -> Iterator[Request]:
+    """Yield the calls that create a resource. Raise `NotKnown` or `Failure` if their structure is unknown."""
+    template, section = RESOURCES[resource.type]
+    at = resource.block.at
+    path = tuple(
+        _segment(resource, word[1:]) if word[0] == ":" else at.with_value(word) for word in template.split("/")
+    )
+    if section and not (present(resource.given(section)) and resource.blocks(section)):
+        raise Failure(f"it has no `{section}` block")
+    for block in resource.blocks(section) if section else [resource]:
+        body = _body(resource.type, block)
+        if template.startswith("parameters"):
+            value, body = body, Table()
+            body.put(block.block.at.with_value("value"), value)
+        yield Request("POST" if resource.type == "rabbitmq_binding" else "PUT", path, body, at)
+
+
+def _segment(resource: Instance, name: str) -> Scalar:
+    value = resource[name]
+    if resource.given(name) is None and isinstance(value, Unknown):
+        raise Failure(f"it has no `{name}`")
+    if name == "destination_type":
+        if present(value) not in ("queue", "exchange"):
+            raise Failure("`destination_type` is neither `queue` nor `exchange`")
+        value = value[0]
+    return to_scalar(value, resource.at(name))._replace(plain=False)
+
+
+def _body(kind: str, block: Body) -> Table:
+    template, defaults = RESOURCES[kind][0], _DEFAULTS.get(kind, {})
+    is_parameter = template.startswith("parameters")
+    body = Table()
+    for name in dict.fromkeys((*block, *defaults)):
+        if isinstance(block, Instance) and name not in (
+            "routing_key",
+            "arguments",
+            "arguments_json",
+            "default_queue_type",
+        ):
+            continue
+        value = defaults.get(name) if block.given(name) is None else as_map(block.given(name))
+        # The provider's client leaves out the empty fields of a parameter.
+        if value is None or (value in ("", 0, {}) and (is_parameter or name.startswith(("arguments", "default")))):
+            continue
+        key = name.removesuffix("_json")
+        if is_parameter or name == "apply_to":
+            key = "-".join(_KEY_WORDS.get(word, word) for word in name.split("_"))
+        place = block.block.arguments[name].name if name in block.block.arguments else block.block.at
+        body.put(place.with_value(key), _field(name, value, block.at(name)))
+    return body
+
+
+def _field(name: str, value: Any, at: Scalar) -> Value:
+    if name == "arguments_json":
+        try:
+            value = jsondecode(at, value)
+        except NotKnown as missing:
+            value = Unknown(missing.name)
+    field = to_document(with_symbolic_hosts(value) if isinstance(value, Located) else value, at)
+    if isinstance(field, Scalar):
+        return field._replace(
+            plain=bool(_TYPED.fullmatch(name)) or (name.endswith("delete_after") and field.value.isdigit())
+        )
+    if isinstance(field, Table) and name == "definition":
+        for key, entry in field.items():
+            if isinstance(entry, Scalar):
+                field[key] = entry._replace(plain=entry.value.removeprefix("-").isdigit())
+    return field
