@@ -12,7 +12,7 @@ import pytest
 from momlint.base import resources
 from momlint.base.errors import InternalError
 
-CHECKOUT = Path(resources.__file__).parent.parent
+CHECKOUT = Path(resources.__file__).parents[2]
 
 
 def test_a_checkout_reads_its_own_folders() -> None:

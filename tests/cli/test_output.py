@@ -102,7 +102,7 @@ def test_killed_in_the_midst_of_writing(topology: Path, tmp_path: Path) -> None:
     report.write_text(OLD)
     program = (
         "import os, sys, signal\n"
-        "from momlint import writing\n"
+        "from momlint.base import writing\n"
         "class Half:\n"
         "    def __init__(self, stream): self.stream = stream\n"
         "    def __enter__(self): return self\n"
