@@ -1,6 +1,5 @@
 """Set up all tests: disable Hypothesis deadlines and compile the topology models."""
 
-import pytest
 from hypothesis import settings
 
 from momlint.topology.compiling import keep
@@ -10,12 +9,3 @@ settings.load_profile("momlint")
 
 # Compile the current models for the installed pydantic-core, as hatch_build.py does for a wheel.
 keep()
-
-
-@pytest.fixture
-def repository(tmp_path, monkeypatch):
-    """Make an empty folder the working directory."""
-    folder = tmp_path / "repository"
-    folder.mkdir()
-    monkeypatch.chdir(folder)
-    return folder
