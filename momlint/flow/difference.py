@@ -12,9 +12,10 @@ from collections.abc import Collection, Iterator, Mapping, Sequence
 from typing import NamedTuple
 
 from momlint.analysers.bridged import prefixes
-from momlint.analysers.bridged.classes import Classes, Rewritten, coinciding
+from momlint.analysers.bridged.classes import Classes
 from momlint.analysers.bridged.form import Need, Relay
 from momlint.analysers.bridged.patterns import Constrained, Constraint, Tokens, exactly, whole
+from momlint.analysers.bridged.topic_class import Rewritten, coinciding
 from momlint.flow.affected import affected_topics
 from momlint.flow.filters import Filters, Partition, intersection, prefix_of
 from momlint.flow.network import Network, comparable_relays

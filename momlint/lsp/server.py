@@ -7,64 +7,40 @@ from __future__ import annotations
 
 import asyncio
 import functools
-import os
 import threading
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import field
 from typing import Any, TypeVar
 
 from lsprotocol import types as lsp
-from pygls import uris
-from pygls.exceptions import JsonRpcException
 from pygls.lsp.server import LanguageServer
 
-from momlint.base import resources
 from momlint.base.access import CONFIGURATIONS
 from momlint.base.errors import UsageError
 from momlint.base.records import dataclass
-from momlint.findings import Finding, Report, Severity, Span
-from momlint.fixing.refactor.names import Use
-from momlint.fixing.refactor.renaming import Refused, rename
+from momlint.findings import Finding, Report
 from momlint.lint import Options, Unit
-from momlint.lsp.completing import Names, names_in, offers, word_before
+from momlint.lsp.editor import Editor, path_of, range_of, uri_of
 from momlint.lsp.fixes import Fix, fix_all, is_fixable, without_comment
 from momlint.lsp.folder import Folder
 from momlint.lsp.hovering import on_broker, on_finding, on_topic
-from momlint.lsp.texts import Edit, Spot, Stretch, Text
+from momlint.lsp.name_requests import NameRequests
+from momlint.lsp.texts import Stretch, Text
 from momlint.lsp.working import AGAIN, Job, Worker
 from momlint.products.registry import SUFFIXES
 from momlint.report.masking import mask
-from momlint.topology.load import LoadedTopology
 from momlint.version import __version__
 
 T = TypeVar("T")
 
 #: The delay between the last keystroke and the check, in seconds.
 PAUSE = 0.01
-_SEVERITIES = {
-    Severity.ERROR: lsp.DiagnosticSeverity.Error,
-    Severity.WARNING: lsp.DiagnosticSeverity.Warning,
-    Severity.NOTE: lsp.DiagnosticSeverity.Information,
-}
-#: The rules for unnecessary text, which editors show faded.
-_UNNECESSARY = frozenset(("MOM109", "MOM408"))
-_OFFERED = {
-    "key": lsp.CompletionItemKind.Property,
-    "value": lsp.CompletionItemKind.EnumMember,
-    "broker": lsp.CompletionItemKind.Module,
-    "topic": lsp.CompletionItemKind.Event,
-    "link": lsp.CompletionItemKind.Reference,
-    "colour": lsp.CompletionItemKind.Color,
-    "group": lsp.CompletionItemKind.Folder,
-}
 #: The files other than YAML that a Compose project reads.
 _COMPOSE_INPUTS = (".env", ".env.*", "*.env", "Dockerfile*", "*.[Dd]ockerfile", "Containerfile*")
 #: The other files that may hold deployment commands, image builds or NATS accounts.
 _SETUP_INPUTS = ("*.{md,txt,rst,adoc,mk,jwt,creds}", "README", "{[Mm]ake,[Jj]ust,Jenkins}file")
 _PACKAGING = ("yaml", "yml", "sh", "bash", "tf", "tofu", "tfvars", "j2", "tpl", "tmpl", "template", "ini", "env")
 _FIX_ALL = f"{lsp.CodeActionKind.SourceFixAll.value}.momlint"
-#: The maximum number of path steps shown with a finding.
-_MAX_STEPS = 20
 
 
 @dataclass(slots=True)
@@ -88,14 +64,14 @@ class Server:
         self._published: set[str] = set()
         # The diagnostics last sent per file. Cleared when a file may have changed without a new version.
         self._sent: dict[str, tuple[dict[str, int | None], list[Finding]]] = {}
-        self._versions: dict[str, int] = {}
         self._dirty: set[str] = set()
         self._checking: asyncio.Task[None] | None = None
         self._jobs: set[Job] = set()
-        self._names: dict[Unit, Names] = {}
         self._config_error: str | None = None
         self._shut_down = False
         self._server = LanguageServer("momlint", __version__, lsp.TextDocumentSyncKind.Full)
+        self._editor = Editor(self._server, self._folder)
+        self._names = NameRequests(self._editor)
         self._register()
 
     def start(self) -> int:
@@ -124,12 +100,12 @@ class Server:
         feature(lsp.TEXT_DOCUMENT_DID_CLOSE)(self._did_close)
         feature(lsp.WORKSPACE_DID_CHANGE_WATCHED_FILES)(self._did_change_files)
         feature(lsp.TEXT_DOCUMENT_HOVER)(self._hover)
-        feature(lsp.TEXT_DOCUMENT_DEFINITION)(self._definition)
-        feature(lsp.TEXT_DOCUMENT_REFERENCES)(self._references)
-        feature(lsp.TEXT_DOCUMENT_PREPARE_RENAME)(self._prepare_rename)
-        feature(lsp.TEXT_DOCUMENT_RENAME, lsp.RenameOptions(prepare_provider=True))(self._rename)
+        feature(lsp.TEXT_DOCUMENT_DEFINITION)(self._names.definition)
+        feature(lsp.TEXT_DOCUMENT_REFERENCES)(self._names.references)
+        feature(lsp.TEXT_DOCUMENT_PREPARE_RENAME)(self._names.prepare_rename)
+        feature(lsp.TEXT_DOCUMENT_RENAME, lsp.RenameOptions(prepare_provider=True))(self._names.rename)
         completion = lsp.CompletionOptions(trigger_characters=[" ", "[", "{", ",", "-", ">"])
-        feature(lsp.TEXT_DOCUMENT_COMPLETION, completion)(self._complete)
+        feature(lsp.TEXT_DOCUMENT_COMPLETION, completion)(self._names.complete)
         kinds = [lsp.CodeActionKind.QuickFix, _FIX_ALL]
         feature(lsp.TEXT_DOCUMENT_CODE_ACTION, lsp.CodeActionOptions(code_action_kinds=kinds))(self._actions)
 
@@ -137,7 +113,7 @@ class Server:
 
     def _initialized(self, _: lsp.InitializedParams) -> None:
         folders = self._server.workspace.folders or {}
-        self._folder.roots = [path for uri in folders if (path := _path(uri)) is not None]
+        self._folder.roots = [path for uri in folders if (path := path_of(uri)) is not None]
         capabilities = self._server.client_capabilities.workspace
         watching = capabilities.did_change_watched_files if capabilities is not None else None
         if watching is not None and watching.dynamic_registration:
@@ -167,12 +143,12 @@ class Server:
         self._put(params.text_document.uri)
 
     def _put(self, uri: str) -> None:
-        file = _path(uri)
+        file = path_of(uri)
         if file is None:
             return
         document = self._server.workspace.get_text_document(uri)
-        self._folder.put(file, Text(document.source, self._encoding))
-        self._versions[file] = document.version or 0
+        self._folder.put(file, Text(document.source, self._editor.encoding))
+        self._editor.versions[file] = document.version or 0
         self._dirty.add(file)
         self._check_soon(PAUSE)
 
@@ -189,19 +165,15 @@ class Server:
         self._check_soon(PAUSE)
 
     def _did_close(self, params: lsp.DidCloseTextDocumentParams) -> None:
-        file = _path(params.text_document.uri)
+        file = path_of(params.text_document.uri)
         if file is not None:
             self._folder.close(file)
             self._sent = {}
-            self._versions.pop(file, None)
+            self._editor.versions.pop(file, None)
             # Other documents may depend on this file, whose content on disk now applies.
             self._dirty.discard(file)
             self._dirty.update(self._folder.texts)
             self._check_soon(0)
-
-    @property
-    def _encoding(self) -> str:
-        return str(getattr(self._server.workspace.position_encoding, "value", self._server.workspace.position_encoding))
 
     # -- checking -----------------------------------------------------------------------------------------------------
 
@@ -239,8 +211,8 @@ class Server:
             self._publish()
         self._dirty -= dirty
         for unit in wanted:
-            if unit not in self._names or unit in asked:
-                self._learn_names(unit)
+            if unit not in self._names.known or unit in asked:
+                self._names.learn_names(unit)
         self._show_config_error()
 
     def _report(self, unit: Unit) -> Report:
@@ -261,9 +233,9 @@ class Server:
             sent = self._diagnostic_key(file, found)
             if self._sent.get(file) == sent:
                 continue
-            diagnostics = [self._diagnostic(finding) for finding in found]
+            diagnostics = [self._editor.diagnostic(finding) for finding in found]
             self._server.text_document_publish_diagnostics(
-                lsp.PublishDiagnosticsParams(_uri(file), diagnostics, version=self._versions.get(file))
+                lsp.PublishDiagnosticsParams(uri_of(file), diagnostics, version=self._editor.versions.get(file))
             )
             self._sent[file] = sent
         self._published = {file for file, found in by_file.items() if found}
@@ -272,7 +244,7 @@ class Server:
         """Return the document versions and findings that determine a file's diagnostics."""
         findings = list(found)
         files = {one.file for finding in findings for one in (*finding.related, *finding.steps)} | {file}
-        return {name: self._versions.get(name) for name in files}, findings
+        return {name: self._editor.versions.get(name) for name in files}, findings
 
     def _show_config_error(self) -> None:
         """Show a configuration error once."""
@@ -312,81 +284,21 @@ class Server:
         while self._checking is not None and not self._checking.done():
             await asyncio.wait([self._checking])
 
-    # Diagnostics and hover
-
-    def _diagnostic(self, finding: Finding) -> lsp.Diagnostic:
-        rule = self._folder.options(finding.file).rule(finding.code)
-        link = finding.url or _rule_file(finding.code, rule.id, rule.family)
-        related = [*finding.related, *finding.steps[:_MAX_STEPS]]
-        message = f"{finding.message}\n{finding.help}" if finding.help else finding.message
-        return lsp.Diagnostic(
-            self._range(finding.file, finding.span),
-            message,
-            severity=_SEVERITIES[finding.severity],
-            code=finding.code,
-            code_description=None if link is None else lsp.CodeDescription(link),
-            source="momlint",
-            tags=[lsp.DiagnosticTag.Unnecessary] if finding.code in _UNNECESSARY else None,
-            related_information=[
-                lsp.DiagnosticRelatedInformation(
-                    lsp.Location(_uri(one.file), self._range(one.file, one.span)), one.message
-                )
-                for one in related
-            ],
-        )
-
-    def _range(self, file: str, span: Span) -> lsp.Range:
-        text = self._folder.text(file, self._encoding) or Text("", self._encoding)
-        return _range(text.stretch(span))
-
-    def _at(self, uri: str, position: lsp.Position) -> tuple[str, Text, Spot] | None:
-        file = _path(uri)
-        text = None if file is None else self._folder.texts.get(file)
-        if file is None or text is None:
-            return None
-        return file, text, Spot(position.line, position.character)
-
-    def _topologies(self, unit: Unit) -> list[LoadedTopology]:
-        """Return the topologies of an input, or an empty list if it is unreadable."""
-        try:
-            return self._folder.opened(unit).topologies
-        except OSError:
-            return []
-
-    def _named(self, unit: Unit) -> list[tuple[LoadedTopology, list[Use]]]:
-        """Return the topologies of an input with their name occurrences, or an empty list if it is unreadable."""
-        try:
-            return self._folder.uses(unit)
-        except OSError:
-            return []
-
-    def _use_at(self, uri: str, position: lsp.Position) -> tuple[Unit, Use] | None:
-        """Return the deployment or topology and name occurrence at a position, or None."""
-        at = self._at(uri, position)
-        if at is None:
-            return None
-        file, text, spot = at
-        place = text.place(spot)
-        for unit in self._folder.units(file):
-            for _, names in self._named(unit):
-                for use in names:
-                    if use.file == file and use.span.start <= place <= use.span.end:
-                        return unit, use
-        return None
+    # Hover
 
     def _hover(self, params: lsp.HoverParams) -> lsp.Hover | None:
-        at = self._at(params.text_document.uri, params.position)
+        at = self._editor.at(params.text_document.uri, params.position)
         if at is None:
             return None
         file, text, spot = at
         place = text.place(spot)
         parts: dict[str, None] = {}
         stretch: Stretch | None = None
-        found = self._use_at(params.text_document.uri, params.position)
+        found = self._names.use_at(params.text_document.uri, params.position)
         if found is not None:
             unit, use = found
             stretch = text.stretch(use.span)
-            for loaded, names in self._named(unit):
+            for loaded, names in self._names.named(unit):
                 if loaded.topology is not None and any((one.file, one.span) == (use.file, use.span) for one in names):
                     describe = on_broker if use.kind == "broker" else on_topic
                     parts[describe(loaded.topology, use.name)] = None
@@ -398,102 +310,12 @@ class Server:
         if not parts:
             return None
         markdown = lsp.MarkupContent(lsp.MarkupKind.Markdown, "\n\n---\n\n".join(map(mask, parts)))
-        return lsp.Hover(markdown, None if stretch is None else _range(stretch))
-
-    # -- names --------------------------------------------------------------------------------------------------------
-
-    def _definition(self, params: lsp.DefinitionParams) -> list[lsp.Location]:
-        return self._places(params.text_document.uri, params.position, lambda use: use.declares)
-
-    def _references(self, params: lsp.ReferenceParams) -> list[lsp.Location]:
-        also = params.context.include_declaration
-        return self._places(params.text_document.uri, params.position, lambda use: also or not use.declares)
-
-    def _places(self, uri: str, position: lsp.Position, wanted: Callable[[Use], bool]) -> list[lsp.Location]:
-        found = self._use_at(uri, position)
-        if found is None:
-            return []
-        unit, here = found
-        places: dict[tuple[str, Span], lsp.Location] = {}
-        for _, names in self._named(unit):
-            if not any((use.file, use.span) == (here.file, here.span) for use in names):
-                continue
-            for use in names:
-                if (use.kind, use.name) == (here.kind, here.name) and wanted(use):
-                    places[use.file, use.span] = lsp.Location(_uri(use.file), self._range(use.file, use.span))
-        return list(places.values())
-
-    def _prepare_rename(self, params: lsp.PrepareRenameParams) -> lsp.PrepareRenamePlaceholder | None:
-        found = self._use_at(params.text_document.uri, params.position)
-        if found is None:
-            return None
-        use = found[1]
-        return lsp.PrepareRenamePlaceholder(self._range(use.file, use.span), use.name)
-
-    def _rename(self, params: lsp.RenameParams) -> lsp.WorkspaceEdit | None:
-        found = self._use_at(params.text_document.uri, params.position)
-        if found is None:
-            raise _refused("the cursor is not on a broker or topic name")
-        unit, use = found
-        try:
-            changes = rename(
-                self._folder.opened(unit),
-                use,
-                params.new_name,
-                self._folder.read,
-                lambda contents: self._folder.open_with(unit, contents),
-            )
-        except Refused as error:
-            raise _refused(str(error)) from error
-        by_file: dict[str, list[Edit]] = {}
-        for change in changes:
-            text = self._folder.text(change.file, self._encoding) or Text("", self._encoding)
-            by_file.setdefault(change.file, []).append(Edit(text.stretch(change.span), change.text))
-        return self._edit(by_file)
-
-    def _complete(self, params: lsp.CompletionParams) -> lsp.CompletionList:
-        at = self._at(params.text_document.uri, params.position)
-        if at is None:
-            return lsp.CompletionList(False, [])
-        file, text, spot = at
-        before = text.before(spot)
-        here = text.spot(text.place(spot))
-        word = Text(word_before(before), self._encoding)
-        start = Spot(here.line, here.unit - word.spot_of_end().unit)
-        items = []
-        for offer in offers(before, self._names_for(file)):
-            items.append(
-                lsp.CompletionItem(
-                    offer.label,
-                    kind=_OFFERED[offer.kind],
-                    detail=offer.detail or None,
-                    documentation=offer.documentation or None,
-                    text_edit=lsp.TextEdit(_range(Stretch(start, here)), offer.insert),
-                )
-            )
-        return lsp.CompletionList(False, items)
-
-    def _names_for(self, file: str) -> Names:
-        """Return the names declared in a file's topologies. Use the last known names while the text is invalid."""
-        merged: list[dict[str, None]] = [{} for _ in Names._fields]
-        for unit in self._folder.units(file) or [unit for unit in self._names if unit == file]:
-            self._learn_names(unit)
-            for into, names in zip(merged, self._names.get(unit, Names()), strict=True):
-                into.update(dict.fromkeys(names))
-        return Names(*map(list, merged))
-
-    def _learn_names(self, unit: Unit) -> None:
-        found = [names_in(loaded) for loaded in self._topologies(unit)]
-        names = Names(
-            *(list(dict.fromkeys(name for one in found for name in one[i])) for i in range(len(Names._fields)))
-        )
-        if names.brokers or unit not in self._names:
-            self._names[unit] = names
+        return lsp.Hover(markdown, None if stretch is None else range_of(stretch))
 
     # Code actions
 
     async def _actions(self, params: lsp.CodeActionParams) -> list[lsp.CodeAction]:
-        file = _path(params.text_document.uri)
+        file = path_of(params.text_document.uri)
         if file is None or file not in self._folder.texts:
             return []
         await self._settled()
@@ -527,15 +349,15 @@ class Server:
         for finding in here:
             new = without_comment(finding, self._folder.read(finding.file), self._folder.options(finding.file))
             if new is not None:
-                text = self._folder.text(finding.file, self._encoding) or Text("", self._encoding)
+                text = self._editor.text(finding.file)
                 edits = text.edits(new.decode("utf-8"))
                 actions.append(
                     lsp.CodeAction(
                         "Remove unused suppression",
                         lsp.CodeActionKind.QuickFix,
-                        [self._diagnostic(finding)],
+                        [self._editor.diagnostic(finding)],
                         is_preferred=True,
-                        edit=self._edit({finding.file: edits}),
+                        edit=self._editor.edit({finding.file: edits}),
                     )
                 )
         return actions
@@ -547,42 +369,22 @@ class Server:
             return []
         by_file = {}
         for name, data in fix.contents.items():
-            text = self._folder.text(name, self._encoding) or Text("", self._encoding)
+            text = self._editor.text(name)
             by_file[name] = text.edits(data.decode("utf-8"))
-        edit = self._edit(by_file)
+        edit = self._editor.edit(by_file)
         actions = []
         gone = [one for one in here if one in fix.gone]
         if fixing and gone:
-            sent = [self._diagnostic(one) for one in gone]
+            sent = [self._editor.diagnostic(one) for one in gone]
             actions.append(lsp.CodeAction(fix.title, lsp.CodeActionKind.QuickFix, sent, edit=edit))
         if whole_file and file in by_file:
             actions.append(lsp.CodeAction(fix.title, _FIX_ALL, edit=edit))
         return actions
 
     def _touches(self, file: str, finding: Finding, asked: lsp.Range) -> bool:
-        found = self._range(file, finding.span)
+        found = self._editor.range(file, finding.span)
         start, end = (asked.start.line, asked.start.character), (asked.end.line, asked.end.character)
         return (found.start.line, found.start.character) <= end and start <= (found.end.line, found.end.character)
-
-    def _edit(self, by_file: dict[str, list[Edit]]) -> lsp.WorkspaceEdit:
-        """Build a workspace edit, with document versions if the editor supports them."""
-        capabilities = self._server.client_capabilities.workspace
-        edits = {
-            file: [lsp.TextEdit(_range(one.stretch), one.text) for one in found] for file, found in by_file.items()
-        }
-        if (
-            capabilities is not None
-            and capabilities.workspace_edit is not None
-            and capabilities.workspace_edit.document_changes
-        ):
-            documents = [
-                lsp.TextDocumentEdit(
-                    lsp.OptionalVersionedTextDocumentIdentifier(_uri(file), self._versions.get(file)), list(found)
-                )
-                for file, found in edits.items()
-            ]
-            return lsp.WorkspaceEdit(document_changes=documents)
-        return lsp.WorkspaceEdit({_uri(file): found for file, found in edits.items()})
 
 
 # Helpers
@@ -591,29 +393,6 @@ class Server:
 def serve(options_of: Callable[[str], Options]) -> int:
     """Serve an editor on standard input and output, and return the exit code."""
     return Server(options_of).start()
-
-
-def _path(uri: str) -> str | None:
-    """Convert a file URI to an absolute path with ``/``. Return None for other URIs."""
-    if not uri.startswith("file:"):
-        return None
-    path = uris.to_fs_path(uri)
-    return None if path is None else os.path.abspath(path).replace(os.sep, "/")
-
-
-def _uri(file: str) -> str:
-    return uris.from_fs_path(os.path.abspath(file)) or file
-
-
-def _range(stretch: Stretch) -> lsp.Range:
-    return lsp.Range(lsp.Position(*stretch.start), lsp.Position(*stretch.end))
-
-
-@functools.cache
-def _rule_file(code: str, name: str, family: str) -> str | None:
-    """Return the URI of a built-in rule's local definition, or None for a custom rule."""
-    path = os.path.join(resources.folder("rules"), family, f"{code}-{name}.yaml")
-    return _uri(path) if os.path.isfile(path) else None
 
 
 def _by_file(report: Report) -> dict[str, list[Finding]]:
@@ -625,10 +404,6 @@ def _by_file(report: Report) -> dict[str, list[Finding]]:
 
 def _is_asked_for(only: Sequence[str], kind: str) -> bool:
     return not only or any(kind == one or kind.startswith(f"{one}.") for one in only)
-
-
-def _refused(text: str) -> JsonRpcException:
-    return JsonRpcException(text, code=lsp.LSPErrorCodes.RequestFailed.value)
 
 
 __all__ = ["Server", "serve"]

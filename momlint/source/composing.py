@@ -1,8 +1,7 @@
 """Builds nodes with source positions from libyaml's events.
 
-libyaml parses the structure. This module builds the tree, handles anchors, merge keys and duplicate keys, and enforces
-the limits. It uses an explicit stack, so deep nesting cannot exhaust Python's. After a fatal error it resumes at the
-next document.
+libyaml parses the structure. This module builds the tree, handles anchors and tags, and enforces the limits. It uses an
+explicit stack, so deep nesting cannot exhaust Python's. After a fatal error it resumes at the next document.
 
 It works around these libyaml behaviours:
 
@@ -17,22 +16,19 @@ from __future__ import annotations
 
 import re
 from collections.abc import Callable
-from typing import TYPE_CHECKING, Any, NamedTuple
+from typing import TYPE_CHECKING, Any
 
-from momlint.base.errors import MomlintError
 from momlint.findings import Position, Problem, Related, Span
 from momlint.source.decoding import LINE_BREAK, Text
 from momlint.source.excerpts import excerpt
-from momlint.source.nodes import AliasUse, MappingEntry, MappingNode, Node, Positioned, ScalarNode, SequenceNode
+from momlint.source.expanding import Mappings, measure
+from momlint.source.libyaml import Feed, load_libyaml
+from momlint.source.nodes import AliasUse, MappingNode, Node, Positioned, ScalarNode, SequenceNode
+from momlint.source.regions import Abandoned, ReadingLimits, Region, most_merged
 from momlint.source.scalars import CORE_SCALAR_TAGS, fits, resolve_plain
 
 if TYPE_CHECKING:
     import yaml
-
-#: The range of chunk sizes for libyaml, in characters. Chunks start small, because every invalid document needs a new
-#: parser.
-_SMALLEST_PIECE = 1 << 11
-_LARGEST_PIECE = 1 << 16
 
 _CORE_PREFIX = "tag:yaml.org,2002:"
 _BLOCK_STYLES = frozenset("|>")
@@ -46,146 +42,6 @@ _DOCUMENT_START = re.compile(r"(?<![^\r\n])---(?![^ \t\r\n])")
 # The values of `end_line` while a collection is open.
 _OPEN_BLOCK = -1
 _OPEN_FLOW = -2
-
-
-#: The budget for merged entries: one per character of the file, with a minimum for small files. A merge key takes about
-#: ten characters and typically adds only a few defaults.
-_MERGED_A_CHARACTER = 1
-_FEW_MERGED = 20_000
-
-
-class ReadingLimits(NamedTuple):
-    """Resource limits for parsing one file.
-
-    `depth` limits nesting, with aliases expanded. `alias_nodes` limits the total number of nodes that aliases expand
-    to. `merged_entries` limits the total number of entries that merge keys add. Small files get a lower merge limit
-    (see `most_merged`), so the cost stays proportional to the file size.
-    """
-
-    depth: int = 100
-    alias_nodes: int = 5_000_000
-    merged_entries: int = 1_000_000
-
-
-class Region:
-    """One YAML document of a file, parsed as far as possible.
-
-    It runs from `first_line` (0-based) to the next region.
-
-    - `sure_until`: the (line, column) up to which the tree is reliable.
-    - `readable`: False if an error makes the document's meaning uncertain.
-    - `explicit_end`: the document ends with ``...``.
-    - `tied`: the document contains anchors, tags, aliases or merge keys.
-    - `anchored`: the nodes that have anchors.
-    - `merged`: the number of entries that merge keys add.
-    """
-
-    __slots__ = (
-        "anchored",
-        "explicit_end",
-        "first_line",
-        "merged",
-        "problems",
-        "readable",
-        "root",
-        "sure_until",
-        "tied",
-    )
-
-    def __init__(self, first_line: int) -> None:
-        self.first_line = first_line
-        self.root: Node | None = None
-        self.readable = True
-        self.explicit_end = False
-        self.sure_until = (0, 0)
-        self.problems: list[Problem] = []
-        self.tied = False
-        self.anchored: list[Node] = []
-        self.merged = 0
-
-
-class _Abandoned(Exception):
-    """A document exceeded a reading limit at the 0-based `line`."""
-
-    def __init__(self, problem: Problem) -> None:
-        super().__init__(problem.message)
-        self.problem = problem
-        self.line = problem.span.start.line - 1
-
-
-class _Feed:
-    """A stream that feeds a range of the text to libyaml."""
-
-    def __init__(self, text: str, index: int, stop: int) -> None:
-        self._text = text
-        self._index = index
-        self._stop = stop
-        self._size = _SMALLEST_PIECE
-        self._first = True
-
-    def read(self, _size: int) -> str:
-        piece = self._text[self._index : min(self._index + self._size, self._stop)]
-        self._index += len(piece)
-        self._size = min(self._size * 2, _LARGEST_PIECE)
-        if self._first and piece.startswith("\ufeff"):
-            # At the start of a stream libyaml drops a byte order mark without counting it; elsewhere it counts.
-            piece = "\ufeff" + piece
-        self._first = False
-        return piece
-
-    def with_header(self, header: str) -> _HeaderFeed:
-        """Return a stream that yields the line `header` before this text."""
-        self._first = False
-        return _HeaderFeed(header, self)
-
-
-class _HeaderFeed:
-    """A stream that yields a header line and then the text."""
-
-    def __init__(self, header: str, feed: _Feed) -> None:
-        self._header = header
-        self._feed = feed
-
-    def read(self, size: int) -> str:
-        header, self._header = self._header, ""
-        return header or self._feed.read(size)
-
-
-class _Libyaml(NamedTuple):
-    """The PyYAML classes that the composer uses. They are imported when the first file is read."""
-
-    parser: Callable[[Any], Any]
-    error: type[yaml.YAMLError]
-    scalar: type[yaml.ScalarEvent]
-    alias: type[yaml.AliasEvent]
-    sequence_start: type[yaml.SequenceStartEvent]
-    sequence_end: type[yaml.SequenceEndEvent]
-    mapping_start: type[yaml.MappingStartEvent]
-    mapping_end: type[yaml.MappingEndEvent]
-    document_start: type[yaml.DocumentStartEvent]
-
-
-def _load_libyaml() -> _Libyaml:
-    import yaml
-
-    try:
-        from yaml._yaml import CParser
-    except ImportError as error:
-        raise MomlintError(
-            "momlint needs PyYAML with libyaml, and this PyYAML was built without it; "
-            "install PyYAML from one of its wheels"
-        ) from error
-    return _Libyaml(
-        CParser,
-        yaml.YAMLError,
-        yaml.ScalarEvent,
-        yaml.AliasEvent,
-        yaml.SequenceStartEvent,
-        yaml.SequenceEndEvent,
-        yaml.MappingStartEvent,
-        yaml.MappingEndEvent,
-        yaml.DocumentStartEvent,
-    )
 
 
 def compose(text: Text, file: str, limits: ReadingLimits) -> list[Region]:
@@ -221,11 +77,6 @@ def compose_part(text: Text, start: int, stop: int, limits: ReadingLimits, *, un
     return region
 
 
-def most_merged(text: Text, limits: ReadingLimits) -> int:
-    """Return the maximum number of entries that merge keys may add in this text."""
-    return min(limits.merged_entries, max(_FEW_MERGED, _MERGED_A_CHARACTER * len(text.text)))
-
-
 class _Composer:
     def __init__(self, text: Text, file: str, limits: ReadingLimits, stop: int | None = None) -> None:
         self.text = text
@@ -235,10 +86,8 @@ class _Composer:
         #: A synthetic line that is parsed before the text.
         self.header = ""
         self._stop = len(text.text) if stop is None else stop
-        self._libyaml = _load_libyaml()
+        self._libyaml = load_libyaml()
         self._alias_nodes = 0
-        self._merged_entries = 0
-        self._most_merged = most_merged(text, limits)
         # The first line number and character offset of the current chunk.
         self._base_line = 0
         self._base_index = 0
@@ -249,7 +98,7 @@ class _Composer:
         self._anchors: dict[str, Node] = {}
         self._anchor_places: dict[str, Span] = {}
         self._unusual: set[int] = set()
-        self._placeholders: set[int] = set()
+        self._mappings = Mappings(file, most_merged(text, limits), self._region)
         self._measured: dict[int, tuple[int, int]] = {}
 
     # -- documents ------------------------------------------------------------------------------------------
@@ -258,7 +107,7 @@ class _Composer:
         """Parse from the line that starts at offset `index`. Return the offset to resume at after an error, or None."""
         self._base_index = index - len(self.header)
         self._base_line = (self.text.place(index)[0] if index else 0) - bool(self.header)
-        feed = _Feed(self.text.parsed, index, self._stop)
+        feed = Feed(self.text.parsed, index, self._stop)
         parser = self._libyaml.parser(feed.with_header(self.header) if self.header else feed)
         get_event = parser.get_event
         restore = self.text.restore
@@ -277,7 +126,7 @@ class _Composer:
                 self._read_document(get_event)
                 in_document = False
             return None
-        except _Abandoned as stop:
+        except Abandoned as stop:
             self._fail(stop.problem)
             return self._next_start(max(stop.line, last_line + 1))
         except self._libyaml.error as error:
@@ -318,7 +167,7 @@ class _Composer:
         self._anchors = {}
         self._anchor_places = {}
         self._unusual = set()
-        self._placeholders = set()
+        self._mappings.open_document(self._region)
         self._measured = {}
 
     def _close_document(self, explicit: bool) -> None:
@@ -403,11 +252,11 @@ class _Composer:
                     parent.end_column = last.end_column
                 if kind is mapping_end:
                     if unusual and id(parent) in unusual:
-                        self._settle(parent)
+                        self._mappings.settle(parent)
                     else:
                         names = {key.text for key in children[::2]}  # type: ignore[union-attr]
                         if len(names) * 2 != len(children) or "<<" in names:
-                            self._settle(parent)
+                            self._mappings.settle(parent)
                 elif unusual and id(parent) in unusual:
                     parent.settle()  # type: ignore[call-arg]
                 stack.pop()
@@ -425,7 +274,7 @@ class _Composer:
                 children.append(node)
                 if len(stack) >= depth_limit:
                     node.end_line, node.end_column = node.start_line, node.start_column + 1
-                    raise _Abandoned(self._too_deep(node.span))
+                    raise Abandoned(self._too_deep(node.span))
                 stack.append(node)
                 parent = node
                 children = node.children
@@ -521,7 +370,7 @@ class _Composer:
                 node.style = short
             else:
                 message = f"`{excerpt(node.text)}` is not a value for the tag `{short}`"
-                self._problem(tag_span or node.span, message, "correct the value, or remove the tag")
+                self._region.report(tag_span or node.span, message, "correct the value, or remove the tag")
         else:
             self._unknown_tag(short, tag_span or node.span, collection=None)
 
@@ -540,7 +389,7 @@ class _Composer:
             message = f"the tag `{tag}` does not fit {collection or 'a single value'}"
         else:
             message = f"the tag `{excerpt(tag)}` is unknown; momlint reads the tags of YAML's core schema only"
-        self._problem(span, message, "remove the tag; if the value starts with `!`, put it in quotes")
+        self._region.report(span, message, "remove the tag; if the value starts with `!`, put it in quotes")
 
     # -- aliases --------------------------------------------------------------------------------------------
 
@@ -556,13 +405,13 @@ class _Composer:
             missing = ScalarNode("", "", *place)
             self._region.readable = False
             if target is None:
-                self._problem(
+                self._region.report(
                     missing.span,
                     f"the alias `*{name}` has no anchor: there is no `&{name}` before it in this document",
                     "define the anchor first, or quote the value if it is not an alias",
                 )
             else:
-                self._problem(
+                self._region.report(
                     missing.span,
                     f"the alias `*{name}` is recursive: it is inside the value that it refers to",
                     "replace the alias with an explicit value",
@@ -570,7 +419,7 @@ class _Composer:
                 )
             if is_key:
                 missing.text = f"*{name}"  # so that two different unresolved aliases are not duplicate keys
-            self._placeholders.add(id(missing))
+            self._mappings.placeholders.add(id(missing))
             children.append(missing)
             return
         if is_key and isinstance(target, ScalarNode):
@@ -580,10 +429,10 @@ class _Composer:
         children.append(use)
         if parent is not None:
             self._unusual.add(id(parent))
-        size, depth = self._measure(target)
+        size, depth = measure(target, self._measured)
         self._alias_nodes += size
         if self._alias_nodes > self.limits.alias_nodes:
-            raise _Abandoned(
+            raise Abandoned(
                 Problem(
                     "MOM101",
                     use.span,
@@ -593,134 +442,9 @@ class _Composer:
                 )
             )
         if len(self._stack) + depth > self.limits.depth:
-            raise _Abandoned(self._too_deep(use.span))
-
-    def _measure(self, node: Node) -> tuple[int, int]:
-        """Return the node count and nesting depth of a node with aliases expanded. Each collection is measured once."""
-        if isinstance(node, ScalarNode):
-            return 1, 0
-        done = self._measured
-        todo = [node]
-        while todo:
-            current = todo[-1]
-            if id(current) in done:
-                todo.pop()
-                continue
-            size, depth = 1, 1
-            waiting = []
-            for child in current.children:
-                target = child.target if isinstance(child, AliasUse) else child
-                if isinstance(target, ScalarNode):
-                    size += 1
-                elif id(target) in done:
-                    inner_size, inner_depth = done[id(target)]
-                    size += inner_size
-                    depth = max(depth, inner_depth + 1)
-                else:
-                    waiting.append(target)
-            if waiting:
-                todo.extend(waiting)
-            else:
-                done[id(current)] = size, depth
-        return done[id(node)]
-
-    # -- mappings -------------------------------------------------------------------------------------------
-
-    def _settle(self, mapping: Any) -> None:
-        """Compute the entries of a mapping that has aliases, merge keys, duplicate keys or non-scalar keys."""
-        own: dict[str, MappingEntry] = {}
-        merge_keys: list[MappingEntry] = []
-        order: list[MappingEntry] = []
-        for key, written in zip(mapping.children[::2], mapping.children[1::2], strict=True):
-            if not isinstance(key, ScalarNode):
-                kind = key.target if isinstance(key, AliasUse) else key
-                what = "mapping" if isinstance(kind, MappingNode) else "list"
-                self._problem(
-                    key.span,
-                    f"a key must be a single word or text, not a {what}",
-                    "write the key as text",
-                )
-                continue
-            alias, value = (written, written.target) if isinstance(written, AliasUse) else (None, written)
-            entry = MappingEntry(key, value, alias)
-            is_merge = key.text == "<<" and key.plain
-            first = merge_keys[0] if is_merge and merge_keys else None if is_merge else own.get(key.text)
-            if first is not None:
-                self._duplicate(first, entry)
-                continue
-            if is_merge:
-                merge_keys.append(entry)
-            else:
-                own[key.text] = entry
-            order.append(entry)
-        if not merge_keys:
-            mapping.settle(order)
-            return
-        self._region.tied = True
-        merged: dict[str, MappingEntry] = {}
-        for place, source in self._merge_sources(merge_keys[0]):
-            self._region.merged += len(source.entries)
-            self._merged_entries += len(source.entries)
-            if self._merged_entries > self._most_merged:
-                raise _Abandoned(
-                    Problem(
-                        "MOM101",
-                        place.span,
-                        f"the merge keys in this file add more than {self._most_merged:,} entries, the limit for a "
-                        "file of this size",
-                        "nested merges multiply: merge one small mapping of defaults",
-                    )
-                )
-            for entry in source.entries:
-                if entry.key.text not in own and entry.key.text not in merged:
-                    merged[entry.key.text] = entry.merged(place)
-        at = order.index(merge_keys[0])
-        mapping.settle([*order[:at], *merged.values(), *order[at + 1 :]])
-
-    def _merge_sources(self, entry: MappingEntry) -> list[tuple[Positioned, MappingNode]]:
-        value = entry.value
-        if isinstance(value, MappingNode):
-            return [(entry._alias or entry.key, value)]
-        if id(value) in self._placeholders:
-            return []
-        if isinstance(value, SequenceNode):
-            sources: list[tuple[Positioned, MappingNode]] = []
-            for child in value.children:
-                target = child.target if isinstance(child, AliasUse) else child
-                if isinstance(target, MappingNode):
-                    through = child if isinstance(child, AliasUse) else entry._alias or entry.key
-                    sources.append((through, target))
-                elif id(child) not in self._placeholders:
-                    self._bad_merge(child)
-            return sources
-        self._bad_merge(entry._alias or value)
-        return []
-
-    def _bad_merge(self, written: Positioned) -> None:
-        self._problem(
-            written.span,
-            "the merge key `<<` takes a mapping or a list of mappings",
-            "give it an alias of a mapping, as in `<<: *base`",
-        )
-
-    def _duplicate(self, first: MappingEntry, second: MappingEntry) -> None:
-        line = first.key.start_line + 1
-        is_merge = second.key.text == "<<" and second.key.plain
-        what = "merge key" if is_merge else "key"
-        self._region.problems.append(
-            Problem(
-                "MOM103",
-                second.key.span,
-                f"the {what} `{excerpt(second.key.text)}` is given twice; the first one, on line {line}, counts",
-                "merge both in one key: `<<: [*a, *b]`" if is_merge else "remove or rename one of the two",
-                (Related(self.file, first.key.span, "first given here"),),
-            )
-        )
+            raise Abandoned(self._too_deep(use.span))
 
     # -- problems -------------------------------------------------------------------------------------------
-
-    def _problem(self, span: Span, message: str, advice: str, *related: Related) -> None:
-        self._region.problems.append(Problem("MOM101", span, message, advice, related))
 
     def _too_deep(self, span: Span) -> Problem:
         return Problem(
@@ -729,3 +453,6 @@ class _Composer:
             f"lists and mappings are nested more than {self.limits.depth} deep here, deeper than momlint reads",
             "look for an unclosed bracket; a topology needs fewer than ten levels",
         )
+
+
+__all__ = ["ReadingLimits", "Region", "compose", "compose_part", "most_merged"]

@@ -22,6 +22,8 @@ KEPT: Final = os.path.join(_HERE, "compiled.json")
 _MODELS: Final = (
     "model.py",
     "kinds.py",
+    "link_model.py",
+    "failures_model.py",
     "pubsub_model.py",
     "delivery_model.py",
     "simulation_model.py",

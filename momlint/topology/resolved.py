@@ -95,7 +95,7 @@ class Link:
     `id` defaults to ``a--b``, or ``a->b`` for a one-way link. `cost_back` and `latency_ms_back` apply from head to
     tail, and None means the same as the forward value.
 
-    `connection` and the fields after it apply to bridged topologies; `momlint.topology.model.LinkEntry` documents them.
+    `connection` and the fields after it apply to bridged topologies; `link_model.LinkEntry` documents them.
     `filters` holds the topic filters, or None to forward everything. A `max_hops` of None uses the guard's default.
     """
 

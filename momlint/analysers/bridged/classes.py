@@ -8,12 +8,16 @@ engines apply loop prevention to those steps.
 from __future__ import annotations
 
 from collections import deque
-from collections.abc import Callable, Collection, Hashable, Iterable, Iterator, Mapping, Sequence
-from dataclasses import dataclass, field, replace
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
+from dataclasses import replace
 from functools import cached_property
 from operator import le
 from typing import NamedTuple
 
+from momlint.analysers.bridged.demand import (
+    SubscriptionCounter,
+    keep_demanded,
+)
 from momlint.analysers.bridged.form import Entry, Need, Relay
 from momlint.analysers.bridged.patterns import (
     Constrained,
@@ -22,13 +26,20 @@ from momlint.analysers.bridged.patterns import (
     Sets,
     Tokens,
     TooLarge,
-    beginning,
     begins,
     exactly,
     whole,
 )
 from momlint.analysers.bridged.prefixes import PrefixIndex, is_subtree, prefix_of
 from momlint.analysers.bridged.scope import Scope
+from momlint.analysers.bridged.topic_class import (
+    Passed,
+    Rewritten,
+    Shape,
+    TopicClass,
+    coinciding,
+    shortest_rewrite,
+)
 
 #: The maximum number of topic classes for one origin broker, in addition to three per filter and subscription.
 MAX_CLASSES = 20_000
@@ -38,143 +49,8 @@ MAX_CLASSES = 20_000
 _MAX_A_TURN, _MAX_NAMES_A_TURN = 6, 20
 #: A new class inherits cached filter results only below this count, because few of them are relevant to it.
 _MAX_INHERITED = 300
-#: Limits on the subscription look-ups for one class, and on the copies counted for one arc.
-_MAX_LOOKUPS, _MAX_COPIES = 20_000, 50
 #: This many subscriptions of a broker are scanned without an index.
 _FEW = 4
-#: A `Rewritten.cut` that removes every token of any topic.
-_EVERYTHING = 2**31 - 1
-
-
-class Rewritten(NamedTuple):
-    """A topic rewrite: remove the first `cut` tokens of the published topic, then prepend `add`.
-
-    Within a class, two different rewrites never give one topic the same name at the same broker.
-    """
-
-    cut: int = 0
-    add: Tokens = ()
-
-    @staticmethod
-    def fixed(name: Tokens) -> Rewritten:
-        """Return the rewrite that gives every topic the same name."""
-        return Rewritten(_EVERYTHING, name)
-
-    @staticmethod
-    def between(topic: Tokens, name: Tokens) -> Rewritten:
-        """Return the smallest rewrite that turns one topic into `name`."""
-        return _shortest(topic, len(topic), name)
-
-    @property
-    def is_fixed(self) -> bool:
-        """Return whether the new name is `add`, whatever the published topic is."""
-        return self.cut == _EVERYTHING
-
-
-def coinciding(example: Tokens, places: Iterable[tuple[Hashable, Rewritten]]) -> list[Tokens]:
-    """Return the topics to which a fixed rewrite and another rewrite give the same name at one broker.
-
-    `places` pairs brokers with the rewrites of a set of topics, and `example` is one of those topics. The result may
-    include topics outside the set.
-    """
-    fixed: dict[Hashable, list[Tokens]] = {}
-    others = []
-    for broker, rewrite in places:
-        if rewrite.is_fixed:
-            fixed.setdefault(broker, []).append(rewrite.add)
-        else:
-            others.append((broker, rewrite))
-    topics = (
-        example[:cut] + name[len(add) :]
-        for broker, (cut, add) in (others if fixed else ())
-        for name in fixed.get(broker, ())
-        if name[: len(add)] == add
-    )
-    return [topic for topic in dict.fromkeys(topics) if topic not in ((), ("",))]
-
-
-class Passed(NamedTuple):
-    """A forwarding step: the link, its matching filter, and the topic after remapping.
-
-    `nth` numbers the copies from 0 if the arc carries several.
-    """
-
-    arc: int
-    entry: int
-    topic: Rewritten
-    nth: int = 0
-
-
-class Shape:
-    """A set of topics that is narrowed down as filters are applied.
-
-    Its topics match all `inside` constraints and no `outside` constraint.
-    """
-
-    def __init__(self, inside: tuple[Constraint, ...], outside: Iterable[Constraint] = ()) -> None:
-        self.inside = inside
-        self.outside: list[Constraint] = []
-        #: The prefix that all topics of the class share.
-        self.beginning: Tokens = max((beginning(one) for one in inside), key=len, default=())
-        self._index = PrefixIndex()
-        for one in outside:
-            self.exclude(one)
-
-    def exclude(self, constraint: Constraint) -> None:
-        """Remove the topics that match `constraint`."""
-        self._index.add(beginning(constraint), len(self.outside))
-        self.outside.append(constraint)
-
-    def part(self, constraint: Constraint) -> Constrained:
-        """Return the subset of these topics that matches a filter constraint.
-
-        The result omits the exclusions whose prefix cannot overlap it.
-        """
-        longest = max(self.beginning, beginning(constraint), key=len)
-        outside = tuple(self.outside[number] for number in self._index.along(longest))
-        return Constrained((*self.inside, constraint), outside)
-
-    def rest(self, constraint: Constraint | None = None) -> Constrained:
-        """Return the topics that do not match `constraint`, or all topics if it is None."""
-        outside = [self.outside[number] for number in self._index.along(self.beginning)]
-        return Constrained(self.inside, (*outside, *([] if constraint is None else [constraint])))
-
-
-@dataclass
-class TopicClass:
-    """Topics published at `origin` that every filter on their paths treats alike. `example` is one of them.
-
-    `steps` maps (broker, topic) to the arcs that forward the class, before loop prevention. `deep` holds the (broker,
-    topic) pairs where the topic has grown or shrunk more than a loop-free path allows. The search stops there.
-    """
-
-    origin: int
-    topics: Shape
-    example: Tokens
-    steps: dict[tuple[int, Rewritten], tuple[Passed, ...]] = field(default_factory=dict)
-    deep: set[tuple[int, Rewritten]] = field(default_factory=set)
-    #: Steps that filters and hop limits allow, but that no subscription creates demand for.
-    unasked: dict[tuple[int, Rewritten], tuple[Passed, ...]] = field(default_factory=dict)
-    #: Cached results of constraints. They hold for the whole class, and so for any part of it.
-    known: dict[Constraint, bool] = field(default_factory=dict)
-    #: Whether the class is one topic that `coinciding` found. None of its rewrites is then fixed.
-    is_isolated: bool = False
-
-    def shrinkage(self, topic: Rewritten) -> int:
-        """Return the number of tokens that a rewrite strips, or 0 if the class cannot shrink without end."""
-        return 0 if self.is_isolated or topic.cut == _EVERYTHING else topic.cut
-
-    def change(self, topic: Rewritten) -> int:
-        """Return the number of tokens by which a rewrite lengthens or shortens the topics, at most."""
-        return max(len(topic.add), self.shrinkage(topic)) if topic.cut else len(topic.add)
-
-    def called(self, topic: Rewritten) -> Tokens:
-        """Return an example of these topics after a topic rewrite."""
-        return (*topic.add, *self.example[topic.cut :])
-
-    def prefix(self, topic: Rewritten) -> Tokens:
-        """Return the prefix that all these topics share after a topic rewrite."""
-        return topic.add + self.topics.beginning[topic.cut :]
 
 
 class _Limits(NamedTuple):
@@ -296,13 +172,13 @@ class Classes:
             steps: Mapping[tuple[int, Rewritten], Sequence[Passed]],
         ) -> dict[tuple[int, Rewritten], tuple[Passed, ...]]:
             return {
-                place: tuple(one for one in several if one[:2] not in removed and not (demand and one.nth))
+                place: tuple(step for step in several if step[:2] not in removed and not (demand and step.nth))
                 for place, several in steps.items()
             }
 
         changed = replace(found, steps=kept(found.steps), unasked={})
         if demand is not None:
-            self._keep_demanded(demand, changed, kept(self._unlimited(found)))
+            keep_demanded(demand, changed, kept(self._unlimited(found)), self)
         return changed
 
     def _follow(self, found: TopicClass, origins: Iterable[int]) -> None:
@@ -318,7 +194,7 @@ class Classes:
                     self._follow(found, origins)
                     return
         if self.relay.asks:
-            self._keep_demanded(self.relay, found, unlimited)
+            keep_demanded(self.relay, found, unlimited, self)
 
     @cached_property
     def _has_fixed_topics(self) -> bool:
@@ -338,7 +214,7 @@ class Classes:
         while waiting:
             broker, topic, hops = waiting.popleft()
             before = fewest.setdefault((broker, topic), [])
-            if before and any(self._hops_at_most(one, hops) for one in before):
+            if before and any(self._hops_at_most(earlier, hops) for earlier in before):
                 continue
             looped += found.change(topic) > self._limits.straight
             if looped > self._limits.looped_names:
@@ -348,11 +224,13 @@ class Classes:
             for number in self.scope.arcs(broker, found.prefix(topic)):
                 arc = self.relay.arcs[number]
                 # An earlier arrival with different hop counters may be within this arc's limit.
-                in_time = [one for one in before if arc.max_hops is None or self.relay.counted(arc, one) < arc.max_hops]
-                one = self._pass(found, number, topic) if in_time else None
-                if one is None:
+                in_time = [
+                    count for count in before if arc.max_hops is None or self.relay.counted(arc, count) < arc.max_hops
+                ]
+                forwarded = self._forward(found, number, topic) if in_time else None
+                if forwarded is None:
                     continue
-                entry, after = one
+                entry, after = forwarded
                 passed.append(Passed(number, entry, after))
                 if found.change(after) > self._limits.longest:
                     found.deep.add((arc.head, after))
@@ -367,11 +245,11 @@ class Classes:
             found.steps[broker, topic] = tuple(passed)
             self._split_by_subscriptions(found, broker, topic)
 
-    def _hops_at_most(self, one: int, other: int) -> bool:
-        """Return whether no hop counter in `one` exceeds the same counter in `other`."""
+    def _hops_at_most(self, hops: int, other: int) -> bool:
+        """Return whether no hop counter in `hops` exceeds the same counter in `other`."""
         if self.relay.counters == 1:
-            return one <= other
-        return all(map(le, self.relay.hops_apart(one), self.relay.hops_apart(other)))
+            return hops <= other
+        return all(map(le, self.relay.hops_apart(hops), self.relay.hops_apart(other)))
 
     def _unlimited(self, found: TopicClass) -> dict[tuple[int, Rewritten], tuple[Passed, ...]]:
         """Return every hop that the link filters allow for a set of topics.
@@ -386,58 +264,15 @@ class Classes:
                 continue
             passed = []
             for number in self.scope.arcs(broker, found.prefix(topic)):
-                one = self._pass(found, number, topic)
-                if one is not None and found.change(one[1]) <= self._limits.longest:
-                    passed.append(Passed(number, *one))
-                    waiting.append((self.relay.arcs[number].head, one[1]))
+                forwarded = self._forward(found, number, topic)
+                if forwarded is not None and found.change(forwarded[1]) <= self._limits.longest:
+                    passed.append(Passed(number, *forwarded))
+                    waiting.append((self.relay.arcs[number].head, forwarded[1]))
             steps[place] = tuple(passed)
             self._split_by_subscriptions(found, broker, topic)
         return steps
 
-    def _keep_demanded(
-        self, relay: Relay, found: TopicClass, steps: Mapping[tuple[int, Rewritten], Sequence[Passed]]
-    ) -> None:
-        """Remove the hops over links that forward only on demand and that no matching subscription reaches.
-
-        Subscriptions propagate against the message flow, over links that forward the class, and never through the
-        broker that is to receive them. An outgoing arc that is not demand-driven counts as a subscription. So does an
-        external broker, whose subscriptions are unknown. `steps` must ignore hop limits.
-        """
-        into: dict[tuple[int, Rewritten], list[tuple[tuple[int, Rewritten], int]]] = {}
-        subscribed = []
-        counter = SubscriptionCounter(relay, steps, lambda place, need: self.meets(found, place[1], need))
-        for place, several in steps.items():
-            broker, topic = place
-            has_demand = relay.topology.brokers[broker].external or self.is_subscribed(found, broker, topic)
-            for passed in several:
-                limit = relay.arcs[passed.arc].demand_hops
-                if limit is None:
-                    has_demand = True
-                else:
-                    into.setdefault((relay.arcs[passed.arc].head, passed.topic), []).append((place, limit))
-            if has_demand:
-                subscribed.append(place)
-        distances: dict[int, dict[tuple[int, Rewritten], int]] = {}
-        for place, several in found.steps.items():
-            if all(relay.arcs[passed.arc].demand_hops is None for passed in several):
-                continue
-            in_range = distances.get(place[0])
-            if in_range is None:
-                in_range = distances[place[0]] = _subscription_distances(subscribed, into, without=place[0])
-            kept: list[Passed] = []
-            unasked: list[Passed] = []
-            for passed in several:
-                arc = relay.arcs[passed.arc]
-                away = in_range.get((arc.head, passed.topic))
-                asked = arc.demand_hops is None or (away is not None and away + 1 <= arc.demand_hops)
-                (kept if asked else unasked).append(passed)
-                if asked and arc.per_subscription:
-                    kept += [passed._replace(nth=nth) for nth in range(1, counter.by(place[0], passed))]
-            if unasked:
-                found.unasked[place] = tuple(unasked)
-            found.steps[place] = tuple(kept)
-
-    def _pass(self, found: TopicClass, arc: int, topic: Rewritten) -> tuple[int, Rewritten] | None:
+    def _forward(self, found: TopicClass, arc: int, topic: Rewritten) -> tuple[int, Rewritten] | None:
         """Return the link filter that forwards a set of topics and the rewritten topic, or None if they are blocked."""
         entries = self.relay.arcs[arc].entries
         for number in self.scope.filters(arc, found.prefix(topic)):
@@ -473,7 +308,7 @@ class Classes:
                     add = add[len(strip) :]
                 elif self._may_strip(found, cut, strip[shared:], empties=bool(entry.add)):
                     cut, add = cut + len(strip) - shared, ()
-        return _shortest(found.example, cut, (*entry.add, *add))
+        return shortest_rewrite(found.example, cut, (*entry.add, *add))
 
     def _may_strip(self, found: TopicClass, cut: int, prefix: Tokens, *, empties: bool) -> bool:
         """Return whether `prefix` can be stripped from the topics after their first `cut` tokens.
@@ -527,7 +362,7 @@ class Classes:
         topics = found.topics
         if self.sets.matches(constraint, found.example):
             return True if self.sets.example(topics.rest(constraint)) is None else None
-        if any(self.sets.apart(constraint, one) for one in topics.inside):
+        if any(self.sets.apart(constraint, inside) for inside in topics.inside):
             return False
         return False if self.sets.example(topics.part(constraint)) is None else None
 
@@ -544,81 +379,4 @@ def _by_prefix(prefix: Tokens, pattern: Pattern) -> bool | None:
     return True if len(prefix) >= len(literal) and is_subtree(pattern) else None
 
 
-def _subscription_distances(
-    subscribed: Sequence[tuple[int, Rewritten]],
-    into: Mapping[tuple[int, Rewritten], Sequence[tuple[tuple[int, Rewritten], int]]],
-    without: int,
-) -> dict[tuple[int, Rewritten], int]:
-    """Return the distance in links from each (broker, topic) to the nearest subscription that propagates to it.
-
-    Subscriptions do not propagate through the broker `without`. `into` maps each (broker, topic) to its predecessors,
-    each with the subscription range of the link.
-    """
-    found = {place: 0 for place in subscribed if place[0] != without}
-    waiting = deque(found)
-    while waiting:
-        place = waiting.popleft()
-        for before, limit in into.get(place, ()):
-            if before not in found and before[0] != without and found[place] + 1 <= limit:
-                found[before] = found[place] + 1
-                waiting.append(before)
-    return found
-
-
-class SubscriptionCounter:
-    """Counts the subscriptions that propagate over links which send one copy per subscription.
-
-    `steps` holds every step that filters allow. `meets` tests a (broker, topic) against a subscription. A link that
-    sends one copy for all subscribers counts as one subscription, as does a link that is not demand-driven.
-    """
-
-    def __init__(
-        self,
-        relay: Relay,
-        steps: Mapping[tuple[int, Rewritten], Sequence[Passed]],
-        meets: Callable[[tuple[int, Rewritten], Need], bool],
-    ) -> None:
-        self._relay = relay
-        self._steps = steps
-        self._meets = meets
-        self._left = _MAX_LOOKUPS
-
-    def by(self, tail: int, passed: Passed) -> int:
-        """Return the number of subscriptions that reach the broker `tail` over a directed link. Raises `TooLarge`."""
-        arc = self._relay.arcs[passed.arc]
-        assert arc.demand_hops is not None
-        near = [one for one in self._at((arc.head, passed.topic), frozenset((tail,))) if one < arc.demand_hops]
-        return min(len(near), _MAX_COPIES)
-
-    def _at(self, place: tuple[int, Rewritten], been: frozenset[int]) -> list[int]:
-        """Return the distance to each matching subscription that propagates to a broker.
-
-        `place` is the broker and topic. The search avoids the brokers in `been`.
-        """
-        self._left -= 1
-        if self._left < 0:
-            raise TooLarge
-        relay, broker = self._relay, place[0]
-        needs = [need for need in relay.wanted_at.get(broker, ()) if self._meets(place, need)]
-        found = [0] * (1 if relay.topology.brokers[broker].external else len(needs))
-        carried: set[tuple[int, Rewritten]] = set()
-        for passed in self._steps[place]:
-            arc = relay.arcs[passed.arc]
-            there = arc.head, passed.topic
-            if arc.head in been or there in carried:
-                continue
-            if relay.guards[broker].once:
-                carried.add(there)
-            if arc.demand_hops is None:
-                found.append(0)
-                continue
-            in_range = [one + 1 for one in self._at(there, been | {broker}) if one < arc.demand_hops]
-            found += in_range if arc.per_subscription else in_range[:1] and [min(in_range)]
-        return found
-
-
-def _shortest(example: Tokens, cut: int, add: Tokens) -> Rewritten:
-    """Normalise a rewrite by cancelling the tokens that it removes and then adds back."""
-    while cut and add and add[-1] == example[cut - 1]:
-        cut, add = cut - 1, add[:-1]
-    return Rewritten(cut, add)
+__all__ = ["MAX_CLASSES", "Classes", "Passed", "Rewritten", "Shape", "SubscriptionCounter", "TopicClass"]

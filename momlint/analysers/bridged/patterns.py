@@ -1,8 +1,7 @@
-"""Represents topic filters as automata, and decides whether a combination of filters matches any topic.
+"""Decides whether a combination of filters matches any topic.
 
-A topic is a sequence of tokens. Tokens are topic levels, or characters if a prefix ends inside a level. A topic set
-matches some filters and none of some others. A search of the product automaton finds its shortest topic, so topics are
-never enumerated. One extra token represents all tokens that no filter mentions.
+A topic set matches some filters and none of some others. A search of the product automaton finds its shortest topic, so
+topics are never enumerated. One extra token represents all tokens that no filter mentions.
 """
 
 from __future__ import annotations
@@ -10,271 +9,18 @@ from __future__ import annotations
 import itertools
 from collections import deque
 from collections.abc import Iterator
-from dataclasses import dataclass
 from functools import lru_cache
-from typing import Final, Literal, NamedTuple, TypeAlias
+from typing import NamedTuple, TypeAlias
 
-from momlint.base.regex import ALPHABET, expression_in
-from momlint.topology.syntaxes import SEPARATORS, Syntax
+from momlint.analysers.bridged.automata import Item, Pattern, Tokens, TooLarge, begins, exactly
+from momlint.analysers.bridged.language import (
+    Language,
+)
+from momlint.base.regex import ALPHABET
+from momlint.topology.syntaxes import SEPARATORS, WILDCARDS, Syntax
 
-Tokens: TypeAlias = tuple[str, ...]
-
-#: Among character tokens, this stands for a separator character that is part of a level, like the slash in AMQP's
-#: ``a/b.c`` in an MQTT topology.
-_WITHIN_LEVEL: Final = "\ue000"
 #: The maximum number of automaton states searched for one topic set.
 MAX_STATES = 50_000
-
-
-class TooLarge(Exception):
-    """A search exceeded its size limit."""
-
-
-class Item(NamedTuple):
-    """One element of a compiled filter. `kind` says what it matches.
-
-    - ``is``: exactly `token`.
-    - ``any``: any one token.
-    - ``letter``: one character other than the separator.
-    - ``word``: any number of such characters.
-    - ``rest``: any number of tokens.
-    - ``maybe``: nothing, but the next `skip` items become optional.
-    - ``table``: one of the characters in `moves`, which gives the next position for each.
-
-    With `first`, the item rejects a token that starts with ``$``, as a leading MQTT wildcard does.
-    """
-
-    kind: Literal["is", "any", "letter", "word", "rest", "maybe", "table"]
-    token: str = ""
-    first: bool = False
-    skip: int = 0
-    moves: tuple[tuple[str, int], ...] = ()
-
-
-@dataclass(frozen=True, slots=True, eq=False)
-class Pattern:
-    """A filter as an automaton whose states are positions in `items`. `ends` holds the accepting positions.
-
-    Patterns are cached and compared by identity, because they are hashed very often.
-    """
-
-    items: tuple[Item, ...]
-    ends: frozenset[int]
-
-    @property
-    def is_topic(self) -> bool:
-        """Return whether the pattern matches exactly one topic."""
-        return self.ends == {len(self.items)} and all(item.kind == "is" for item in self.items)
-
-    def start(self) -> frozenset[int]:
-        """Return the initial positions of the automaton."""
-        return _start(self)
-
-    def step(self, places: frozenset[int], token: str, separator: str) -> frozenset[int]:
-        """Advance the filter automaton from the positions `places` by one topic token."""
-        found = set()
-        for place in places:
-            if place == len(self.items):
-                continue
-            item = self.items[place]
-            if item.first and token.startswith("$"):
-                continue
-            match item.kind:
-                case "is":
-                    if token == item.token:
-                        found.add(place + 1)
-                case "any":
-                    found.add(place + 1)
-                case "letter":
-                    if token != separator:
-                        found.add(place + 1)
-                case "word":
-                    if token != separator:
-                        found.add(place)
-                case "rest":
-                    found.add(place)
-                case "table":
-                    found.update(target for letters, target in item.moves if token and token in letters)
-        return self._closed(found)
-
-    def _closed(self, places: set[int]) -> frozenset[int]:
-        waiting = list(places)
-        while waiting:
-            place = waiting.pop()
-            if place == len(self.items):
-                continue
-            item = self.items[place]
-            further = {place + 1} if item.kind in ("word", "rest", "maybe") else set()
-            further |= {place + 1 + item.skip} if item.kind == "maybe" else set()
-            waiting += further - places
-            places |= further
-        return frozenset(places)
-
-    def accepts(self, places: frozenset[int]) -> bool:
-        """Return whether the filter matches a topic that ends at one of these automaton positions."""
-        return not places.isdisjoint(self.ends)
-
-
-@lru_cache(maxsize=100_000)
-def _start(pattern: Pattern) -> frozenset[int]:
-    return pattern._closed({0})
-
-
-class Language:
-    """Parses the topics and filters of a topology.
-
-    With `glued`, tokens are characters instead of levels. This is needed for prefixes that end inside a level, and
-    always for Kafka. With `dollars`, topics that start with ``$`` are distinguished from other topics.
-    """
-
-    def __init__(self, syntax: Syntax, *, glued: bool = False, dollars: bool = False) -> None:
-        self.syntax: Syntax = syntax
-        self.dollars = dollars
-        self.separator = SEPARATORS[syntax]
-        self.glued = glued or syntax == "kafka"
-
-    def tokens(self, topic: str, syntax: Syntax | None = None) -> Tokens:
-        """Split a topic or prefix into tokens.
-
-        `syntax` overrides the topology's syntax. The same levels denote the same topic in every syntax. A Kafka name
-        has no levels, and denotes the topic that the topology's syntax spells in the same way.
-        """
-        separator = self.separator if syntax is None or syntax == "kafka" else SEPARATORS[syntax]
-        if not self.glued:
-            return tuple(topic.split(separator))
-        if separator != self.separator:
-            topic = topic.replace(self.separator, _WITHIN_LEVEL).replace(separator, self.separator)
-        return tuple(topic)
-
-    def prefix(self, text: str, syntax: Syntax | None = None) -> Tokens:
-        """Split a prefix into tokens. Raises `ValueError` if tokens are levels and the prefix ends inside one."""
-        if not text:
-            return ()
-        separator = self.separator if syntax is None else SEPARATORS[syntax]
-        if self.glued:
-            return self.tokens(text, syntax)
-        if not text.endswith(separator):
-            raise ValueError(f"prefix {text} ends inside a topic level")
-        return tuple(text.split(separator)[:-1])
-
-    def text(self, tokens: Tokens) -> str:
-        """Join tokens into a topic name."""
-        return "".join(tokens).replace(_WITHIN_LEVEL, self.separator) if self.glued else self.separator.join(tokens)
-
-    def filter(self, text: str, syntax: Syntax | None = None) -> Pattern:
-        """Compile a filter into a pattern. `syntax` overrides the topology's syntax."""
-        return _pattern(syntax or self.syntax, self.separator, self.glued, text)
-
-    def topic(self, text: str) -> Pattern:
-        """Return the pattern that matches only the topic `text`."""
-        return exactly(self.tokens(text))
-
-
-@lru_cache(maxsize=100_000)
-def _pattern(syntax: Syntax, separator: str, glued: bool, text: str) -> Pattern:
-    if syntax == "kafka":
-        if (expression := expression_in(text)) is not None:
-            return _regular_expression(expression)
-        signs = {"*": Item("rest"), "?": Item("any")}
-        by_sign = tuple(signs.get(sign) or Item("is", sign) for sign in text)
-        return Pattern(by_sign, frozenset({len(by_sign)}))
-    words = text.split(SEPARATORS[syntax])
-    if syntax == "amqp":
-        # `#.#` is equivalent to `#`.
-        words = [word for number, word in enumerate(words) if word != "#" or words[number - 1 : number] != ["#"]]
-    items: list[Item] = []
-    ends: set[int] = set()
-    for number, word in enumerate(words):
-        last = number == len(words) - 1
-        # A leading MQTT wildcard does not match topics that start with $.
-        first = syntax == "mqtt" and number == 0
-        many = _many(syntax, word, last)
-        # The separator is optional next to a wildcard that can match zero levels.
-        if (
-            glued
-            and number
-            and not (many and syntax in ("mqtt", "amqp"))
-            and not (syntax == "amqp" and words[number - 1] == "#")
-        ):
-            items.append(Item("is", separator))
-        if many:
-            if syntax == "mqtt":
-                # a/# matches a as well
-                if number == 0:
-                    items.append(Item("any", first=first))
-                elif glued:
-                    ends.add(len(items))
-                    items.append(Item("is", separator))
-                items.append(Item("rest"))
-            elif syntax == "amqp" and glued:
-                items += _words_by_characters(separator, first=number == 0, last=last)
-            elif syntax == "amqp":
-                items.append(Item("rest"))
-            elif syntax == "jms" and number:
-                # In ActiveMQ, `a.>` matches `a` and everything below it.
-                ends.add(len(items) - glued)
-                items.append(Item("rest"))
-            else:
-                items += [Item("any"), Item("rest")]
-        elif first and glued and _one(syntax, word):
-            items += [Item("maybe", skip=2), Item("letter", first=True), Item("word")]
-        elif _one(syntax, word):
-            items.append(Item("word") if glued else Item("any", first=first))
-        elif glued:
-            items += [Item("is", letter) for letter in word.replace(separator, _WITHIN_LEVEL)]
-        else:
-            items.append(Item("is", word))
-    ends.add(len(items))
-    return Pattern(tuple(items), frozenset(ends))
-
-
-def _regular_expression(expression: str) -> Pattern:
-    from momlint.base.regex.automata import automaton_of
-
-    states = automaton_of(expression)
-    items = [Item("table", moves=one.moves) for one in states]
-    for number, state in enumerate(states):
-        match state.moves:
-            case [(letters, target)] if len(letters) == 1 and target == number + 1:
-                items[number] = Item("is", letters)  # The indices look up literal prefixes.
-    return Pattern(tuple(items), frozenset(number for number, one in enumerate(states) if one.accepts))
-
-
-def _words_by_characters(separator: str, *, first: bool, last: bool) -> list[Item]:
-    """Compile AMQP's ``#`` wildcard and its adjacent separators for matching character by character."""
-    if first and last:
-        return [Item("rest")]
-    if last:
-        return [Item("maybe", skip=2), Item("is", separator), Item("rest")]
-    words = [Item("maybe", skip=2), Item("rest"), Item("is", separator)]
-    # `a.#.b` matches `a.b`, `a.x.b`, `a.x.y.b` and so on.
-    return words if first else [Item("is", separator), *words]
-
-
-@lru_cache(maxsize=100_000)
-def exactly(tokens: Tokens) -> Pattern:
-    """Return the pattern that matches only the topic `tokens`."""
-    return Pattern(tuple(Item("is", token) for token in tokens), frozenset({len(tokens)}))
-
-
-@lru_cache(maxsize=100_000)
-def begins(tokens: Tokens) -> Pattern:
-    """Return the pattern for topics that start with `tokens` and have at least one more token."""
-    items = (*(Item("is", token) for token in tokens), Item("any"), Item("rest"))
-    return Pattern(items, frozenset({len(items)}))
-
-
-def _many(syntax: Syntax, word: str, last: bool) -> bool:
-    match syntax:
-        case "mqtt":
-            return word == "#" and last
-        case "amqp":
-            return word == "#"
-    return word == ">" and last
-
-
-def _one(syntax: Syntax, word: str) -> bool:
-    return word == ("+" if syntax == "mqtt" else "*")
 
 
 class Constraint(NamedTuple):
@@ -530,3 +276,24 @@ def _named(pattern: Pattern) -> dict[str, None]:
 def _words() -> Iterator[str]:
     yield from "xyz"
     yield from (f"x{number}" for number in itertools.count())
+
+
+__all__ = [
+    "MAX_STATES",
+    "SEPARATORS",
+    "WILDCARDS",
+    "Constrained",
+    "Constraint",
+    "Item",
+    "Language",
+    "Pattern",
+    "Sets",
+    "Syntax",
+    "Tokens",
+    "TooLarge",
+    "beginning",
+    "begins",
+    "exactly",
+    "subtree",
+    "whole",
+]

@@ -19,30 +19,32 @@ Idle workers are interchangeable, so the first idle worker takes each published 
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Sequence
-from dataclasses import dataclass
-from typing import Final, NamedTuple, TypeVar
+from typing import NamedTuple
 
 import numpy as np
 from numpy.typing import NDArray
 
 from momlint.analysers.clients.form import (
-    All,
-    Any,
-    Atom,
     Clients,
-    Constant,
-    Formula,
     Kind,
     Move,
-    Negation,
     Step,
     atoms,
 )
+from momlint.analysers.clients.numbering import merge_states, numbered_map, reachable_states, reduced_map
+from momlint.analysers.clients.states import (
+    NONE,
+    Compiled,
+    Ints,
+    Local,
+    LocalMap,
+    Question,
+    TooLarge,
+    Transition,
+    World,
+    holds,
+)
 
-Ints = NDArray[np.int32]
-T = TypeVar("T")
-#: Marks a state in which a transition is disabled.
-NONE: Final = -1
 #: The size limits of a compiled model.
 MAX_LOCAL = 40_000
 MAX_GLOBAL = 4_000
@@ -54,92 +56,6 @@ _DONE = 2  # live, with `each`: the client has been served
 _AWAITING = 4  # the client was connected and subscribed at publication; the message is not yet delivered or queued
 
 
-class TooLarge(Exception):
-    """The model exceeds a size limit. The message is a clause shown to the user."""
-
-
-class Question(NamedTuple):
-    """A query whether clients can reach forbidden states or take a given step.
-
-    Distinct clients must satisfy the formulas in `never`. `step` is (role, step).
-    """
-
-    never: tuple[Formula, ...] = ()
-    step: tuple[int, int] | None = None
-
-
-@dataclass(frozen=True, slots=True)
-class Transition:
-    """A transition, stored as arrays that map each state to its successor, or to `NONE` if it is disabled.
-
-    - `move`: the action, with the client unspecified.
-    - `world`: int32[G], for the global state.
-    - `actor`: int32[L], for the acting client. None if no client acts.
-    - `others`: int32[L], for every other client. None if they are unaffected.
-    """
-
-    move: Move
-    world: Ints
-    actor: Ints | None
-    others: Ints | None
-
-
-@dataclass(frozen=True, slots=True)
-class Compiled:
-    """The finite model for one query about clients.
-
-    - `worlds`: the global states. State 0 is initial.
-    - `states`: one representative `Local` for each local state.
-    - `starts`: each role's initial local state.
-    - `counts`: each role's number of clients, or None for any number.
-    - `role_of`: int32[L], each local state's role. A state shared by unbounded roles has any one of them.
-    - `bad`: bool[k, L], the local states that satisfy the k-th formula.
-    """
-
-    form: Clients
-    question: Question
-    worlds: tuple[World, ...]
-    states: tuple[Local, ...]
-    starts: tuple[int, ...]
-    counts: tuple[int | None, ...]
-    role_of: Ints
-    bad: NDArray[np.bool_]
-    transitions: tuple[Transition, ...]
-    messages: tuple[int, ...]
-
-
-class World(NamedTuple):
-    """A global state: each worker's message (`NONE` if idle) and each topic's retained message."""
-
-    workers: tuple[int, ...]
-    retained: tuple[int, ...]
-
-
-class Local(NamedTuple):
-    """The local state of a client.
-
-    Sets of topics and messages are bit masks. `taken` records whether the queried step was taken. `work` holds the
-    pending-delivery flags for each worker.
-    """
-
-    role: int
-    state: int
-    connected: bool
-    lists: int = 0
-    queue: int = 0
-    ever: int = 0
-    received: int = 0
-    twice: int = 0
-    late: int = 0
-    missed: int = 0
-    taken: bool = False
-    work: tuple[int, ...] = ()
-
-
-#: Maps a local state to its successor, or to None if the transition is disabled.
-LocalMap = Callable[[Local], Local | None]
-
-
 class _Rule(NamedTuple):
     """A transition expressed as functions, before the states are numbered."""
 
@@ -147,39 +63,6 @@ class _Rule(NamedTuple):
     world: Callable[[World], World | None]
     actor: LocalMap | None
     others: LocalMap | None
-
-
-def holds(formula: Formula, client: Local) -> bool:
-    """Return whether a client state satisfies the formula."""
-    match formula:
-        case Constant(value):
-            return value
-        case Negation(part):
-            return not holds(part, client)
-        case All(parts):
-            return all(holds(part, client) for part in parts)
-        case Any(parts):
-            return any(holds(part, client) for part in parts)
-        case Atom(kind, index, states):
-            match kind:
-                case "state":
-                    return (client.role, client.state) in states
-                case "role":
-                    return client.role == index
-                case "connected":
-                    return client.connected
-                case "subscribed":
-                    return bool(client.lists >> index & 1)
-                case "ever":
-                    return bool(client.ever >> index & 1)
-                case "received":
-                    return bool(client.received >> index & 1)
-                case "twice":
-                    return bool(client.twice >> index & 1)
-                case "late":
-                    return bool(client.late >> index & 1)
-                case "missed":
-                    return bool(client.missed >> index & 1)
 
 
 def compile_question(form: Clients, question: Question) -> Compiled:
@@ -256,7 +139,7 @@ class _Compiler:
         topic = step.object
         match step.verb:
             case "subscribe":
-                kept: list[int] = list(dict.fromkeys(self.same[one] for one in self.form.retained_on(topic)))
+                kept: list[int] = list(dict.fromkeys(self.same[client] for client in self.form.retained_on(topic)))
                 return [
                     _Rule(
                         move,
@@ -268,7 +151,12 @@ class _Compiler:
                 ]
             case "unsubscribe":
                 return [
-                    _Rule(move, _anywhere, _then(go, lambda one: one._replace(lists=one.lists & ~(1 << topic))), None)
+                    _Rule(
+                        move,
+                        _anywhere,
+                        _then(go, lambda client: client._replace(lists=client.lists & ~(1 << topic))),
+                        None,
+                    )
                 ]
             case "disconnect":
                 keep = self.form.broker.persistent
@@ -276,7 +164,7 @@ class _Compiler:
                     _Rule(
                         move,
                         _anywhere,
-                        _then(go, lambda one: one._replace(connected=False, lists=one.lists if keep else 0)),
+                        _then(go, lambda client: client._replace(connected=False, lists=client.lists if keep else 0)),
                         None,
                     )
                 ]
@@ -301,23 +189,23 @@ class _Compiler:
         online = step.verb != "connect"
         mine = self.question.step == (number, index)
 
-        def moved(one: Local) -> Local | None:
-            if one.role != number or one.connected != online or one.state not in step.sources:
+        def moved(client: Local) -> Local | None:
+            if client.role != number or client.connected != online or client.state not in step.sources:
                 return None
-            if not holds(step.condition, one):
+            if not holds(step.condition, client):
                 return None
-            return self.moved(one, step, mine)
+            return self.moved(client, step, mine)
 
         return moved
 
     @staticmethod
-    def moved(one: Local, step: Step, mine: bool) -> Local:
-        state = one.state if step.target is None else step.target
-        return one._replace(state=state, taken=one.taken or mine)
+    def moved(client: Local, step: Step, mine: bool) -> Local:
+        state = client.state if step.target is None else step.target
+        return client._replace(state=state, taken=client.taken or mine)
 
     def subscribe(self, go: LocalMap, topic: int, retained: int) -> LocalMap:
-        def subscribed(one: Local) -> Local | None:
-            found = go(one)
+        def subscribed(client: Local) -> Local | None:
+            found = go(client)
             if found is None:
                 return None
             bit = 1 << topic
@@ -326,17 +214,17 @@ class _Compiler:
 
         return subscribed
 
-    def connect(self, one: Local) -> Local:
+    def connect(self, client: Local) -> Local:
         """Connect the client and deliver its queued messages."""
-        queue = one.queue
-        one = one._replace(connected=True, queue=0)
+        queue = client.queue
+        client = client._replace(connected=True, queue=0)
         for message in range(queue.bit_length()):
             if queue >> message & 1:
-                one = self.receive(one, message)
-        return one
+                client = self.receive(client, message)
+        return client
 
     def crash(self, crashing: set[int]) -> LocalMap:
-        return lambda one: one._replace(connected=False) if one.connected and one.role in crashing else None
+        return lambda client: client._replace(connected=False) if client.connected and client.role in crashing else None
 
     def taken_by(self, worker: int, message: int) -> Callable[[World], World | None]:
         """Return a function that assigns a message to `worker` if it is the first idle worker."""
@@ -358,18 +246,18 @@ class _Compiler:
         listed = 0 if self.form.broker.live else _LISTED
         awaiting = _AWAITING if self.missed >> message & 1 else 0
 
-        def copied(one: Local) -> Local:
-            if not one.lists >> topic & 1:
-                return one
-            return self.with_work(one, worker, listed | (awaiting if one.connected else 0))
+        def copied(client: Local) -> Local:
+            if not client.lists >> topic & 1:
+                return client
+            return self.with_work(client, worker, listed | (awaiting if client.connected else 0))
 
         return copied
 
     @staticmethod
-    def with_work(one: Local, worker: int, work: int) -> Local:
-        if one.work[worker] == work:
-            return one
-        return one._replace(work=(*one.work[:worker], work, *one.work[worker + 1 :]))
+    def with_work(client: Local, worker: int, work: int) -> Local:
+        if client.work[worker] == work:
+            return client
+        return client._replace(work=(*client.work[:worker], work, *client.work[worker + 1 :]))
 
     def worker_rules(self, worker: int, message: int) -> list[_Rule]:
         broker = self.form.broker
@@ -383,77 +271,77 @@ class _Compiler:
         rules.append(_Rule(Move("idle", worker=worker), free, None, self.idle(worker, message)))
         return rules
 
-    def is_target(self, one: Local, worker: int, message: int) -> bool:
-        work = one.work[worker]
+    def is_target(self, client: Local, worker: int, message: int) -> bool:
+        work = client.work[worker]
         if not self.form.broker.live:
             return bool(work & _LISTED)
-        return bool(one.lists >> self.form.messages[message].topic & 1) and not work & _DONE
+        return bool(client.lists >> self.form.messages[message].topic & 1) and not work & _DONE
 
-    def served(self, one: Local, worker: int, message: int) -> Local:
+    def served(self, client: Local, worker: int, message: int) -> Local:
         """Deliver a message to one recipient. If the recipient is offline, queue or drop the message."""
-        if one.connected:
-            one = self.with_work(one, worker, one.work[worker] & ~_AWAITING)
-            return self.receive(one, message)
+        if client.connected:
+            client = self.with_work(client, worker, client.work[worker] & ~_AWAITING)
+            return self.receive(client, message)
         if self.form.broker.persistent:
-            one = self.with_work(one, worker, one.work[worker] & ~_AWAITING)
-            return one._replace(queue=one.queue | 1 << message)
-        return one
+            client = self.with_work(client, worker, client.work[worker] & ~_AWAITING)
+            return client._replace(queue=client.queue | 1 << message)
+        return client
 
     def notified(self, worker: int, message: int) -> LocalMap:
-        def notified(one: Local) -> Local:
-            if self.is_target(one, worker, message):
-                one = self.served(one, worker, message)
-            return self.forgotten(one, worker, message)
+        def notified(client: Local) -> Local:
+            if self.is_target(client, worker, message):
+                client = self.served(client, worker, message)
+            return self.forgotten(client, worker, message)
 
         return notified
 
-    def forgotten(self, one: Local, worker: int, message: int) -> Local:
+    def forgotten(self, client: Local, worker: int, message: int) -> Local:
         """Update a client's state once the broker has finished delivering a message.
 
         This clears the worker's flags, and records an undelivered message as missed.
         """
-        if one.work[worker] & _AWAITING:
-            one = one._replace(missed=one.missed | 1 << message)
-        return self.with_work(one, worker, 0)
+        if client.work[worker] & _AWAITING:
+            client = client._replace(missed=client.missed | 1 << message)
+        return self.with_work(client, worker, 0)
 
     def deliver_one(self, worker: int, message: int, *, lost: bool) -> LocalMap:
         live = self.form.broker.live
 
-        def deliver_one(one: Local) -> Local | None:
-            if not self.is_target(one, worker, message) or (lost and not one.connected):
+        def deliver_one(client: Local) -> Local | None:
+            if not self.is_target(client, worker, message) or (lost and not client.connected):
                 return None
-            one = self.served(one, worker, message)
+            client = self.served(client, worker, message)
             if lost:
-                return one
-            work = one.work[worker]
-            return self.with_work(one, worker, work | _DONE if live else work & ~_LISTED)
+                return client
+            work = client.work[worker]
+            return self.with_work(client, worker, work | _DONE if live else work & ~_LISTED)
 
         return deliver_one
 
     def idle(self, worker: int, message: int) -> LocalMap:
         abort = self.form.broker.abort
 
-        def idle(one: Local) -> Local | None:
-            if not abort and self.is_target(one, worker, message):
+        def idle(client: Local) -> Local | None:
+            if not abort and self.is_target(client, worker, message):
                 return None
-            return self.forgotten(one, worker, message)
+            return self.forgotten(client, worker, message)
 
         return idle
 
-    def receive(self, one: Local, message: int) -> Local:
+    def receive(self, client: Local, message: int) -> Local:
         """Apply the client's first matching `on` step and update its history flags."""
-        for index, step in enumerate(self.form.roles[one.role].steps):
-            here = step.verb == "on" and self.same[step.object] == message and one.state in step.sources
-            if here and holds(step.condition, one):
-                moved = self.moved(one, step, self.question.step == (one.role, index))
+        for index, step in enumerate(self.form.roles[client.role].steps):
+            here = step.verb == "on" and self.same[step.object] == message and client.state in step.sources
+            if here and holds(step.condition, client):
+                moved = self.moved(client, step, self.question.step == (client.role, index))
                 break
         else:
-            moved = one
+            moved = client
         bit = 1 << message
         return moved._replace(
-            received=one.received | bit & self.received,
-            twice=one.twice | bit & one.received & self.twice,
-            late=one.late | (0 if one.lists >> self.form.messages[message].topic & 1 else bit & self.late),
+            received=client.received | bit & self.received,
+            twice=client.twice | bit & client.received & self.twice,
+            late=client.late | (0 if client.lists >> self.form.messages[message].topic & 1 else bit & self.late),
         )
 
     # -- state numbering ----------------------------------------------------------------------------------------------
@@ -465,21 +353,21 @@ class _Compiler:
             raise TooLarge(f"{workers:,} workers are too many")
         rules = self.rules()
         first = World((NONE,) * workers, (NONE,) * len(form.topics))
-        worlds = _closure([first], [rule.world for rule in rules], MAX_GLOBAL, "states of the broker")
+        worlds = reachable_states([first], [rule.world for rule in rules], MAX_GLOBAL, "states of the broker")
         starts = [
             Local(number, role.start, not role.offline, work=(0,) * workers) for number, role in enumerate(form.roles)
         ]
-        maps: list[LocalMap] = [one for rule in rules for one in (rule.actor, rule.others) if one is not None]
+        maps: list[LocalMap] = [map_ for rule in rules for map_ in (rule.actor, rule.others) if map_ is not None]
         present = [start for start, role in zip(starts, form.roles, strict=True) if role.count != 0]
-        states = _closure(present, maps, MAX_LOCAL, "states of a client")
+        states = reachable_states(present, maps, MAX_LOCAL, "states of a client")
         world_number = {world: number for number, world in enumerate(worlds)}
         number = {state: index for index, state in enumerate(states)}
         transitions = [
             Transition(
                 rule.move,
-                _numbered(worlds, rule.world, world_number),
-                None if rule.actor is None else _numbered(states, rule.actor, number),
-                None if rule.others is None else _numbered(states, rule.others, number),
+                numbered_map(worlds, rule.world, world_number),
+                None if rule.actor is None else numbered_map(states, rule.actor, number),
+                None if rule.others is None else numbered_map(states, rule.others, number),
             )
             for rule in rules
         ]
@@ -506,15 +394,15 @@ class _Compiler:
         _, chosen = np.unique(label, return_index=True)
         kept: list[Transition] = []
         seen: set[tuple[bytes, bytes | None, bytes | None]] = set()
-        for one in transitions:
-            actor, others = _reduced_map(one.actor, label, chosen), _reduced_map(one.others, label, chosen)
-            key = one.world.tobytes(), _bytes(actor), _bytes(others)
-            if key in seen or (one.world == NONE).all() or (actor is not None and (actor == NONE).all()):
+        for transition in transitions:
+            actor, others = reduced_map(transition.actor, label, chosen), reduced_map(transition.others, label, chosen)
+            key = transition.world.tobytes(), _bytes(actor), _bytes(others)
+            if key in seen or (transition.world == NONE).all() or (actor is not None and (actor == NONE).all()):
                 continue
             if others is not None and (others == np.arange(others.size)).all():
                 others = None
             seen.add(key)
-            kept.append(Transition(one.move, one.world, actor, others))
+            kept.append(Transition(transition.move, transition.world, actor, others))
         return Compiled(
             self.form,
             self.question,
@@ -529,62 +417,13 @@ class _Compiler:
         )
 
 
-def merge_states(observations: NDArray[np.generic], transitions: Sequence[Transition]) -> Ints:
-    """Group the client states that behave identically, and return each state's group (int32[L]).
-
-    States are equivalent if `observations` ([rows, L]) cannot distinguish them after any sequence of transitions.
-    """
-    maps = {one.tobytes(): one for step in transitions for one in (step.actor, step.others) if one is not None}
-    columns = list(maps.values())
-    label = _labels(np.ascontiguousarray(observations.T.astype(np.int32)))
-    while True:
-        after = [np.where(one == NONE, NONE, label[one]) for one in columns]
-        refined = _labels(np.ascontiguousarray(np.stack([label, *after], axis=1)))
-        if refined.max(initial=0) == label.max(initial=0):
-            return refined
-        label = refined
-
-
-def _labels(rows: NDArray[np.int32]) -> Ints:
-    """Number the distinct rows in order of appearance and return each row's number."""
-    known: dict[bytes, int] = {}
-    return np.array([known.setdefault(row.tobytes(), len(known)) for row in rows], np.int32)
-
-
-def _reduced_map(one: Ints | None, label: Ints, chosen: NDArray[np.intp]) -> Ints | None:
-    if one is None:
-        return None
-    after = one[chosen]
-    return np.where(after == NONE, NONE, label[after]).astype(np.int32)
-
-
-def _bytes(one: Ints | None) -> bytes | None:
-    return None if one is None else one.tobytes()
-
-
-def _numbered(states: Sequence[T], map_: Callable[[T], T | None], number: dict[T, int]) -> Ints:
-    after = (map_(state) for state in states)
-    return np.array([NONE if one is None else number[one] for one in after], np.int32)
-
-
-def _closure(first: Sequence[T], maps: Sequence[Callable[[T], T | None]], most: int, what: str) -> list[T]:
-    """Return all states that the transitions can reach. Raise `TooLarge` if there are more than `most`."""
-    found = dict.fromkeys(first)
-    queue = list(found)
-    for state in queue:
-        for one in maps:
-            after = one(state)
-            if after is not None and after not in found:
-                found[after] = None
-                queue.append(after)
-        if len(found) > most:
-            raise TooLarge(f"there are more than {most:,} {what}")
-    return queue
+def _bytes(successors: Ints | None) -> bytes | None:
+    return None if successors is None else successors.tobytes()
 
 
 def _then(first: LocalMap, second: Callable[[Local], Local]) -> LocalMap:
-    def both(one: Local) -> Local | None:
-        found = first(one)
+    def both(client: Local) -> Local | None:
+        found = first(client)
         return None if found is None else second(found)
 
     return both
@@ -611,4 +450,16 @@ def _freed(worker: int, message: int) -> Callable[[World], World | None]:
     return freed
 
 
-__all__ = ["NONE", "Compiled", "Local", "Question", "TooLarge", "Transition", "World", "compile_question"]
+__all__ = [
+    "NONE",
+    "Compiled",
+    "Ints",
+    "Local",
+    "Question",
+    "TooLarge",
+    "Transition",
+    "World",
+    "compile_question",
+    "holds",
+    "merge_states",
+]

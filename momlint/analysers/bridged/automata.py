@@ -1,0 +1,119 @@
+"""Represents a topic filter as an automaton over tokens.
+
+A topic is a sequence of tokens. Tokens are topic levels, or characters if a prefix ends inside a level.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from functools import lru_cache
+from typing import Literal, NamedTuple, TypeAlias
+
+Tokens: TypeAlias = tuple[str, ...]
+
+
+class TooLarge(Exception):
+    """A search exceeded its size limit."""
+
+
+class Item(NamedTuple):
+    """One element of a compiled filter. `kind` says what it matches.
+
+    - ``is``: exactly `token`.
+    - ``any``: any one token.
+    - ``letter``: one character other than the separator.
+    - ``word``: any number of such characters.
+    - ``rest``: any number of tokens.
+    - ``maybe``: nothing, but the next `skip` items become optional.
+    - ``table``: one of the characters in `moves`, which gives the next position for each.
+
+    With `first`, the item rejects a token that starts with ``$``, as a leading MQTT wildcard does.
+    """
+
+    kind: Literal["is", "any", "letter", "word", "rest", "maybe", "table"]
+    token: str = ""
+    first: bool = False
+    skip: int = 0
+    moves: tuple[tuple[str, int], ...] = ()
+
+
+@dataclass(frozen=True, slots=True, eq=False)
+class Pattern:
+    """A filter as an automaton whose states are positions in `items`. `ends` holds the accepting positions.
+
+    Patterns are cached and compared by identity, because they are hashed very often.
+    """
+
+    items: tuple[Item, ...]
+    ends: frozenset[int]
+
+    @property
+    def is_topic(self) -> bool:
+        """Return whether the pattern matches exactly one topic."""
+        return self.ends == {len(self.items)} and all(item.kind == "is" for item in self.items)
+
+    def start(self) -> frozenset[int]:
+        """Return the initial positions of the automaton."""
+        return _start(self)
+
+    def step(self, places: frozenset[int], token: str, separator: str) -> frozenset[int]:
+        """Advance the filter automaton from the positions `places` by one topic token."""
+        found = set()
+        for place in places:
+            if place == len(self.items):
+                continue
+            item = self.items[place]
+            if item.first and token.startswith("$"):
+                continue
+            match item.kind:
+                case "is":
+                    if token == item.token:
+                        found.add(place + 1)
+                case "any":
+                    found.add(place + 1)
+                case "letter":
+                    if token != separator:
+                        found.add(place + 1)
+                case "word":
+                    if token != separator:
+                        found.add(place)
+                case "rest":
+                    found.add(place)
+                case "table":
+                    found.update(target for letters, target in item.moves if token and token in letters)
+        return self._closed(found)
+
+    def _closed(self, places: set[int]) -> frozenset[int]:
+        waiting = list(places)
+        while waiting:
+            place = waiting.pop()
+            if place == len(self.items):
+                continue
+            item = self.items[place]
+            further = {place + 1} if item.kind in ("word", "rest", "maybe") else set()
+            further |= {place + 1 + item.skip} if item.kind == "maybe" else set()
+            waiting += further - places
+            places |= further
+        return frozenset(places)
+
+    def accepts(self, places: frozenset[int]) -> bool:
+        """Return whether the filter matches a topic that ends at one of these automaton positions."""
+        return not places.isdisjoint(self.ends)
+
+
+@lru_cache(maxsize=100_000)
+def _start(pattern: Pattern) -> frozenset[int]:
+    return pattern._closed({0})
+
+
+@lru_cache(maxsize=100_000)
+def exactly(tokens: Tokens) -> Pattern:
+    """Return the pattern that matches only the topic `tokens`."""
+    return Pattern(tuple(Item("is", token) for token in tokens), frozenset({len(tokens)}))
+
+
+@lru_cache(maxsize=100_000)
+def begins(tokens: Tokens) -> Pattern:
+    """Return the pattern for topics that start with `tokens` and have at least one more token."""
+    items = (*(Item("is", token) for token in tokens), Item("any"), Item("rest"))
+    return Pattern(items, frozenset({len(items)}))

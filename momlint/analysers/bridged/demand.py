@@ -1,0 +1,156 @@
+"""Propagates subscriptions upstream, for links that forward only on demand."""
+
+from __future__ import annotations
+
+from collections import deque
+from collections.abc import Callable, Mapping, Sequence
+from typing import Protocol
+
+from momlint.analysers.bridged.form import Need, Relay
+from momlint.analysers.bridged.patterns import (
+    TooLarge,
+)
+from momlint.analysers.bridged.topic_class import (
+    Passed,
+    Rewritten,
+    TopicClass,
+)
+
+#: Limits on the subscription look-ups for one class, and on the copies counted for one arc.
+_MAX_LOOKUPS, _MAX_COPIES = 20_000, 50
+
+
+class Subscriptions(Protocol):
+    """Matches topic classes against subscriptions."""
+
+    def meets(self, found: TopicClass, topic: Rewritten, need: Need) -> bool:
+        """Return whether a class matches a subscription after a rewrite."""
+        ...
+
+    def is_subscribed(self, found: TopicClass, broker: int, topic: Rewritten) -> bool:
+        """Return whether `broker` subscribes to a class after a rewrite."""
+        ...
+
+
+def keep_demanded(
+    relay: Relay,
+    found: TopicClass,
+    steps: Mapping[tuple[int, Rewritten], Sequence[Passed]],
+    subscriptions: Subscriptions,
+) -> None:
+    """Remove the hops over links that forward only on demand and that no matching subscription reaches.
+
+    Subscriptions propagate against the message flow, over links that forward the class, and never through the
+    broker that is to receive them. An outgoing arc that is not demand-driven counts as a subscription. So does an
+    external broker, whose subscriptions are unknown. `steps` must ignore hop limits.
+    """
+    into: dict[tuple[int, Rewritten], list[tuple[tuple[int, Rewritten], int]]] = {}
+    subscribed = []
+    counter = SubscriptionCounter(relay, steps, lambda place, need: subscriptions.meets(found, place[1], need))
+    for place, several in steps.items():
+        broker, topic = place
+        has_demand = relay.topology.brokers[broker].external or subscriptions.is_subscribed(found, broker, topic)
+        for passed in several:
+            limit = relay.arcs[passed.arc].demand_hops
+            if limit is None:
+                has_demand = True
+            else:
+                into.setdefault((relay.arcs[passed.arc].head, passed.topic), []).append((place, limit))
+        if has_demand:
+            subscribed.append(place)
+    distances: dict[int, dict[tuple[int, Rewritten], int]] = {}
+    for place, several in found.steps.items():
+        if all(relay.arcs[passed.arc].demand_hops is None for passed in several):
+            continue
+        in_range = distances.get(place[0])
+        if in_range is None:
+            in_range = distances[place[0]] = _subscription_distances(subscribed, into, without=place[0])
+        kept: list[Passed] = []
+        unasked: list[Passed] = []
+        for passed in several:
+            arc = relay.arcs[passed.arc]
+            away = in_range.get((arc.head, passed.topic))
+            asked = arc.demand_hops is None or (away is not None and away + 1 <= arc.demand_hops)
+            (kept if asked else unasked).append(passed)
+            if asked and arc.per_subscription:
+                kept += [passed._replace(nth=nth) for nth in range(1, counter.by(place[0], passed))]
+        if unasked:
+            found.unasked[place] = tuple(unasked)
+        found.steps[place] = tuple(kept)
+
+
+def _subscription_distances(
+    subscribed: Sequence[tuple[int, Rewritten]],
+    into: Mapping[tuple[int, Rewritten], Sequence[tuple[tuple[int, Rewritten], int]]],
+    without: int,
+) -> dict[tuple[int, Rewritten], int]:
+    """Return the distance in links from each (broker, topic) to the nearest subscription that propagates to it.
+
+    Subscriptions do not propagate through the broker `without`. `into` maps each (broker, topic) to its predecessors,
+    each with the subscription range of the link.
+    """
+    found = {place: 0 for place in subscribed if place[0] != without}
+    waiting = deque(found)
+    while waiting:
+        place = waiting.popleft()
+        for before, limit in into.get(place, ()):
+            if before not in found and before[0] != without and found[place] + 1 <= limit:
+                found[before] = found[place] + 1
+                waiting.append(before)
+    return found
+
+
+class SubscriptionCounter:
+    """Counts the subscriptions that propagate over links which send one copy per subscription.
+
+    `steps` holds every step that filters allow. `meets` tests a (broker, topic) against a subscription. A link that
+    sends one copy for all subscribers counts as one subscription, as does a link that is not demand-driven.
+    """
+
+    def __init__(
+        self,
+        relay: Relay,
+        steps: Mapping[tuple[int, Rewritten], Sequence[Passed]],
+        meets: Callable[[tuple[int, Rewritten], Need], bool],
+    ) -> None:
+        self._relay = relay
+        self._steps = steps
+        self._meets = meets
+        self._left = _MAX_LOOKUPS
+
+    def by(self, tail: int, passed: Passed) -> int:
+        """Return the number of subscriptions that reach the broker `tail` over a directed link. Raises `TooLarge`."""
+        arc = self._relay.arcs[passed.arc]
+        assert arc.demand_hops is not None
+        near = [
+            distance
+            for distance in self._at((arc.head, passed.topic), frozenset((tail,)))
+            if distance < arc.demand_hops
+        ]
+        return min(len(near), _MAX_COPIES)
+
+    def _at(self, place: tuple[int, Rewritten], been: frozenset[int]) -> list[int]:
+        """Return the distance to each matching subscription that propagates to a broker.
+
+        `place` is the broker and topic. The search avoids the brokers in `been`.
+        """
+        self._left -= 1
+        if self._left < 0:
+            raise TooLarge
+        relay, broker = self._relay, place[0]
+        needs = [need for need in relay.wanted_at.get(broker, ()) if self._meets(place, need)]
+        found = [0] * (1 if relay.topology.brokers[broker].external else len(needs))
+        carried: set[tuple[int, Rewritten]] = set()
+        for passed in self._steps[place]:
+            arc = relay.arcs[passed.arc]
+            there = arc.head, passed.topic
+            if arc.head in been or there in carried:
+                continue
+            if relay.guards[broker].once:
+                carried.add(there)
+            if arc.demand_hops is None:
+                found.append(0)
+                continue
+            in_range = [distance + 1 for distance in self._at(there, been | {broker}) if distance < arc.demand_hops]
+            found += in_range if arc.per_subscription else in_range[:1] and [min(in_range)]
+        return found

@@ -1,0 +1,165 @@
+"""Answers the requests that find, rename and complete names."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+
+from lsprotocol import types as lsp
+from pygls.exceptions import JsonRpcException
+
+from momlint.findings import Span
+from momlint.fixing.refactor.names import Use
+from momlint.fixing.refactor.renaming import Refused, rename
+from momlint.lint import Unit
+from momlint.lsp.completing import Names, names_in, offers, word_before
+from momlint.lsp.editor import Editor, range_of, uri_of
+from momlint.lsp.texts import Edit, Spot, Stretch, Text
+from momlint.topology.load import LoadedTopology
+
+_OFFERED = {
+    "key": lsp.CompletionItemKind.Property,
+    "value": lsp.CompletionItemKind.EnumMember,
+    "broker": lsp.CompletionItemKind.Module,
+    "topic": lsp.CompletionItemKind.Event,
+    "link": lsp.CompletionItemKind.Reference,
+    "colour": lsp.CompletionItemKind.Color,
+    "group": lsp.CompletionItemKind.Folder,
+}
+
+
+class NameRequests:
+    """Answers requests about names. `known` holds the last names that each input declared."""
+
+    def __init__(self, editor: Editor) -> None:
+        self.known: dict[Unit, Names] = {}
+        self._editor = editor
+        self._folder = editor.folder
+
+    def _topologies(self, unit: Unit) -> list[LoadedTopology]:
+        """Return the topologies of an input, or an empty list if it is unreadable."""
+        try:
+            return self._folder.opened(unit).topologies
+        except OSError:
+            return []
+
+    def named(self, unit: Unit) -> list[tuple[LoadedTopology, list[Use]]]:
+        """Return the topologies of an input with their name occurrences, or an empty list if it is unreadable."""
+        try:
+            return self._folder.uses(unit)
+        except OSError:
+            return []
+
+    def use_at(self, uri: str, position: lsp.Position) -> tuple[Unit, Use] | None:
+        """Return the deployment or topology and name occurrence at a position, or None."""
+        at = self._editor.at(uri, position)
+        if at is None:
+            return None
+        file, text, spot = at
+        place = text.place(spot)
+        for unit in self._folder.units(file):
+            for _, names in self.named(unit):
+                for use in names:
+                    if use.file == file and use.span.start <= place <= use.span.end:
+                        return unit, use
+        return None
+
+    def definition(self, params: lsp.DefinitionParams) -> list[lsp.Location]:
+        """Return where the name at a position is declared."""
+        return self._places(params.text_document.uri, params.position, lambda use: use.declares)
+
+    def references(self, params: lsp.ReferenceParams) -> list[lsp.Location]:
+        """Return where the name at a position occurs."""
+        also = params.context.include_declaration
+        return self._places(params.text_document.uri, params.position, lambda use: also or not use.declares)
+
+    def _places(self, uri: str, position: lsp.Position, wanted: Callable[[Use], bool]) -> list[lsp.Location]:
+        found = self.use_at(uri, position)
+        if found is None:
+            return []
+        unit, here = found
+        places: dict[tuple[str, Span], lsp.Location] = {}
+        for _, names in self.named(unit):
+            if not any((use.file, use.span) == (here.file, here.span) for use in names):
+                continue
+            for use in names:
+                if (use.kind, use.name) == (here.kind, here.name) and wanted(use):
+                    places[use.file, use.span] = lsp.Location(uri_of(use.file), self._editor.range(use.file, use.span))
+        return list(places.values())
+
+    def prepare_rename(self, params: lsp.PrepareRenameParams) -> lsp.PrepareRenamePlaceholder | None:
+        """Return the name at a position, or None if there is none to rename."""
+        found = self.use_at(params.text_document.uri, params.position)
+        if found is None:
+            return None
+        use = found[1]
+        return lsp.PrepareRenamePlaceholder(self._editor.range(use.file, use.span), use.name)
+
+    def rename(self, params: lsp.RenameParams) -> lsp.WorkspaceEdit | None:
+        """Return the edits that rename the broker or topic at a position."""
+        found = self.use_at(params.text_document.uri, params.position)
+        if found is None:
+            raise _refused("the cursor is not on a broker or topic name")
+        unit, use = found
+        try:
+            changes = rename(
+                self._folder.opened(unit),
+                use,
+                params.new_name,
+                self._folder.read,
+                lambda contents: self._folder.open_with(unit, contents),
+            )
+        except Refused as error:
+            raise _refused(str(error)) from error
+        by_file: dict[str, list[Edit]] = {}
+        for change in changes:
+            text = self._editor.text(change.file)
+            by_file.setdefault(change.file, []).append(Edit(text.stretch(change.span), change.text))
+        return self._editor.edit(by_file)
+
+    def complete(self, params: lsp.CompletionParams) -> lsp.CompletionList:
+        """Return the completions at a position."""
+        at = self._editor.at(params.text_document.uri, params.position)
+        if at is None:
+            return lsp.CompletionList(False, [])
+        file, text, spot = at
+        before = text.before(spot)
+        here = text.spot(text.place(spot))
+        word = Text(word_before(before), self._editor.encoding)
+        start = Spot(here.line, here.unit - word.spot_of_end().unit)
+        items = []
+        for offer in offers(before, self._names_for(file)):
+            items.append(
+                lsp.CompletionItem(
+                    offer.label,
+                    kind=_OFFERED[offer.kind],
+                    detail=offer.detail or None,
+                    documentation=offer.documentation or None,
+                    text_edit=lsp.TextEdit(range_of(Stretch(start, here)), offer.insert),
+                )
+            )
+        return lsp.CompletionList(False, items)
+
+    def _names_for(self, file: str) -> Names:
+        """Return the names declared in a file's topologies. Use the last known names while the text is invalid."""
+        merged: list[dict[str, None]] = [{} for _ in Names._fields]
+        for unit in self._folder.units(file) or [unit for unit in self.known if unit == file]:
+            self.learn_names(unit)
+            for into, names in zip(merged, self.known.get(unit, Names()), strict=True):
+                into.update(dict.fromkeys(names))
+        return Names(*map(list, merged))
+
+    def learn_names(self, unit: Unit) -> None:
+        """Remember the names that an input declares, unless its text is too broken to show any broker."""
+        found = [names_in(loaded) for loaded in self._topologies(unit)]
+        names = Names(
+            *(
+                list(dict.fromkeys(name for declared in found for name in declared[i]))
+                for i in range(len(Names._fields))
+            )
+        )
+        if names.brokers or unit not in self.known:
+            self.known[unit] = names
+
+
+def _refused(text: str) -> JsonRpcException:
+    return JsonRpcException(text, code=lsp.LSPErrorCodes.RequestFailed.value)

@@ -1,0 +1,147 @@
+"""Expands merge keys, reports duplicate keys, and measures what aliases expand to."""
+
+from __future__ import annotations
+
+from typing import Any
+
+from momlint.findings import Problem, Related
+from momlint.source.excerpts import excerpt
+from momlint.source.nodes import AliasUse, MappingEntry, MappingNode, Node, Positioned, ScalarNode, SequenceNode
+from momlint.source.regions import Abandoned, Region
+
+
+def measure(node: Node, done: dict[int, tuple[int, int]]) -> tuple[int, int]:
+    """Return the node count and nesting depth of a node with aliases expanded. `done` caches the collections."""
+    if isinstance(node, ScalarNode):
+        return 1, 0
+    todo = [node]
+    while todo:
+        current = todo[-1]
+        if id(current) in done:
+            todo.pop()
+            continue
+        size, depth = 1, 1
+        waiting = []
+        for child in current.children:
+            target = child.target if isinstance(child, AliasUse) else child
+            if isinstance(target, ScalarNode):
+                size += 1
+            elif id(target) in done:
+                inner_size, inner_depth = done[id(target)]
+                size += inner_size
+                depth = max(depth, inner_depth + 1)
+            else:
+                waiting.append(target)
+        if waiting:
+            todo.extend(waiting)
+        else:
+            done[id(current)] = size, depth
+    return done[id(node)]
+
+
+class Mappings:
+    """Settles the mappings of one file. Merge keys may add `most_merged` entries in total."""
+
+    def __init__(self, file: str, most_merged: int, region: Region) -> None:
+        self.file = file
+        self.region = region
+        #: The `id` of each node that stands for an unresolved alias.
+        self.placeholders: set[int] = set()
+        self._merged_entries = 0
+        self._most_merged = most_merged
+
+    def open_document(self, region: Region) -> None:
+        """Report the problems of further mappings in `region`."""
+        self.region = region
+        self.placeholders = set()
+
+    def settle(self, mapping: Any) -> None:
+        """Compute the entries of a mapping that has aliases, merge keys, duplicate keys or non-scalar keys."""
+        own: dict[str, MappingEntry] = {}
+        merge_keys: list[MappingEntry] = []
+        order: list[MappingEntry] = []
+        for key, written in zip(mapping.children[::2], mapping.children[1::2], strict=True):
+            if not isinstance(key, ScalarNode):
+                kind = key.target if isinstance(key, AliasUse) else key
+                what = "mapping" if isinstance(kind, MappingNode) else "list"
+                self.region.report(
+                    key.span,
+                    f"a key must be a single word or text, not a {what}",
+                    "write the key as text",
+                )
+                continue
+            alias, value = (written, written.target) if isinstance(written, AliasUse) else (None, written)
+            entry = MappingEntry(key, value, alias)
+            is_merge = key.text == "<<" and key.plain
+            first = merge_keys[0] if is_merge and merge_keys else None if is_merge else own.get(key.text)
+            if first is not None:
+                self._duplicate(first, entry)
+                continue
+            if is_merge:
+                merge_keys.append(entry)
+            else:
+                own[key.text] = entry
+            order.append(entry)
+        if not merge_keys:
+            mapping.settle(order)
+            return
+        self.region.tied = True
+        merged: dict[str, MappingEntry] = {}
+        for place, source in self._merge_sources(merge_keys[0]):
+            self.region.merged += len(source.entries)
+            self._merged_entries += len(source.entries)
+            if self._merged_entries > self._most_merged:
+                raise Abandoned(
+                    Problem(
+                        "MOM101",
+                        place.span,
+                        f"the merge keys in this file add more than {self._most_merged:,} entries, the limit for a "
+                        "file of this size",
+                        "nested merges multiply: merge one small mapping of defaults",
+                    )
+                )
+            for entry in source.entries:
+                if entry.key.text not in own and entry.key.text not in merged:
+                    merged[entry.key.text] = entry.merged(place)
+        at = order.index(merge_keys[0])
+        mapping.settle([*order[:at], *merged.values(), *order[at + 1 :]])
+
+    def _merge_sources(self, entry: MappingEntry) -> list[tuple[Positioned, MappingNode]]:
+        value = entry.value
+        if isinstance(value, MappingNode):
+            return [(entry._alias or entry.key, value)]
+        if id(value) in self.placeholders:
+            return []
+        if isinstance(value, SequenceNode):
+            sources: list[tuple[Positioned, MappingNode]] = []
+            for child in value.children:
+                target = child.target if isinstance(child, AliasUse) else child
+                if isinstance(target, MappingNode):
+                    through = child if isinstance(child, AliasUse) else entry._alias or entry.key
+                    sources.append((through, target))
+                elif id(child) not in self.placeholders:
+                    self._bad_merge(child)
+            return sources
+        self._bad_merge(entry._alias or value)
+        return []
+
+    def _bad_merge(self, written: Positioned) -> None:
+        self.region.report(
+            written.span,
+            "the merge key `<<` takes a mapping or a list of mappings",
+            "give it an alias of a mapping, as in `<<: *base`",
+        )
+
+    def _duplicate(self, first: MappingEntry, second: MappingEntry) -> None:
+        line = first.key.start_line + 1
+        is_merge = second.key.text == "<<" and second.key.plain
+        what = "merge key" if is_merge else "key"
+        self.region.problems.append(
+            Problem(
+                "MOM103",
+                second.key.span,
+                f"the {what} `{excerpt(second.key.text)}` is given twice; the first one, on line {line}, counts",
+                "merge both in one key: `<<: [*a, *b]`" if is_merge else "remove or rename one of the two",
+                (Related(self.file, first.key.span, "first given here"),),
+            )
+        )
