@@ -12,9 +12,9 @@ from momlint.base.phrasing import listed
 from momlint.findings import Problem, Severity
 from momlint.network.addresses import EXAMPLE_HELP, Address
 from momlint.network.broker import Broker
-from momlint.network.gaps import Effect, gap
 from momlint.network.network import Network
 from momlint.network.peers import Peers
+from momlint.source.gaps import Effect, gap
 
 #: A host that a user or a script must replace, such as ``HUB_HOST``. It counts only if no broker has this name.
 _PLACEHOLDER_HOST = re.compile(r"(?:^|//)(?:[A-Z][A-Z0-9]*(?:_[A-Z0-9]+)+|CHANGEME|HOSTNAME)(?:[:/]|$)")

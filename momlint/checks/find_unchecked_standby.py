@@ -6,8 +6,8 @@ from collections.abc import Iterator
 
 from momlint.findings import Problem
 from momlint.network.ends import changes_protocol
-from momlint.network.gaps import gap
 from momlint.network.network import Network
+from momlint.source.gaps import gap
 
 
 def find(network: Network) -> Iterator[Problem]:

@@ -12,12 +12,12 @@ from momlint.base.read_cache import Parsed, caching, once_per_run
 from momlint.base.versions import CURRENT, Version
 from momlint.formats.env_variables import parse_env
 from momlint.formats.model import Project, Service
+from momlint.formats.registry import FORMATS
 from momlint.formats.scripts.containers import evaluate_containers
 from momlint.inputs.example_values import with_examples
-from momlint.inputs.kinds import FORMATS
 from momlint.inputs.model import Workspace
+from momlint.inputs.packagings import known_products
 from momlint.network.broker import Broker
-from momlint.network.gaps import classified
 from momlint.products.context import Context
 from momlint.products.reading import read_config, read_container
 from momlint.source.files import File, RecordingFiles, RepositoryFiles
@@ -72,9 +72,9 @@ def read_projects(format_: str, files: Sequence[str], workspace: Workspace) -> l
     access = workspace.access(files[0]).with_roots([*dict.fromkeys(map(workspace.root_of, files))][1:])
     access.excludes = workspace.excludes
     with caching():  # All services share one search for image builds.
-        projects: list[Project] = load(entry.read)(files, access, workspace.variables, **options)
+        projects: list[Project] = load(entry.read)(files, access, workspace.variables, known_products(), **options)
     for project in projects:
-        evaluate_containers(project, workspace.variables, is_compose=format_ == "compose")
+        evaluate_containers(project, workspace.variables, known_products(), is_compose=format_ == "compose")
     return projects
 
 
@@ -90,7 +90,7 @@ def read_service(project: Project, service: Service, workspace: Workspace, *, wi
     broker = replace(
         broker,
         consulted=tuple(name for name in files.names if name not in project.origins),
-        problems=(*broker.problems, *map(classified, service.problems)),
+        problems=(*broker.problems, *service.problems),
         has_config=all(broker.file not in names for names in (project.texts, project.origins, broker.origins)),
         ports_known=broker.ports_known and not service.unmanaged,
         has_own_network=not (service.shares_network or service.unmanaged or service.container.config),

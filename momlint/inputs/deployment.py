@@ -16,6 +16,7 @@ from momlint.inputs.joining import join
 from momlint.inputs.model import Deployment, LooseFile, Package, Workspace
 from momlint.inputs.opened import Opened
 from momlint.inputs.optional_fragments import has_optional_fragments, without_optional_fragments
+from momlint.inputs.packagings import known_products
 from momlint.inputs.routers import networks
 from momlint.network.broker import Broker
 from momlint.network.comments import LineComments
@@ -158,7 +159,9 @@ def _packaging(
         data = as_utf8(workspace.access(file).read(file))
         texts[file] = decode(data)[0]
         if file not in deployment.harmless:
-            problems += find_in_input(file, data, built=any(file in project.texts for project in projects))
+            problems += find_in_input(
+                file, data, known_products(), built=any(file in project.texts for project in projects)
+            )
     sources = [_source(file, text) for file, text in texts.items()]
     if sources:
         yield LoadedTopology(sources[0], index, workspace.access(sources[0].file), problems=problems, sources=sources)

@@ -8,7 +8,7 @@ from dataclasses import replace
 
 from momlint.network.addresses import EXAMPLE_HELP
 from momlint.network.broker import Broker
-from momlint.network.gaps import gap
+from momlint.source.gaps import gap
 from momlint.source.template_variables import PLACEHOLDER
 
 

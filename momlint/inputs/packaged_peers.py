@@ -9,13 +9,14 @@ from collections.abc import Mapping, Sequence
 from dataclasses import replace
 
 from momlint.base.read_cache import real_path
+from momlint.formats.registry import FORMATS
 from momlint.inputs.candidates import collect, resolve
-from momlint.inputs.kinds import FORMATS, classify
+from momlint.inputs.kinds import classify
 from momlint.inputs.model import Workspace
 from momlint.network.broker import Broker
-from momlint.network.gaps import gap, is_unread
 from momlint.network.locations import TOP
 from momlint.network.peers import PeerKey, Resolution
+from momlint.source.gaps import gap, is_unread
 
 
 def packaged_peers(

@@ -8,8 +8,8 @@ from momlint.analysers.interface import FleetServices
 from momlint.lint.checks import run_checks
 from momlint.lint.options import Options
 from momlint.lint.results import FileResult
-from momlint.network.gaps import Effect, has_effect
 from momlint.report.baseline import NEVER
+from momlint.source.gaps import Effect, has_effect
 
 if TYPE_CHECKING:
     from momlint.inputs.opened import Opened

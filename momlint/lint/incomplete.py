@@ -17,8 +17,8 @@ from momlint.inputs.overview import gaps
 from momlint.lint.checks import run_checks
 from momlint.lint.options import Options
 from momlint.lint.results import FileResult
-from momlint.network.gaps import Effect, has_effect, may_hide_route
 from momlint.report.baseline import NEVER
+from momlint.source.gaps import Effect, has_effect, may_hide_route
 
 if TYPE_CHECKING:
     from momlint.inputs.opened import Opened

@@ -11,11 +11,11 @@ from dataclasses import replace
 from typing import Final, TypeAlias
 
 from momlint.network.broker import Broker
-from momlint.network.gaps import Effect, gap
 from momlint.network.locations import At
 from momlint.network.model import Destination, End, Filter, NodeId, Route
 from momlint.network.peers import Attachment, Peers, Request, Transfer, Unattached
 from momlint.network.protocols import NAME_SYNTAX, translated
+from momlint.source.gaps import Effect, gap
 
 Answers: TypeAlias = Mapping[Request, Attachment | Unattached]
 

@@ -8,11 +8,11 @@ from typing import TypeVar
 
 from momlint.findings import Problem, Related
 from momlint.network.addresses import Address
-from momlint.network.gaps import is_unread
 from momlint.network.locations import At
 from momlint.network.model import Client, ClientId, Listener, Node, Route
 from momlint.network.protocols import Family
 from momlint.source.decoding import Text
+from momlint.source.gaps import is_unread
 from momlint.source.origin import Origin
 
 

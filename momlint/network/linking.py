@@ -10,7 +10,6 @@ from momlint.base.loading import load
 from momlint.network.attaching import attach, requests_of
 from momlint.network.broker import Broker
 from momlint.network.ends import EndNames
-from momlint.network.gaps import gap
 from momlint.network.mqtt_bridges import adapt_bridges, with_bridges
 from momlint.network.network import Network
 from momlint.network.peers import (
@@ -26,6 +25,7 @@ from momlint.network.peers import (
     Unattached,
 )
 from momlint.network.protocols import Family, common_syntax
+from momlint.source.gaps import gap
 
 #: A hypothesis about incomplete input: unknown filters pass everything, unevaluated access control blocks all that it
 #: can, similar names are the same broker, or external brokers have subscribers like the checked ones.

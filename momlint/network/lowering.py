@@ -12,13 +12,13 @@ from typing import NamedTuple
 from momlint.findings import Problem
 from momlint.network.broker import Broker
 from momlint.network.comments import suppressions_of
-from momlint.network.gaps import may_hide_route
 from momlint.network.locations import TOP
 from momlint.network.model import Filter, Route
 from momlint.network.network import Link, Network
 from momlint.network.traits import link_traits
 from momlint.network.yaml_nodes import mapping_node, number_node, sequence_node, value_node
 from momlint.source import Node, Source, Tree
+from momlint.source.gaps import may_hide_route
 from momlint.source.link_traits import LinkTraits
 
 

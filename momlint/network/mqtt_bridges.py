@@ -9,10 +9,10 @@ from collections.abc import Iterator, Sequence
 from dataclasses import replace
 
 from momlint.network.broker import Broker
-from momlint.network.gaps import Gap, gap
 from momlint.network.model import Route
 from momlint.network.peers import MqttBridge, Peers
 from momlint.network.protocols import SEPARATORS
+from momlint.source.gaps import Gap, gap
 
 
 def adapt_bridges(peers: Peers) -> Peers:

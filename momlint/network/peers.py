@@ -8,10 +8,10 @@ from typing import Literal, NamedTuple, TypeAlias
 
 from momlint.network.addresses import Address
 from momlint.network.broker import Broker, BrokerView
-from momlint.network.gaps import Gap
 from momlint.network.locations import At
 from momlint.network.model import Destination, Filter, NodeId, Route
 from momlint.network.protocols import Protocol, Syntax, translated
+from momlint.source.gaps import Gap
 
 
 class Resolution(NamedTuple):

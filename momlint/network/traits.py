@@ -7,10 +7,10 @@ from functools import lru_cache
 from typing import Final
 
 from momlint.network.broker import Broker
-from momlint.network.gaps import Effect, has_effect, is_unread
 from momlint.network.locations import At
 from momlint.network.model import Route
 from momlint.network.network import Network
+from momlint.source.gaps import Effect, has_effect, is_unread
 from momlint.source.link_traits import TLS, LinkTraits, standby
 from momlint.source.template_variables import unknown_names
 

@@ -7,10 +7,10 @@ from dataclasses import dataclass, field, replace
 from momlint.findings import Problem, Related, Severity
 from momlint.network.addresses import Address
 from momlint.network.broker import Broker, BrokerView, Settings
-from momlint.network.gaps import Effect, gap
 from momlint.network.locations import At
 from momlint.network.model import Client, ClientId, Listener, Node, Route
 from momlint.source.decoding import Text
+from momlint.source.gaps import Effect, gap
 from momlint.source.origin import Origin, Sourced
 from momlint.source.template_variables import depends_on, unknown_names
 

@@ -12,12 +12,12 @@ from typing import NamedTuple
 
 from momlint.base.phrasing import counted
 from momlint.network.broker import BrokerView
-from momlint.network.gaps import is_unread, may_hide_route
 from momlint.network.locations import At
 from momlint.network.model import NodeId
 from momlint.network.peers import Queue
 from momlint.products.builder import BrokerBuilder
 from momlint.products.linker import Linker
+from momlint.source.gaps import is_unread, may_hide_route
 
 
 class QueueRoute(NamedTuple):

@@ -6,7 +6,6 @@ import re
 from collections.abc import Mapping
 from typing import ClassVar, Final
 
-from momlint.network.gaps import Effect
 from momlint.network.locations import At, Token
 from momlint.products.builder import BrokerBuilder
 from momlint.products.context import Context
@@ -15,6 +14,7 @@ from momlint.products.template_masking import RENDER
 from momlint.products.text import read_text
 from momlint.products.xml_syntax import Element, read_xml
 from momlint.source.files import File
+from momlint.source.gaps import Effect
 from momlint.source.template_variables import unknown_names
 
 DECLARE_LINKS: Final = "to check the messages that it forwards, declare equivalent `links` in a manifest"

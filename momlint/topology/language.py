@@ -22,9 +22,12 @@ KEPT: Final = os.path.join(_HERE, "compiled.json")
 _MODELS: Final = (
     "model.py",
     "kinds.py",
+    "link_model.py",
+    "failures_model.py",
     "pubsub_model.py",
     "delivery_model.py",
     "simulation_model.py",
+    "syntaxes.py",
     "forms.py",
     "compiling.py",
 )

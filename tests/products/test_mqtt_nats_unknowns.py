@@ -5,13 +5,13 @@ from itertools import product
 import pytest
 
 from momlint.network.addresses import read_address
-from momlint.network.gaps import Effect, has_effect
 from momlint.network.locations import TOP
 from momlint.products.context import Context
 from momlint.products.mqtt.filters import covers, is_filter, overlap
 from momlint.products.reading import read_config
 from momlint.products.registry import kind_of
 from momlint.source.files import File
+from momlint.source.gaps import Effect, has_effect
 from tests.bridged.brute import matches
 from tests.inputs.support import check, codes, mosquitto, write
 from tests.products.memory_files import MemoryFiles, read_bytes

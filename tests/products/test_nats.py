@@ -30,7 +30,7 @@ def plain(text: str) -> object:
     content, _, _ = read_text(text.encode(), "n.conf")
     native = BrokerBuilder("nats", [("n.conf", content)])
     root, _ = read_conf(native, None)
-    assert native.problems == []
+    assert native.problems == ()
     return _plain(root)
 
 
@@ -164,7 +164,7 @@ def test_subjects() -> None:
 def test_nothing_raises(data: bytes) -> None:
     files = MemoryFiles({"x": "include x\ninclude x\n"})
     native = read_config("nats", File("n.conf", data), Context("n.conf", files, {}))
-    assert isinstance(native.server, Server)
+    assert isinstance(native.settings, Server)
     assert all(one.code in ("MOM101", "MOM808", "MOM813", "MOM814", "MOM816") for one in native.problems)
 
 

@@ -16,6 +16,7 @@ from momlint.products.kafka.globs import enclosing_glob
 from momlint.products.reading import read_config
 from momlint.products.registry import kind_of
 from momlint.source.files import File
+from momlint.source.gaps import Effect, has_effect
 from tests.products import test_activemq as classic
 from tests.products import test_artemis as artemis
 from tests.products import test_mirrormaker as kafka
@@ -41,8 +42,8 @@ def codes(native: BrokerBuilder) -> set[str]:
 
 def links(native: BrokerBuilder) -> list[object]:
     return [
-        (link.max_hops, [one.text for one in link.addresses], [one.filter for one in link.passes])
-        for link in native.links
+        (link.max_hops, [one.text for one in link.addresses()], [one.pattern for one in link.filters])
+        for link in native.routes
     ]
 
 
@@ -90,7 +91,7 @@ def test_a_placeholder_is_incomplete_until_it_has_a_value(kind: str, text: str, 
 def test_an_unknown_password_is_ignored(placeholder: str) -> None:
     for kind, text in (("rabbitmq", FEDERATED), ("activemq", CONNECTOR), ("mm2", FLOW + "ssl.key.password=secret")):
         native = read(kind, text.replace("secret", placeholder))
-        assert (codes(native), len(native.links)) == (set(), 1)
+        assert (codes(native), len(native.routes)) == (set(), 1)
 
 
 @pytest.mark.parametrize("block", ["{% if x < 2 %}…{% endif %}", "{{- if .X }}…{{- end }}", "<% if x %>…<% end %>"])
@@ -101,7 +102,7 @@ def test_conditional_links_are_not_assumed(block: str) -> None:
         ("rabbitmq", '{"vhosts": [],' + block.replace("…", '"parameters": []') + "}"),
     ):
         native = read(kind, text)
-        assert (codes(native), native.links) == ({"MOM816"}, [])
+        assert (codes(native), native.routes) == ({"MOM816"}, ())
 
 
 @pytest.mark.parametrize(
@@ -116,8 +117,11 @@ def test_conditional_links_are_not_assumed(block: str) -> None:
 )
 def test_an_unknown_filter_passes_topics_only_when_widened(kind: str, text: str, widest: str) -> None:
     narrow, wide = read(kind, text), read(kind, text, widen=True)
-    assert ([one for one in narrow.links if one.passes], len(narrow.unknown_filters)) == ([], 1)
-    assert [one.filter for link in wide.links for one in link.passes if not one.denied] == [widest]
+    assert (
+        [one for one in narrow.routes if one.filters],
+        sum(has_effect(problem, Effect.FILTER) for problem in narrow.problems),
+    ) == ([], 1)
+    assert [one.pattern for link in wide.routes for one in link.filters if not one.denied] == [widest]
 
 
 def test_the_enclosing_glob_matches_every_name_of_its_expression() -> None:
@@ -207,7 +211,7 @@ def test_mirrormaker_settings(lines: str, expected: set[str], tmp_path: Path) ->
 def test_every_upstream_is_a_link_or_is_reported(policies: list[object], expected: set[str], tmp_path: Path) -> None:
     text = rabbit.evt("a", rabbit.upstream("u", "amqp://hub"), policies=policies)
     assert check(tmp_path, {"a.json": text}) == expected
-    assert expected or len(read("rabbitmq", text).links) == 1
+    assert expected or len(read("rabbitmq", text).routes) == 1
 
 
 @pytest.mark.parametrize(
@@ -241,7 +245,7 @@ def test_opposite_shovels_without_a_destination(settings: dict[str, str], expect
 )
 def test_other_encodings_are_detected_and_read(kind: str, name: str, data: bytes) -> None:
     native = read_bytes(kind, data, name)
-    assert (kind_of(name, data), codes(native), len(native.links)) == (kind, set(), 1)
+    assert (kind_of(name, data), codes(native), len(native.routes)) == (kind, set(), 1)
 
 
 @pytest.mark.parametrize(

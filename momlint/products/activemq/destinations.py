@@ -5,11 +5,11 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Final
 
-from momlint.network.gaps import Effect
 from momlint.network.locations import Token
 from momlint.products.activemq.config import Config
 from momlint.products.activemq.model import KINDS, Lists
 from momlint.products.xml_syntax import Element
+from momlint.source.gaps import Effect
 
 #: The field of `Lists` for each element.
 LISTS: Final = {

@@ -7,7 +7,6 @@ from collections.abc import Iterator, Sequence
 from momlint.base.labels import reserve
 from momlint.network.addresses import Address
 from momlint.network.broker import Broker
-from momlint.network.gaps import Effect, is_unread
 from momlint.network.locations import At
 from momlint.network.model import End, NodeId, Route
 from momlint.network.peers import Linked, Peers
@@ -26,6 +25,7 @@ from momlint.products.discovery import Discovery
 from momlint.products.linker import Linker
 from momlint.products.queues import check_queues
 from momlint.products.xml_values import DECLARE_LINKS
+from momlint.source.gaps import Effect, is_unread
 
 
 def link(members: Sequence[Broker], peers: Peers) -> Linked:

@@ -7,7 +7,6 @@ from typing import Final, NamedTuple
 
 from momlint.base.hosts import ANY_HOST, is_loopback
 from momlint.network.addresses import Address
-from momlint.network.gaps import Effect
 from momlint.network.locations import TOP, At, Token
 from momlint.network.model import Route
 from momlint.products.artemis.extensions import only_adds_headers
@@ -18,6 +17,7 @@ from momlint.products.context import Context
 from momlint.products.support import support_of
 from momlint.products.xml_syntax import Element
 from momlint.products.xml_values import XmlConfig
+from momlint.source.gaps import Effect
 from momlint.source.template_variables import unknown_names
 
 #: The largest number of links that are read from one broker.

@@ -2,13 +2,13 @@
 
 from __future__ import annotations
 
-from momlint.network.gaps import Effect
 from momlint.network.locations import Token
 from momlint.network.model import Route
 from momlint.products.amqp_keys import TooMany, meet, words_of
 from momlint.products.artemis.config import Config
 from momlint.products.artemis.ends import Brokers
 from momlint.products.xml_syntax import Element
+from momlint.source.gaps import Effect
 
 
 def read_permissions(config: Config, core: Element) -> None:

@@ -10,13 +10,13 @@ from collections import Counter, defaultdict
 from collections.abc import Iterable, Mapping
 from typing import Final, NamedTuple, TypeAlias
 
-from momlint.network.gaps import Effect
 from momlint.network.locations import At
 from momlint.network.model import Route
 from momlint.products.artemis.config import SELECTOR_NOTE
 from momlint.products.artemis.ends import Brokers, filter_for
 from momlint.products.artemis.model import BY_CLUSTER, Selector
 from momlint.products.builder import BrokerBuilder
+from momlint.source.gaps import Effect
 
 #: The largest number of named addresses in a deployment whose filters are decided.
 MAX_ADDRESSES: Final = 1_000

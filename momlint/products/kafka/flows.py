@@ -14,7 +14,6 @@ from typing import Final, NamedTuple, Protocol
 
 from momlint.network.addresses import Address, read_address
 from momlint.network.broker import BrokerView, Settings
-from momlint.network.gaps import Effect
 from momlint.network.locations import At, Token
 from momlint.network.model import End, Filter, Node, Route
 from momlint.products.builder import BrokerBuilder
@@ -25,6 +24,7 @@ from momlint.products.kafka.hosts import NAMESPACE, canonical
 from momlint.products.kafka.topic_lists import read_topic_list
 from momlint.products.properties_syntax import property_values
 from momlint.products.support import support_of
+from momlint.source.gaps import Effect
 from momlint.source.link_traits import TLS
 
 _IDENTITY: Final = ("IdentityReplicationPolicy", "LegacyReplicationPolicy")

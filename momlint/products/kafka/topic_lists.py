@@ -6,10 +6,10 @@ from collections.abc import Iterable, Sequence
 
 from momlint.base.regex.automata import automaton_of
 from momlint.base.regex.syntax import Malformed, Unsupported, parse
-from momlint.network.gaps import Effect
 from momlint.network.locations import Token
 from momlint.products.builder import BrokerBuilder
 from momlint.products.kafka.globs import enclosing_glob, globs_of
+from momlint.source.gaps import Effect
 
 _HELP = {
     "nothing to repeat": "write `.*` to match any text",

@@ -8,7 +8,6 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from momlint.base.versions import Version
-from momlint.network.gaps import Effect
 from momlint.products.builder import BrokerBuilder
 from momlint.products.config_tree import Map
 from momlint.products.linker import Linker
@@ -16,6 +15,7 @@ from momlint.products.mqtt.emqx_echoes import feeds
 from momlint.products.mqtt.hocon_values import is_off, value_of
 from momlint.products.mqtt.server import BridgeFlag, server_of
 from momlint.products.support import support_of
+from momlint.source.gaps import Effect
 from momlint.source.template_variables import unknown_names
 
 

@@ -8,7 +8,6 @@ from itertools import combinations, product
 from typing import Final
 
 from momlint.network.addresses import Address
-from momlint.network.gaps import Effect
 from momlint.network.locations import At, Token
 from momlint.network.model import ClientId, End, Filter, Route
 from momlint.products.builder import BrokerBuilder
@@ -17,6 +16,7 @@ from momlint.products.mqtt.guarantees import SWITCHES, bridge_guarantees, settin
 from momlint.products.mqtt.samples import record_topic, with_samples
 from momlint.products.settings import widest_filter
 from momlint.products.template_filling import has_block
+from momlint.source.gaps import Effect
 from momlint.source.template_variables import unknown_names
 
 #: For each direction of a topic line: whether it sends, and whether it receives.

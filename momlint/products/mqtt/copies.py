@@ -7,12 +7,12 @@ from dataclasses import replace
 from itertools import combinations
 from typing import Final
 
-from momlint.network.gaps import Effect
 from momlint.network.model import Filter, Route
 from momlint.products.builder import BrokerBuilder
 from momlint.products.mqtt.filters import covers, intersection, narrowed, overlap
 from momlint.products.mqtt.samples import has_sample
 from momlint.products.mqtt.server import server_of
+from momlint.source.gaps import Effect
 
 #: The largest number of filters of one route that are tested for overlap.
 MAX_FILTERS: Final = 1_000

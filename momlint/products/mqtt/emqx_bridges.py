@@ -7,7 +7,6 @@ from __future__ import annotations
 
 from momlint.base.hosts import is_loopback
 from momlint.network.addresses import Address
-from momlint.network.gaps import Effect
 from momlint.network.locations import At
 from momlint.network.model import ClientId, End, Filter, Route
 from momlint.products.builder import BrokerBuilder
@@ -26,6 +25,7 @@ from momlint.products.settings import (
     report_unknown_setting,
 )
 from momlint.products.support import support_of
+from momlint.source.gaps import Effect
 from momlint.source.template_variables import unknown_names
 
 

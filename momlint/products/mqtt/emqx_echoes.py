@@ -8,7 +8,6 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import NamedTuple
 
-from momlint.network.gaps import Effect
 from momlint.network.locations import At
 from momlint.network.model import Route
 from momlint.products.builder import BrokerBuilder
@@ -18,6 +17,7 @@ from momlint.products.mqtt.hocon_values import entry_at, is_set, text_of, value_
 from momlint.products.mqtt.samples import has_sample, may_overlap
 from momlint.products.mqtt.server import server_of
 from momlint.products.settings import NOT_MODELLED
+from momlint.source.gaps import Effect
 from momlint.source.template_variables import unknown_names
 
 

@@ -6,7 +6,6 @@ import re
 from collections.abc import Iterator
 from typing import Final
 
-from momlint.network.gaps import Effect
 from momlint.network.locations import At, Token
 from momlint.network.model import Filter
 from momlint.products.builder import BrokerBuilder
@@ -18,6 +17,7 @@ from momlint.products.mqtt.server import server_of
 from momlint.products.settings import (
     NOT_MODELLED,
 )
+from momlint.source.gaps import Effect
 
 _FROM: Final = re.compile(r"\bFROM\b(.*?)(?:\bWHERE\b|$)", re.IGNORECASE | re.DOTALL)
 _QUOTED: Final = re.compile(r"\"([^\"]*)\"|'([^']*)'")

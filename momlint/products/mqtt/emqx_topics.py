@@ -6,7 +6,6 @@ import re
 from collections.abc import Iterator
 from typing import Final
 
-from momlint.network.gaps import Effect
 from momlint.network.locations import At, Token
 from momlint.network.model import Filter
 from momlint.products.builder import BrokerBuilder
@@ -22,6 +21,7 @@ from momlint.products.settings import (
     widest_filter,
 )
 from momlint.products.template_filling import has_block
+from momlint.source.gaps import Effect
 from momlint.source.template_variables import unknown_names
 
 _SHARED: Final = re.compile(r"\$(?:share/([^/]+)|queue)/")

@@ -7,7 +7,6 @@ from collections.abc import Sequence
 from momlint.base.hosts import is_loopback
 from momlint.network.addresses import Address
 from momlint.network.broker import Broker
-from momlint.network.gaps import Effect
 from momlint.network.locations import At
 from momlint.network.model import Filter, Route
 from momlint.network.peers import Linked, Peers
@@ -22,6 +21,7 @@ from momlint.products.mqtt.samples import has_sample, mark_uncertain, may_overla
 from momlint.products.mqtt.server import Access, server_of
 from momlint.products.settings import NOT_MODELLED, report_wrong_listener
 from momlint.products.support import support_of
+from momlint.source.gaps import Effect
 
 
 def link(brokers: Sequence[Broker], peers: Peers) -> Linked:

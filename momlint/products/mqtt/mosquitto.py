@@ -8,7 +8,6 @@ from typing import Final
 from momlint.base.versions import parse_version
 from momlint.formats.containers import Container
 from momlint.network.addresses import Address
-from momlint.network.gaps import Effect
 from momlint.network.locations import At, Token
 from momlint.products.builder import BrokerBuilder
 from momlint.products.context import Context
@@ -31,6 +30,7 @@ from momlint.products.settings import (
 from momlint.products.support import support_of
 from momlint.products.template_filling import report_gap
 from momlint.source.files import File
+from momlint.source.gaps import Effect
 from momlint.source.template_variables import unknown_names
 
 _PROGRAM: Final = Program(

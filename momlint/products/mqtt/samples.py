@@ -13,12 +13,12 @@ from dataclasses import replace
 from itertools import count
 from typing import Final
 
-from momlint.network.gaps import Effect, Gap
 from momlint.network.locations import At
 from momlint.network.model import Filter, Route
 from momlint.products.builder import BrokerBuilder
 from momlint.products.linker import Linker
 from momlint.products.mqtt.server import server_of
+from momlint.source.gaps import Effect, Gap
 from momlint.source.template_variables import PLACEHOLDER, unknown_names
 
 SAMPLE: Final = re.compile(r"<[\w-]+>")

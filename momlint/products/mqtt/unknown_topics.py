@@ -12,12 +12,12 @@ from itertools import combinations
 from typing import Final, NamedTuple
 
 from momlint.network.broker import Broker
-from momlint.network.gaps import Effect, Gap, has_effect
 from momlint.network.model import Filter, Route
 from momlint.network.network import Network
 from momlint.products.mqtt.filters import is_filter, published
 from momlint.products.mqtt.samples import SAMPLE, may_overlap
 from momlint.products.mqtt.server import server_of
+from momlint.source.gaps import Effect, Gap, has_effect
 
 #: The largest number of filter pairs that are compared.
 MAX_PAIRS: Final = 500_000

@@ -8,7 +8,6 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass, replace
 
-from momlint.network.gaps import Effect
 from momlint.network.locations import At, Token
 from momlint.network.model import End, Filter, Node, Route
 from momlint.products.builder import BrokerBuilder
@@ -19,6 +18,7 @@ from momlint.products.nats.server import User, allows_leaf, require_jwt, server_
 from momlint.products.nats.subjects import collide, covers, renaming
 from momlint.products.nats.values import list_of, maps_of, text_of, tokens_of
 from momlint.products.settings import NOT_MODELLED, widest_filter
+from momlint.source.gaps import Effect
 
 
 @dataclass(slots=True)

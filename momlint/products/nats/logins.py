@@ -3,13 +3,13 @@
 from __future__ import annotations
 
 from momlint.findings import Problem, Severity
-from momlint.network.gaps import Effect
 from momlint.products.builder import BrokerBuilder
 from momlint.products.nats.meshes import Meshes
 from momlint.products.nats.permissions import UNKNOWN, UNRESTRICTED
 from momlint.products.nats.server import Leaf, Server, User, UserClaims, require_jwt, server_of
 from momlint.products.nats.validation import assumed
 from momlint.products.settings import NOT_MODELLED
+from momlint.source.gaps import Effect
 from momlint.source.template_variables import unknown_names
 
 

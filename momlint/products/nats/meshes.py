@@ -14,13 +14,13 @@ from collections.abc import Iterable, Sequence
 from typing import NamedTuple
 
 from momlint.network.addresses import Address
-from momlint.network.gaps import is_unread
 from momlint.network.locations import At
 from momlint.network.model import End, Filter, Route
 from momlint.products.builder import BrokerBuilder
 from momlint.products.linker import Linker
 from momlint.products.nats.server import server_of
 from momlint.products.settings import report_wrong_listener
+from momlint.source.gaps import is_unread
 
 
 class _Groups:

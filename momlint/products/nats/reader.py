@@ -10,7 +10,6 @@ from urllib.parse import unquote
 
 from momlint.base.hosts import ANY_HOST, is_loopback
 from momlint.network.addresses import Address, read_address, read_port
-from momlint.network.gaps import Effect
 from momlint.network.locations import TOP, Token
 from momlint.network.model import Listener, Node
 from momlint.products.builder import BrokerBuilder
@@ -32,6 +31,7 @@ from momlint.products.settings import open_config, peer_address
 from momlint.products.support import support_of
 from momlint.products.template_filling import hide, reveal
 from momlint.source.files import File
+from momlint.source.gaps import Effect
 from momlint.source.template_variables import unknown_names
 
 PORTS: Final = {"client": 4222, "cluster": 6222, "leafnodes": 7422, "gateway": 7222}

@@ -8,13 +8,13 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from momlint.network.gaps import Effect
 from momlint.products.builder import BrokerBuilder
 from momlint.products.nats.meshes import Meshes
 from momlint.products.nats.permissions import UNRESTRICTED
 from momlint.products.nats.server import server_of
 from momlint.products.nats.subjects import collide, covers
 from momlint.products.settings import NOT_MODELLED
+from momlint.source.gaps import Effect
 
 
 def restrict_routes(meshes: Meshes) -> None:

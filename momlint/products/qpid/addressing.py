@@ -7,12 +7,12 @@ from collections.abc import Iterator, Sequence
 from itertools import takewhile
 
 from momlint.findings import Severity
-from momlint.network.gaps import Effect
 from momlint.products.builder import BrokerBuilder
 from momlint.products.qpid.model import Diversion, router_of
 from momlint.products.qpid.syntax import Section
 from momlint.products.settings import refuse
 from momlint.products.support import support_of
+from momlint.source.gaps import Effect
 from momlint.source.template_variables import PLACEHOLDER, unknown_names
 
 

@@ -5,11 +5,11 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping, Sequence
 
 from momlint.base.components import connected
-from momlint.network.gaps import Effect
 from momlint.network.model import Route
 from momlint.products.builder import BrokerBuilder
 from momlint.products.linker import Linker
 from momlint.products.qpid.model import ROUTER_ROLES, router_of
+from momlint.source.gaps import Effect
 
 
 def check_network(routers: Sequence[BrokerBuilder], linker: Linker) -> None:

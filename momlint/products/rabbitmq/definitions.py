@@ -5,7 +5,6 @@ from __future__ import annotations
 from typing import Final
 
 from momlint.base.versions import parse_version
-from momlint.network.gaps import Effect
 from momlint.network.locations import At, Token
 from momlint.products.builder import BrokerBuilder
 from momlint.products.context import Context
@@ -28,6 +27,7 @@ from momlint.products.rabbitmq.model import Inputs
 from momlint.products.rabbitmq.patterns import compile_pattern
 from momlint.products.rabbitmq.settings import SettingChecks, refuse
 from momlint.products.rabbitmq.store import Store
+from momlint.source.gaps import Effect
 from momlint.source.template_variables import unknown_names
 
 _QUEUES: Final = frozenset(("classic_queues", "quorum_queues", "streams"))

@@ -6,7 +6,6 @@ from collections.abc import Sequence
 from itertools import product
 from typing import NamedTuple
 
-from momlint.network.gaps import gap
 from momlint.network.locations import TOP, At
 from momlint.network.model import Client, End, Filter, Node, Route
 from momlint.network.peers import MqttBridge
@@ -18,6 +17,7 @@ from momlint.products.rabbitmq.peers import Move, Pull, VhostId, Wiring
 from momlint.products.rabbitmq.routing import QUEUES, Entry, binding_words, takes
 from momlint.products.rabbitmq.topics import passes, topic_filter
 from momlint.products.rabbitmq.traffic import Feed, Traffic
+from momlint.source.gaps import gap
 
 
 class Step(NamedTuple):

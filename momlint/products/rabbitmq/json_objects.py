@@ -5,9 +5,9 @@ from __future__ import annotations
 import re
 from collections.abc import Iterator, Mapping
 
-from momlint.network.gaps import Effect
 from momlint.network.locations import At, Token
 from momlint.products.builder import BrokerBuilder
+from momlint.source.gaps import Effect
 from momlint.source.json_values import JsonTable
 from momlint.source.template_variables import expand, unknown_names
 from momlint.source.values import Scalar, Table, Value

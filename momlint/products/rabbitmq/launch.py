@@ -9,7 +9,6 @@ from typing import Final
 
 from momlint.formats.containers import Container
 from momlint.network.addresses import read_address, read_port
-from momlint.network.gaps import gap
 from momlint.network.model import Listener
 from momlint.products.builder import BrokerBuilder
 from momlint.products.context import Context
@@ -21,6 +20,7 @@ from momlint.products.script_launch import ScriptLaunch, Signature
 from momlint.products.support import support_of
 from momlint.products.text import read_text
 from momlint.source.files import File
+from momlint.source.gaps import gap
 from momlint.source.origin import Sourced
 from momlint.source.template_variables import expand, unknown_names
 

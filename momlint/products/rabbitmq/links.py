@@ -9,7 +9,6 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from momlint.network.broker import Broker
-from momlint.network.gaps import is_unread
 from momlint.network.peers import Linked, Peers
 from momlint.products.builder import BrokerBuilder
 from momlint.products.linker import Linker
@@ -26,6 +25,7 @@ from momlint.products.rabbitmq.policies import check_policies
 from momlint.products.rabbitmq.queue_delivery import check_queue_delivery
 from momlint.products.rabbitmq.queues import check_federated_queues, merge_competing_shovels
 from momlint.products.rabbitmq.run_time import dead_letter_shovel_queues, federate_run_time_objects
+from momlint.source.gaps import is_unread
 
 
 def link(brokers: Sequence[Broker], peers: Peers) -> Linked:

@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
-from momlint.network.gaps import Effect
 from momlint.products.builder import BrokerBuilder
 from momlint.products.linker import Linker
 from momlint.products.rabbitmq.model import rabbit, upstream_vhost
+from momlint.source.gaps import Effect
 from momlint.source.template_variables import unknown_names
 
 

@@ -13,9 +13,7 @@ def check_plugins(broker: BrokerBuilder, linker: Linker) -> None:
     server, name_of = rabbit(broker), linker.peers.name_of
     for plugin, links in (("shovel", server.shovels), ("federation", server.federations)):
         if links and _lacks(broker, plugin):
-            message = (
-                f"`{name_of(broker)}` does not enable the {plugin} plugin, so this link does not start"
-            )
+            message = f"`{name_of(broker)}` does not enable the {plugin} plugin, so this link does not start"
             report_refused(broker, links[0].route.at, message, f"add `rabbitmq_{plugin}` to `enabled_plugins`")
     for federation in server.federations:
         remote = (
@@ -27,9 +25,7 @@ def check_plugins(broker: BrokerBuilder, linker: Linker) -> None:
             continue
         # With an older upstream, the link falls back to a fanout exchange.
         if rabbit(remote).inputs.context.version.at_least(4):
-            message = (
-                f"the upstream `{name_of(remote)}` lacks the federation plugin, which RabbitMQ 4 requires"
-            )
+            message = f"the upstream `{name_of(remote)}` lacks the federation plugin, which RabbitMQ 4 requires"
             report_refused(broker, federation.route.at, message, "add `rabbitmq_federation` to its `enabled_plugins`")
 
 
