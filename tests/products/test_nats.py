@@ -30,7 +30,7 @@ def plain(text: str) -> object:
     content, _, _ = read_text(text.encode(), "n.conf")
     native = BrokerBuilder("nats", [("n.conf", content)])
     root, _ = read_conf(native, None)
-    assert native.problems == ()
+    assert native.problems == []
     return _plain(root)
 
 
