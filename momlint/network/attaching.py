@@ -48,6 +48,10 @@ def attach(
                 help_ = "give each link a queue of its own if each should get every message"
                 owners[id_] = owner.with_problems(gap(route.at.span, message, help_, file=file, effect=Effect.COUNT))
                 attached = attached.may_block()
+            for caveat in dict.fromkeys((*source.caveats, *target.caveats)):
+                message = f"momlint assumes that the link `{route.id}` forwards all that it selects, but {caveat}"
+                doubt = gap(route.at.span, message, _DECLARE, file=file, effect=Effect.FILTER)
+                owners[id_], attached = owners[id_].with_problems(doubt), attached.may_block()
             routes[id_][route.id] = attached
         else:
             reason = next(end.reason for end in (source, target) if isinstance(end, Unattached))

@@ -167,8 +167,11 @@ def _split(link: Link, owner: str, brokers: dict[str, Node]) -> tuple[Link, ...]
         return (link,)
     extra = f"{owner}/{route.id}"
     brokers[extra] = value_node({}, route.at)
-    back = Route(f"{route.id} return", route.at, True, (), route.remote, unfiltered=True, forgets=True, echoes=True)
-    return link._replace(head=extra, alternatives=()), Link(link.owner, back, extra, link.head, ())
+    # The route's split horizon applies where the message returns, and not at the extra broker.
+    back = Route(f"{route.id} return", route.at, True, (), route.remote, unfiltered=True, forgets=True)
+    back = back._replace(connection=route.connection, echoes=route.echoes)
+    there = link._replace(route=route._replace(echoes=True), head=extra, alternatives=())
+    return there, Link(link.owner, back, extra, link.head, ())
 
 
 def _filter(entry: Filter) -> Node:

@@ -65,6 +65,12 @@ class Filter(NamedTuple):
     to: str = ""
     to_syntax: Syntax | None = None
 
+    def prefixed(self, prefix: str) -> Filter:
+        """Return the filter with `prefix` in front of the topics that it forwards."""
+        if self.denied:
+            return self
+        return self._replace(to=prefix + self.to) if self.to else self._replace(add=prefix + self.add)
+
 
 class End(NamedTuple):
     """One end of a route: the node `key` of the broker with the id `broker`.

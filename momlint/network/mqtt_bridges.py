@@ -54,15 +54,7 @@ def _adapted(owner: Broker, route: Route, target: Broker, peers: Peers) -> MqttB
     route = route._replace(remote=route.remote._replace(key="" if "" in keys else keys[0]), forgets=True, syntax="mqtt")
     if route.outward:
         added = f"{prefix}.".replace(".", "/") if target.family.mqtt_prefix else ""
-        filters = tuple(
-            entry
-            if entry.denied
-            else entry._replace(to=added + entry.to)
-            if entry.to
-            else entry._replace(add=added + entry.add)
-            for entry in route.filters
-        )
-        route = route._replace(echoes=True, filters=filters)
+        route = route._replace(echoes=True, filters=tuple(entry.prefixed(added) for entry in route.filters))
     return MqttBridge(owner, route, target, prefix)
 
 

@@ -125,6 +125,8 @@ class Attachment(NamedTuple):
     syntax: Syntax
     filters: tuple[Filter, ...] = ()
     topic: str = ""
+    #: Says why messages may not pass: "access control at `hub` may block its messages". Each becomes a gap.
+    caveats: tuple[str, ...] = ()
 
 
 class Unattached(NamedTuple):

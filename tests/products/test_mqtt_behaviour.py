@@ -116,7 +116,7 @@ def test_the_limits_on_filters_are_reported(tmp_path, monkeypatch):
         ("nanomq", "bridge.mqtt.a.address = x\nbridge.mqtt.a.transparent_bridging = true", INCOMPLETE),
         ("emqx", "conectors.mqtt.a.server = b", ["MOM814 note"]),
         ("nanomq", "bridges.mqtt.cache.disk_cache_size = 1", []),
-        ("nanomq", 'rules.repub.rules = [{server = "localhost", topic = b, sql = "SELECT * FROM \'a\'"}]', INCOMPLETE),
+        ("nanomq", 'rules.repub.rules = [{server = "localhost", topic = b, sql = "SELECT * FROM \'a\'"}]', []),
         ("nanomq", "aws.bridge.mqtt.a { bridge_mode = false, host = b }", []),
         ("nanomq", "auth.acl.rules = [{permit = deny}]", INCOMPLETE),
         ("nanomq", 'rules.repub.rules = [{server = "edge:1883", topic = "t/b", sql = "SELECT * FROM \'t/b\'"}]', LOOP),

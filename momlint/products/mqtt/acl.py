@@ -85,6 +85,8 @@ def restrict(route: Route, rules: list[tuple[str, bool]]) -> tuple[Filter, ...] 
 
 def _parts(entry: Filter, rules: list[tuple[str, bool]], *, outward: bool) -> list[Filter]:
     """Split a filter into allowed and denied parts."""
+    if outward and entry.to:
+        return [entry if _allows(rules, entry.to) else Filter(entry.pattern, "", "", entry.at, denied=True)]
     remote, prefix = (published(entry), entry.add) if outward else (entry.pattern, "")
     parts: list[tuple[str, bool]] = []
     for filter_, allowed in [*rules, (remote, False)]:

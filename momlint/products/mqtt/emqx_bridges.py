@@ -15,6 +15,7 @@ from momlint.products.context import Context
 from momlint.products.mqtt.bridge_flag import record_flag
 from momlint.products.mqtt.emqx_echoes import Session, prevent_echoes
 from momlint.products.mqtt.emqx_guarantees import with_guarantees
+from momlint.products.mqtt.emqx_republishing import republishing, with_direct_dispatch
 from momlint.products.mqtt.emqx_rules import RuleReader, selected_topics
 from momlint.products.mqtt.hocon_values import entry_at, is_off, is_set, last_entries, map_of, text_of, value_of
 from momlint.products.mqtt.server import server_of
@@ -40,6 +41,8 @@ class _Reader(RuleReader):
         self.flat = flat
         self.unknown: set[str] = set()
         self.sessions: dict[str, Session] = {}
+        #: The first NanoMQ rule with each client id.
+        self.rule_clients: dict[str, str] = {}
 
     def run(self) -> None:
         for section in ("bridges", "bridge"):
@@ -58,6 +61,7 @@ class _Reader(RuleReader):
         repub = self.block(map_of(self.root.get("rules")), "repub")
         for number, rule in enumerate(self.entries_of(entry_at(repub, "rules")), 1):
             self.repub(f"repub.{number}", rule)
+        self.broker.routes += with_direct_dispatch([*self.local_routes()], self.direct)
         self.check_rules()
         prevent_echoes(self.broker, self.sessions, self.direct, widen=self.context.widen)
         for connector, channels in self.sessions.values():
@@ -236,11 +240,14 @@ class _Reader(RuleReader):
         if sql is None or target is None or not selected_topics(sql):
             self.skip(rule.at, "the topics of this rule cannot be derived from its SQL")
         elif self.is_enabled(block) and (address := self.address(name, block, rule.at)):
-            if is_loopback(address.host) and address.port in self.broker.ports:
-                self.skip(sql.at, "a rule that republishes local messages is not modelled")
-                return
             self.check_condition(sql)
             filters = [
                 entry for topic in selected_topics(sql) for entry in self.renamed(topic, target.text, sql.at, "")
             ]
-            self.add_routes(name, address, filters, [], rule.at, guarded=False, blocks=(block, block))
+            if not is_loopback(address.host) or address.port not in self.broker.ports:
+                self.add_routes(name, address, filters, [], rule.at, guarded=False, blocks=(block, block))
+                return
+            # A rule skips the messages of its own client id.
+            client = value_of(block.get("clientid"))
+            group = self.rule_clients.setdefault(client, name) if client else None
+            self.broker.routes.append(republishing(name, sql.at, filters, group))

@@ -4,31 +4,44 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterator
-from typing import Final
+from typing import Final, NamedTuple
 
 from momlint.network.locations import At, Token
-from momlint.network.model import Filter
+from momlint.network.model import Filter, Route
 from momlint.products.builder import BrokerBuilder
 from momlint.products.config_tree import Entry, Items, Map, Scalar, Value
 from momlint.products.context import Context
-from momlint.products.mqtt.emqx_topics import TopicReader
-from momlint.products.mqtt.hocon_values import entry_at, is_set, last_entries, map_of, text_of
+from momlint.products.mqtt.emqx_republishing import republishing
+from momlint.products.mqtt.emqx_topics import DELAYED, TopicReader
+from momlint.products.mqtt.hocon_values import entry_at, is_set, last_entries, map_of, text_of, value_of
 from momlint.products.mqtt.server import server_of
 from momlint.products.settings import (
     NOT_MODELLED,
 )
+from momlint.products.support import support_of
 from momlint.source.gaps import Effect
 
 _FROM: Final = re.compile(r"\bFROM\b(.*?)(?:\bWHERE\b|$)", re.IGNORECASE | re.DOTALL)
 _QUOTED: Final = re.compile(r"\"([^\"]*)\"|'([^']*)'")
 _CLIENT_EVENT: Final = re.compile(r"\$events/(?:client[_/](?:conn|disconn)|session[_/]|sys/)")
+_OTHER_INPUT: Final = re.compile(r"\$(?:events|bridges|sources|SYS|delayed|share|queue)/")
+_SELECTS_TOPIC: Final = re.compile(r"(?:(?i:SELECT)|,)\s*(?:\*|topic)\s*(?:,|$)")
 _SOURCES: Final = ("$bridges/mqtt:", "$sources/mqtt:")
+
+
+class Rule(NamedTuple):
+    """An enabled rule that publishes MQTT messages. `topics` are those of its ``FROM`` clause."""
+
+    name: str
+    sql: Token
+    topics: list[Token]
+    actions: list[Value]
 
 
 def selected_topics(sql: Token) -> list[Token]:
     """Return the topics in the ``FROM`` clause of a rule."""
     found = _FROM.search(sql.text)
-    return [Token(one[1] or one[2] or "", sql.at) for one in _QUOTED.finditer(found[1])] if found else []
+    return [Token(match[1] or match[2] or "", sql.at) for match in _QUOTED.finditer(found[1])] if found else []
 
 
 class RuleReader(TopicReader):
@@ -40,8 +53,8 @@ class RuleReader(TopicReader):
         self.direct: dict[At, Entry] = {}
         self.rules = list(self.read_rules())
 
-    def read_rules(self) -> Iterator[tuple[list[Token], list[Value]]]:
-        """Yield the ``FROM`` topics and the actions of each enabled rule that publishes MQTT messages."""
+    def read_rules(self) -> Iterator[Rule]:
+        """Yield the rules that may forward a message."""
         for entry in last_entries(self.block(map_of(self.root.get("rule_engine")), "rules")):
             rule = self.as_map(entry)
             if rule is None or not self.is_enabled(rule):
@@ -51,17 +64,17 @@ class RuleReader(TopicReader):
                 continue
             names = selected_topics(sql)
             values: list[Value] = list(actions.value.values) if isinstance(actions.value, Items) else [actions.value]
-            texts = [one.text for one in values if isinstance(one, Scalar)]
+            texts = [value.text for value in values if isinstance(value, Scalar)]
             self.broker.is_unknown(" ".join(texts), actions.at, "rule action")
-            if not any(map(_republishes, values)) and not any(one.lower().startswith("mqtt:") for one in texts):
+            if not any(map(_republishes, values)) and not any(value.lower().startswith("mqtt:") for value in texts):
                 continue
-            if names and all(_CLIENT_EVENT.match(one.text) for one in names):
+            if names and all(_CLIENT_EVENT.match(value.text) for value in names):
                 continue  # No message triggers this rule, so it is an ordinary publisher.
             if not names or re.search(r"\bas\s+topic\b|\bFOREACH\b", sql.text, re.IGNORECASE):
                 self.skip(sql.at, "the topics of this rule cannot be derived from its SQL")
                 continue
             self.check_condition(sql)
-            yield names, values
+            yield Rule(entry.key, sql, names, values)
 
     def check_condition(self, sql: Token) -> None:
         """Report a ``WHERE`` clause."""
@@ -71,25 +84,24 @@ class RuleReader(TopicReader):
             server_of(self.broker).conditional.add(sql.at)
 
     def check_rules(self) -> None:
-        """Report rules that republish local messages, or that use a bridge from outside the configuration."""
-        for names, actions in self.rules:
-            for name in names:
-                if any(map(_republishes, actions)) and not name.text.startswith(_SOURCES):
-                    self.skip(name.at, "a rule that republishes local messages is not modelled")
-            used = [Token(one.text, one.at) for one in actions if isinstance(one, Scalar)]
-            for one in [*used, *names]:
-                key = one.text.partition(":")[2].lower()
+        """Report rules that use a bridge from outside the configuration."""
+        for _, _, names, actions in self.rules:
+            used = [Token(word.text, word.at) for word in actions if isinstance(word, Scalar)]
+            for word in [*used, *names]:
+                key = word.text.partition(":")[2].lower()
                 declared = any(
                     entry_at(self.root, section, "mqtt", key) for section in ("bridges", "actions", "sources")
                 )
-                if one.text.startswith(("mqtt:", *_SOURCES)) and not declared and key != "*":
-                    message = f"`{one.text[:80]}` is not declared in this configuration"
-                    self.skip(one.at, message, "add the `cluster.hocon` that declares it")
+                if word.text.startswith(("mqtt:", *_SOURCES)) and not declared and key != "*":
+                    message = f"`{word.text[:80]}` is not declared in this configuration"
+                    self.skip(word.at, message, "add the `cluster.hocon` that declares it")
 
     def from_rules(self, name: str, target: Entry | None) -> Iterator[Filter]:
         """Yield the topics that rules send to a bridge or action."""
-        for names, actions in self.rules:
-            if not any(isinstance(one, Scalar) and one.text.lower() == f"mqtt:{name}".lower() for one in actions):
+        for _, _, names, actions in self.rules:
+            if not any(
+                isinstance(action, Scalar) and action.text.lower() == f"mqtt:{name}".lower() for action in actions
+            ):
                 continue
             for topic in names:
                 if topic.text.startswith("$"):
@@ -105,19 +117,51 @@ class RuleReader(TopicReader):
             return
         is_first = True
         sources = {"$bridges/mqtt:*", f"$bridges/mqtt:{name}".lower(), f"$sources/mqtt:{name}".lower()}
-        for names, actions in self.rules:
-            if not any(one.text.lower() in sources for one in names):
+        for _, _, names, actions in self.rules:
+            if not any(topic.text.lower() in sources for topic in names):
                 continue
             for action in actions:
                 if not isinstance(action, Map) or not _republishes(action):
                     continue
                 at, is_first = given.at if is_first else action.at, False
-                if (direct := entry_at(action, "args", "direct_dispatch")) and is_set(direct):
-                    self.direct[at] = direct
-                if names[0].at in server_of(self.broker).conditional:
-                    server_of(self.broker).conditional.add(at)
+                self.record_action(action, names[0].at, at)
                 template = text_of(entry_at(action, "args", "topic"))
                 yield from self.renamed(given, "" if template is None else template.text, at, "")
+
+    def local_routes(self) -> Iterator[Route]:
+        """Yield a route for each action that republishes the broker's own messages."""
+        for name, sql, names, actions in self.rules:
+            republishes = [action for action in actions if isinstance(action, Map) and _republishes(action)]
+            topics = [
+                topic for topic in names if not topic.text.startswith(_SOURCES) and not _CLIENT_EVENT.match(topic.text)
+            ]
+            for number, action in enumerate(republishes if topics else (), 1):
+                template = value_of(entry_at(action, "args", "topic"))
+                if _is_local_exact(sql, names, template):
+                    self.record_action(action, sql.at, action.at)
+                    filters = [entry for topic in topics for entry in self.renamed(topic, template, action.at, "")]
+                    id_ = f"rules.{name}" if number == 1 else f"rules.{name} #{number}"
+                    yield republishing(id_, action.at, filters, f"rules.{name}")
+                else:
+                    self.skip(sql.at, "a rule that republishes local messages is not modelled")
+
+    def record_action(self, action: Map, sql: At, at: At) -> None:
+        """Record the conditions of a ``republish`` action for the filters at `at`."""
+        if (direct := entry_at(action, "args", "direct_dispatch")) and is_set(direct):
+            if self.context.version.at_least(5, 8):
+                self.direct[at] = direct
+            else:
+                assumed = self.context.version.assumed("EMQX", support_of("emqx").current)
+                self.skip(direct.at, f"`direct_dispatch` needs EMQX 5.8; {assumed}", "upgrade EMQX, or remove it")
+        if sql in server_of(self.broker).conditional:
+            server_of(self.broker).conditional.add(at)
+
+
+def _is_local_exact(sql: Token, names: list[Token], template: str) -> bool:
+    """Return whether only published messages trigger a rule, and `template` has the fields that it refers to."""
+    has_other_input = any(_OTHER_INPUT.match(name.text) and not _CLIENT_EVENT.match(name.text) for name in names)
+    lacks_topic = "${topic}" in template and not _SELECTS_TOPIC.search(_FROM.sub("", sql.text))
+    return bool(template) and not (has_other_input or lacks_topic or template.startswith(DELAYED))
 
 
 def _republishes(action: Value) -> bool:

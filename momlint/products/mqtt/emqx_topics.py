@@ -12,7 +12,7 @@ from momlint.products.builder import BrokerBuilder
 from momlint.products.config_tree import Entry, Items, Map, Scalar, Value
 from momlint.products.context import Context
 from momlint.products.mqtt.bridges import FILTER_HELP, report_shared
-from momlint.products.mqtt.filters import is_filter
+from momlint.products.mqtt.filters import SHARED, is_filter
 from momlint.products.mqtt.hocon_values import is_off, last_entries, map_of, text_of
 from momlint.products.mqtt.samples import record_topic, with_samples
 from momlint.products.settings import (
@@ -24,10 +24,11 @@ from momlint.products.template_filling import has_block
 from momlint.source.gaps import Effect
 from momlint.source.template_variables import unknown_names
 
-_SHARED: Final = re.compile(r"\$(?:share/([^/]+)|queue)/")
 #: EMQX fills these from each message. An upper-case name is a placeholder that a start script fills.
 _MESSAGE_FIELD: Final = re.compile(r"\$\{(?![A-Z][A-Z0-9_]*\})")
 _TOPIC: Final = "${topic}"
+#: EMQX removes this prefix and a delay from a topic, and publishes the message later.
+DELAYED: Final = "$delayed/"
 
 
 class TopicReader:
@@ -76,11 +77,11 @@ class TopicReader:
             if entry.value.get("topic", "remote_topic", "local_topic") is not None:
                 yield entry.value
                 return
-            for one in last_entries(entry.value):
-                if one.key.isdigit():
-                    yield one.value
+            for item in last_entries(entry.value):
+                if item.key.isdigit():
+                    yield item.value
                 else:
-                    self.skip(one.key_at, f"the entry `{one.key[:80]}` is not read", "write the topics as a list")
+                    self.skip(item.key_at, f"the entry `{item.key[:80]}` is not read", "write the topics as a list")
         elif unknown_names(entry.value.text):
             self.broker.is_unknown(entry.value.text, entry.value.at, "topic list")
         else:
@@ -117,11 +118,13 @@ class TopicReader:
             return
         other = text_of(value.get(target))
         before, suffix = text_of(value.get("prefix")), text_of(value.get("suffix"))
-        if suffix is not None and suffix.text:
-            self.skip(suffix.at, "topic suffixes are not modelled, so this entry is not checked")
-            return
         prefix += "" if before is None else before.text
         renamed = "" if other is None or other.text == given.text else other.text
+        if suffix is not None and suffix.text:
+            if _has_wildcard(renamed or given.text) or _MESSAGE_FIELD.search(renamed or given.text):
+                self.skip(suffix.at, "topic suffixes are not modelled, so this entry is not checked")
+                return
+            renamed = (renamed or given.text) + suffix.text
         if self.broker.kind == "nanomq" and (strip := _dropped_levels(given.text, renamed)):
             yield from self.passing(f"{strip}+/#" if renamed == "#" else given.text, value.at, strip, prefix)
             if renamed == "#" and prefix and (parent := strip[:-1]):  # Only the prefix remains of the parent topic.
@@ -141,24 +144,34 @@ class TopicReader:
         head, found, tail = template.partition(_TOPIC)
         if not template or (found and not tail and not _MESSAGE_FIELD.search(head)):
             yield from self.passing(given.text, at, "", prefix + head)
+        elif self.is_fixed(given.text, template):
+            if _has_wildcard(given.text) or SHARED.match(given.text) or unknown_names(given.text):
+                yield from self.passing(given.text, at, "", "", prefix + template)
+            else:
+                yield from self.passing(given.text, at, given.text, prefix + template)
         elif unknown_names(given.text):
             self.broker.is_unknown(given.text, at, "topic filter")
-        elif not _MESSAGE_FIELD.search(template) and "+" not in given.text and "#" not in given.text:
-            yield from self.passing(given.text, at, given.text, prefix + template)
         else:
             self.skip(at, f"the topic template `{template[:80]}` is not modelled, so this direction is not checked")
 
-    def passing(self, written: str, at: At, strip: str, add: str) -> Iterator[Filter]:
+    def is_fixed(self, source: str, template: str) -> bool:
+        """Return whether the broker publishes every topic that `source` selects as `template`."""
+        if self.broker.kind == "nanomq" and SHARED.match(source):
+            return False  # NanoMQ compares a received topic with the whole subscription, including its group.
+        return not (_MESSAGE_FIELD.search(template) or _has_wildcard(template) or template.startswith(DELAYED))
+
+    def passing(self, written: str, at: At, strip: str, add: str, to: str = "") -> Iterator[Filter]:
         """Yield a filter if it is known and valid."""
         topic = written
-        if shared := _SHARED.match(written):
+        if shared := SHARED.match(written):
             topic = written[shared.end() :]
             report_shared(self.broker, at, shared[1] or "$queue")
         is_unknown = self.broker.is_unknown
-        effect = Effect.ROUTE if add else Effect.FILTER
-        if is_unknown(add, at, "topic prefix") or is_unknown(topic, at, "topic filter", effect=effect):
-            if add or not self.context.widen:
-                yield from self.sampled(topic, at, strip, add)
+        effect = Effect.ROUTE if add or to else Effect.FILTER
+        is_target_unknown = is_unknown(add, at, "topic prefix") or is_unknown(to, at, "target topic")
+        if is_target_unknown or is_unknown(topic, at, "topic filter", effect=effect):
+            if add or to or not self.context.widen:
+                yield from self.sampled(topic, at, strip, add, to)
                 return
             topic = widest_filter(topic, "/", "#")
         if not is_filter(topic):
@@ -166,20 +179,25 @@ class TopicReader:
             return
         if topic == add and strip == topic:
             strip = add = ""
-        yield Filter(topic, strip, add, at)
+        yield Filter(topic, strip, add, at, to=to)
 
-    def sampled(self, topic: str, at: At, strip: str, add: str) -> Iterator[Filter]:
+    def sampled(self, topic: str, at: At, strip: str, add: str, to: str) -> Iterator[Filter]:
         """Yield a filter with samples for its placeholders, if that filter is valid."""
         filter_ = with_samples(self.broker, topic, at)
-        if is_filter(filter_) and not has_block(topic + add):
+        if is_filter(filter_) and not has_block(topic + add + to):
             record_topic(self.broker, at, topic, [""])
             before_level = not strip and not topic.startswith("/")
-            yield Filter(filter_, strip, with_samples(self.broker, add, at, before_level=before_level), at)
+            add = with_samples(self.broker, add, at, before_level=before_level)
+            yield Filter(filter_, strip, add, at, to=with_samples(self.broker, to, at))
+
+
+def _has_wildcard(text: str) -> bool:
+    return "+" in text or "#" in text
 
 
 def _dropped_levels(source: str, target: str) -> str:
     """Return the literal prefix that NanoMQ removes if a wildcard target is the end of the source filter."""
-    if not re.search("[+#]", target) or unknown_names(source) or _SHARED.match(source):
+    if not _has_wildcard(target) or unknown_names(source) or SHARED.match(source):
         return ""
     head, found, tail = source.partition(target)
     return head if found and not tail and head.endswith("/") and "+" not in head else ""

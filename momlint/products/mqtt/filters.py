@@ -2,7 +2,13 @@
 
 from __future__ import annotations
 
+import re
+from typing import Final
+
 from momlint.network.model import Filter
+
+#: The prefix of a shared subscription. The group is absent in EMQX's ``$queue/``.
+SHARED: Final = re.compile(r"\$(?:share/([^/]+)|queue)/")
 
 
 def is_filter(text: str) -> bool:
@@ -58,7 +64,7 @@ def intersection(one: str, other: str) -> str | None:
 
 def published(entry: Filter) -> str:
     """Return the filter for the topics that arrive at the other end."""
-    return entry.add + entry.pattern.removeprefix(entry.strip)
+    return entry.to or entry.add + entry.pattern.removeprefix(entry.strip)
 
 
 def narrowed(entry: Filter, filter_: str) -> Filter:

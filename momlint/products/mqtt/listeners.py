@@ -8,24 +8,25 @@ from momlint.base.hosts import is_loopback
 from momlint.network.addresses import Address
 from momlint.network.broker import Broker
 from momlint.network.locations import At
-from momlint.network.model import Filter, Route
+from momlint.network.model import End, Filter, Route
 from momlint.network.peers import Linked, Peers
 from momlint.products.builder import BrokerBuilder
 from momlint.products.linker import Linker
 from momlint.products.mqtt.acl import permissions, restrict
+from momlint.products.mqtt.attachments import attachment
 from momlint.products.mqtt.bridge_flag import apply_flags
 from momlint.products.mqtt.copies import MAX_FILTERS, split_copies
 from momlint.products.mqtt.filters import covers, overlap, published
 from momlint.products.mqtt.handshakes import check_handshakes
 from momlint.products.mqtt.samples import has_sample, mark_uncertain, may_overlap, separate_samples
-from momlint.products.mqtt.server import Access, server_of
+from momlint.products.mqtt.server import Access, Server, server_of
 from momlint.products.settings import NOT_MODELLED, report_wrong_listener
 from momlint.products.support import support_of
 from momlint.source.gaps import Effect
 
 
 def link(brokers: Sequence[Broker], peers: Peers) -> Linked:
-    """Adjust the bridges of `brokers` to the brokers that they connect to."""
+    """Adjust the bridges of `brokers` to the brokers that they connect to, and attach other products' clients."""
     linker = _Linker(brokers, peers)
     separate_samples(linker.brokers)
     for broker in linker.brokers:
@@ -34,21 +35,37 @@ def link(brokers: Sequence[Broker], peers: Peers) -> Linked:
         copies = [
             copy
             for route in broker.routes
-            for copy in split_copies(broker, route, linker.broker_at(broker, route.remote.addresses[0]))
+            for copy in (
+                [route._replace(remote=End(broker.id))]
+                if route.republishes
+                else split_copies(broker, route, linker.broker_at(broker, route.remote.addresses[0]))
+            )
         ]
         broker.routes[:] = [linker.connect(broker, route) for route in copies]
         _skip_republishing(broker, linker)
         broker.routes[:] = [route for route in broker.routes if route.filters]
         apply_flags(broker, linker)
     mark_uncertain(linker.brokers, linker)
+    for request in linker.requests:
+        if request.protocol == "mqtt":
+            remote = linker.by_id[request.broker]
+            linker.report_incoming(remote)
+            linker.attachments[request] = attachment(request, remote, peers.name_of(remote))
     return linker.build()
 
 
 class _Linker(Linker):
     def __init__(self, brokers: Sequence[Broker], peers: Peers) -> None:
         super().__init__(brokers, peers)
-        #: The ids of the brokers that a bridge connects to.
+        #: The ids of the brokers that a bridge or client connects to.
         self._reached: set[str] = set()
+
+    def report_incoming(self, remote: BrokerBuilder) -> None:
+        """Report the unmodelled settings that matter once something connects to a broker."""
+        if remote.id not in self._reached:
+            self._reached.add(remote.id)
+            for setting in reversed(server_of(remote).incoming):
+                support_of(remote.kind).check(remote, *setting)
 
     def connect(self, broker: BrokerBuilder, route: Route) -> Route:
         """Return a route under the settings of the brokers at its addresses."""
@@ -65,15 +82,12 @@ class _Linker(Linker):
             report_wrong_listener(broker, address, message, "use the port of an MQTT listener")
         if port not in ports and len(ports) == 1 and remote.ports_known:
             (port,) = ports  # The address has a published port, which can only lead to this listener.
-        if remote.id not in self._reached:
-            self._reached.add(remote.id)
-            for setting in reversed(server.incoming):
-                support_of(remote.kind).check(remote, *setting)
-        if server.stock_acl and not route.outward and not is_loopback(address.host):
-            _check_stock_acl(broker, route)
+        self.report_incoming(remote)
+        if not route.outward and not is_loopback(address.host):
+            _check_stock_acl(broker, route, server)
         route = _with_echo(broker, route, remote)
         route = route._replace(filters=_mounted(route, remote, port))
-        access = server.access.get(port) or server.access.get(None) or Access()
+        access = server.access_at(port)
         if access.at is None:
             return route
         route, is_exact = _with_acl(broker, route, access)
@@ -91,7 +105,8 @@ def _skip_republishing(broker: BrokerBuilder, linker: Linker) -> None:
     own = {
         number: route
         for number, route in enumerate(broker.routes)
-        if all(
+        if not route.republishes
+        and all(
             is_loopback(address.host) and linker.broker_at(broker, address) is broker
             for address in route.remote.addresses
         )
@@ -108,9 +123,9 @@ def _skip_republishing(broker: BrokerBuilder, linker: Linker) -> None:
         broker.routes[number] = route._replace(filters=())
 
 
-def _check_stock_acl(broker: BrokerBuilder, route: Route) -> None:
+def _check_stock_acl(broker: BrokerBuilder, route: Route, server: Server) -> None:
     for entry in route.filters:
-        if entry.pattern == "#" or entry.pattern.startswith("$SYS/"):
+        if server.stock_acl_denies(entry.pattern):
             message = (
                 f"EMQX's default ACL rejects a subscription to `{entry.pattern}`; momlint assumes that it is allowed"
             )
@@ -147,10 +162,10 @@ def _mounted(route: Route, remote: BrokerBuilder, port: int | None) -> tuple[Fil
     if remote.is_unknown(mount.text, mount.at, "mount point"):
         return ()
     if route.outward:
-        return tuple(entry._replace(add=mount.text + entry.add) for entry in route.filters)
+        return tuple(entry.prefixed(mount.text) for entry in route.filters)
     if mount.text.endswith("/") or not any(entry.pattern.startswith(("+", "#")) for entry in route.filters):
         return tuple(
-            entry._replace(pattern=mount.text + entry.pattern, strip=mount.text + entry.strip)
+            entry._replace(pattern=mount.text + entry.pattern, strip="" if entry.to else mount.text + entry.strip)
             for entry in route.filters
         )
     message = "a bridge subscribes to a wildcard directly after this `mount_point`, which is not modelled"

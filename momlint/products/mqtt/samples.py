@@ -48,8 +48,8 @@ def _is_variable(broker: BrokerBuilder, match: re.Match[str], at: At) -> bool:
 
 
 def has_sample(entry: Filter) -> bool:
-    """Return whether a filter or its new prefix has an unknown value."""
-    return SAMPLE.search(entry.pattern + entry.add) is not None
+    """Return whether a filter or its new topic has an unknown value."""
+    return SAMPLE.search(entry.pattern + entry.add + entry.to) is not None
 
 
 def may_overlap(one: str, other: str) -> bool:
@@ -86,8 +86,9 @@ def separate_samples(brokers: Sequence[BrokerBuilder]) -> None:
 
 
 def _renamed(entry: Filter, names: dict[str, str]) -> Filter:
-    filter_, strip, add = (SAMPLE.sub(lambda match: names.get(match[0], match[0]), text) for text in entry[:3])
-    return entry._replace(pattern=filter_, strip=strip, add=add)
+    texts = entry.pattern, entry.strip, entry.add, entry.to
+    pattern, strip, add, to = (SAMPLE.sub(lambda match: names.get(match[0], match[0]), text) for text in texts)
+    return entry._replace(pattern=pattern, strip=strip, add=add, to=to)
 
 
 def mark_uncertain(brokers: Sequence[BrokerBuilder], linker: Linker) -> None:
@@ -113,9 +114,9 @@ def mark_uncertain(brokers: Sequence[BrokerBuilder], linker: Linker) -> None:
 
 def _shadowed(route: Route) -> Iterator[Filter]:
     """Yield the filters that may lose messages to an earlier filter with a different effect."""
-    earlier: dict[tuple[str, str, bool], list[str]] = {}
+    earlier: dict[tuple[str, str, str, bool], list[str]] = {}
     for entry in route.filters:
-        effect = entry.strip, entry.add, entry.denied
+        effect = entry.strip, entry.add, entry.to, entry.denied
         if any(may_overlap(entry.pattern, other) for key, group in earlier.items() if key != effect for other in group):
             yield entry
         earlier.setdefault(effect, []).append(entry.pattern)

@@ -82,6 +82,14 @@ class Server(Settings):
     #: Whether a bridge was split into copies in a way that holds only for the samples.
     has_split_samples: bool = False
 
+    def access_at(self, port: int | None) -> Access:
+        """Return the access control of a listener."""
+        return self.access.get(port) or self.access.get(None) or Access()
+
+    def stock_acl_denies(self, pattern: str) -> bool:
+        """Return whether the ACL file that comes with EMQX rejects a remote client's subscription."""
+        return self.stock_acl and (pattern == "#" or pattern.startswith("$SYS/"))
+
 
 def server_of(broker: BrokerView) -> Server:
     """Return the settings of an MQTT broker."""

@@ -117,5 +117,5 @@ class _Graph:
 
 def _may_follow(first: _Hop, second: _Hop) -> bool:
     is_echo = first.broker is second.broker and first.route.connection == second.route.connection
-    is_stopped = is_echo and not first.route.echoes and first.tail != first.head
+    is_stopped = is_echo and not first.route.echoes and (first.tail != first.head or first.route.republishes)
     return not is_stopped and may_overlap(first.result, second.entry.pattern)
