@@ -192,7 +192,7 @@ def test_a_disabled_bridge_has_no_links() -> None:
         ("proto_ver", "proto_vesr = 1, proto_ver", [("MOM814", 3, 3)]),
         ('prefix = "p/"', 'suffix = "/s"', [("MOM816", 4, 98)]),
         ('{topic = "d/+", qos = 1}', "{qos = 1}", [("MOM813", 6, 5)]),
-        ('local_topic = ""', 'local_topic = "one"', [("MOM816", 7, 5)]),
+        ('local_topic = ""', 'local_topic = "one/+"', [("MOM816", 7, 5)]),
     ],
 )
 def test_problems_have_locations(old: str, new: str, expected: list[tuple[str, int, int]]) -> None:

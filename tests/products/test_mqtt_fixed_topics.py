@@ -138,7 +138,7 @@ def test_other_templates_are_not_checked(target, found):
         ([rule("a", "#", "copy/${topic}")], []),
         ([rule("a", "a/+", "a/x/1", "a/x/2")], []),
         ([rule("a", "a/#", "a/x", "a/y")], TWICE),
-        ([rule("a", "a/#", "b/${topic}"), rule("b", "b/#", "a/${topic}")], LOOP),
+        ([rule("a", "a/#", "b/${topic}"), rule("b", "b/#", "a/${topic}")], ["MOM807 error"]),
         ([rule("a", "a/#", "c"), rule("b", "a/b", "c")], TWICE),
         # `direct_dispatch` hides a message from all rules.
         ([rule("a", "a/#", "b/x", direct="true"), rule("b", "b/#", "a/x")], TWICE),
