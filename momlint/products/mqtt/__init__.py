@@ -52,7 +52,8 @@ def _is_emqx(data: bytes) -> bool:
     )
 
 
-_FAMILY = Family(
+#: A reader of this family starts with `momlint.products.mqtt.server.add_server`.
+FAMILY = Family(
     "mqtt",
     "mqtt",
     {"split_horizon": "connection"},
@@ -64,7 +65,7 @@ _SUFFIXES = (".conf", ".config")
 MOSQUITTO = Product(
     "mosquitto",
     "Mosquitto",
-    _FAMILY,
+    FAMILY,
     ("mosquitto.conf",),
     _SUFFIXES,
     _is_mosquitto,
@@ -73,11 +74,11 @@ MOSQUITTO = Product(
     images="eclipse-mosquitto",
     packaging=f"{__name__}.packaging:PACKAGING",
 )
-RSMB = Product("rsmb", "RSMB", _FAMILY, (), _SUFFIXES, _is_rsmb, f"{__name__}.rsmb:read")
+RSMB = Product("rsmb", "RSMB", FAMILY, (), _SUFFIXES, _is_rsmb, f"{__name__}.rsmb:read")
 VERNEMQ = Product(
     "vernemq",
     "VerneMQ",
-    _FAMILY,
+    FAMILY,
     ("vernemq.conf",),
     _SUFFIXES,
     _is_vernemq,
@@ -89,7 +90,7 @@ VERNEMQ = Product(
 NANOMQ = Product(
     "nanomq",
     "NanoMQ",
-    _FAMILY,
+    FAMILY,
     ("nanomq.conf",),
     _SUFFIXES,
     _is_nanomq,
@@ -102,7 +103,7 @@ NANOMQ = Product(
 EMQX = Product(
     "emqx",
     "EMQX",
-    _FAMILY,
+    FAMILY,
     ("emqx.conf",),
     (*_SUFFIXES, ".hocon"),
     _is_emqx,
