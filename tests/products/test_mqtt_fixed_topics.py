@@ -85,6 +85,18 @@ def test_a_fixed_local_topic(form, target, expected, found):
     assert found({f"edge/{kind}.conf": text.replace("TARGET", target), "hub.conf": hub}) == expected
 
 
+@pytest.mark.parametrize(("target", "expected"), [("up/all", LOOP), ("log/all", [])])
+@pytest.mark.parametrize("image", ["rabbitmq:4", "apache/activemq-artemis"])
+def test_fixed_topics_to_and_from_another_protocol(image, target, expected, found):
+    edge = INWARD["ingress"][1].replace("TARGET", target) + action("cmd/all", source="up/#")
+    files = {
+        "compose.yaml": f"services:\n  hub: {{image: '{image}'}}\n"
+        "  edge: {image: emqx/emqx, volumes: ['./a.conf:/opt/emqx/etc/emqx.conf']}",
+        "a.conf": edge,
+    }
+    assert found(files) == expected
+
+
 @pytest.mark.parametrize(("prefix", "expected"), [("cmd/", LOOP), ("log/", [])])
 def test_nanomq_adds_the_prefix_and_suffix_to_a_fixed_topic(prefix, expected, found):
     edge = forward(f'remote_topic = "a", prefix = "{prefix}", suffix = "/b"')
@@ -113,9 +125,7 @@ def test_an_acl_applies_to_the_fixed_topic(allowed, expected, found):
     assert found(files) == expected
 
 
-@pytest.mark.parametrize(
-    ("target", "expected"), [("cmd/${SITE}", LOOP + INCOMPLETE), ("${SITE}/all", INCOMPLETE)]
-)
+@pytest.mark.parametrize(("target", "expected"), [("cmd/${SITE}", LOOP + INCOMPLETE), ("${SITE}/all", INCOMPLETE)])
 def test_a_fixed_topic_with_an_unknown_value(target, expected, found):
     assert found({"edge/emqx.conf": action(target), "hub.conf": HUB}) == expected
 
