@@ -30,7 +30,14 @@ def _detect(data: bytes) -> bool:
     )
 
 
-_FAMILY = Family("amqp", "amqp", {"visited": "broker"}, mqtt_prefix="amq.topic", link=f"{__name__}.links:link")
+_FAMILY = Family(
+    "amqp",
+    "amqp",
+    {"visited": "broker"},
+    mqtt_prefix="amq.topic",
+    transfers=f"{__name__}.links:transfers",
+    link=f"{__name__}.links:link",
+)
 RABBITMQ = Product(
     "rabbitmq",
     "RabbitMQ",

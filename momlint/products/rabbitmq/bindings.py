@@ -21,8 +21,8 @@ from momlint.source.values import Table
 _MAX_COMPARISONS: Final = 10_000
 
 
-def check_bindings(broker: BrokerBuilder, vhost: Vhost) -> None:
-    """Check the names and keys in the bindings of a virtual host."""
+def check_bindings(broker: BrokerBuilder, vhost: Vhost, client_keys: Collection[str]) -> None:
+    """Check the names and keys in the bindings of a virtual host. Clients publish with `client_keys`."""
     definitions = rabbit(broker).definitions
     exchanges = [end for one in vhost.bindings for end in (one.source, one.destination)[: 1 + one.to_exchange]]
     _check_names(broker, exchanges, {name for name, one in vhost.exchanges.items() if one.declared}, "exchange")
@@ -31,6 +31,7 @@ def check_bindings(broker: BrokerBuilder, vhost: Vhost) -> None:
     # Dead-lettering and shovels can publish with a key that only looks like a pattern.
     fixed = {one.dead_key.text for one in vhost.queues.values() if one.dead_key}
     fixed.update(one.value.string("dest-exchange-key") for one in vhost.shovels)
+    fixed.update(client_keys)
     for binding in vhost.bindings:
         source = vhost.exchanges.get(binding.source.text)
         if source is None or source.assumed:

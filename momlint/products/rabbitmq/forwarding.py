@@ -9,11 +9,12 @@ from typing import NamedTuple
 from momlint.network.locations import TOP, At
 from momlint.network.model import Client, End, Filter, Node, Route
 from momlint.network.peers import MqttBridge
-from momlint.products.amqp_keys import Words, covered, normal, quoted, words_of
+from momlint.products.amqp_keys import Words, covered, literal, words_of
 from momlint.products.builder import BrokerBuilder
 from momlint.products.rabbitmq.mixed_types import crossing
-from momlint.products.rabbitmq.model import DECLARE_LINKS, ShovelLink, rabbit
-from momlint.products.rabbitmq.peers import Move, Pull, VhostId, Wiring
+from momlint.products.rabbitmq.model import DECLARE_LINKS, Terminus, rabbit
+from momlint.products.rabbitmq.names import mqtt_words
+from momlint.products.rabbitmq.peers import Move, Pull, Use, VhostId, Wiring
 from momlint.products.rabbitmq.routing import QUEUES, Entry, binding_words, takes
 from momlint.products.rabbitmq.topics import passes, topic_filter
 from momlint.products.rabbitmq.traffic import Feed, Traffic
@@ -41,13 +42,19 @@ class Forwarding:
         self.traffic = Traffic(wiring)
         self.labels = self.traffic.labels
         self.pulls = [(pull, self.pull_feeds(pull)) for pull in wiring.pulls]
-        self.shovels = [(move, self.shovel_feed(move.shovel, move.source)) for move in wiring.shovels]
+        self.shovels = [(move, self.shovel_feed(move)) for move in wiring.shovels]
+        self.consumers = {
+            request: self.feed_from(use.spot, use.end, binds_empty_key=True)
+            for request, use in wiring.clients.items()
+            if use.consumes
+        }
         #: The exchanges and queues that links publish to, each with the location of one such link.
         self.arrivals: dict[VhostId, dict[Entry, tuple[BrokerBuilder, At]]] = {}
 
     def run(self) -> None:
-        """Give the brokers their routes and subscriptions, and report approximations."""
+        """Give the brokers their routes and subscriptions."""
         self.note_bridges()
+        self.note_clients()
         self.traffic.gather(
             [(feed, pull.target) for pull, feeds in self.pulls for feed in feeds]
             + [(feed, move.target) for move, feed in self.shovels]
@@ -66,7 +73,6 @@ class Forwarding:
         ]
         for spot, entries in self.arrivals.items():
             self.add_subscriptions(spot, entries)
-        self.traffic.report_approximations()
 
     def note_bridges(self) -> None:
         """Record the exchanges that MQTT bridges consume from and publish to."""
@@ -94,9 +100,17 @@ class Forwarding:
         what, keys = pull.federation.what, crossing(self.wiring, pull)
         return [Feed(pull.source, what, remote, keys.get(local), (what, local)) for local, remote in pull.pairs]
 
-    def shovel_feed(self, shovel: ShovelLink, source: VhostId) -> Feed:
-        """Return a shovel's feed. Without a binding key, RabbitMQ binds the shovel with a generated name."""
-        end, target, vhost = shovel.source, shovel.target, self.wiring.known_objects(source)
+    def shovel_feed(self, move: Move) -> Feed:
+        """Return a shovel's feed."""
+        _, shovel, source, _ = move
+        target = shovel.target
+        publish_to = None if shovel.republishes else (target.what, target.name.text)
+        feed = self.feed_from(source, shovel.source)
+        return feed._replace(publish_to=publish_to, key=target.key.text if target.key else None)
+
+    def feed_from(self, spot: VhostId, end: Terminus, *, binds_empty_key: bool = False) -> Feed:
+        """Return the feed of a consumer. Without a binding key, RabbitMQ binds a shovel with a generated name."""
+        vhost = self.wiring.known_objects(spot)
         exchange = None if vhost is None else vhost.exchanges.get(end.name.text)
         key = "" if end.key is None else end.key.text
         keys: tuple[Words, ...] | None
@@ -104,10 +118,31 @@ class Forwarding:
             keys = None
         elif exchange is None or exchange.assumed:
             keys = (words_of(key or "#"),)  # A binding without a key makes sense only on a fanout exchange.
+        elif key or exchange.kind not in ("topic", "direct") or (binds_empty_key and end.key is not None):
+            keys = (binding_words(exchange.kind, key),)
         else:
-            keys = (binding_words(exchange.kind, key),) if key or exchange.kind not in ("topic", "direct") else ()
-        publish_to = None if shovel.republishes else (target.what, target.name.text)
-        return Feed(source, end.what, end.name.text, keys, publish_to, target.key.text if target.key else None)
+            keys = ()
+        return Feed(spot, end.what, end.name.text, keys, None)
+
+    def note_clients(self) -> None:
+        """Record the bindings of consuming clients, and the targets of producing ones."""
+        traffic = self.traffic
+        for feed in self.consumers.values():
+            traffic.client_bindings.setdefault(feed.source, {}).setdefault(feed.name, []).extend(feed.keys or ())
+        for request, use in self.wiring.clients.items():
+            if not use.consumes:
+                what, name, constant = entry = _entry_of(use.end)
+                self.arrive(self.wiring.leaders[request.broker], use.end.name.at, use.spot, [entry])
+                if what == "queue":
+                    traffic.fed.add((use.spot, name))
+                elif constant is not None:
+                    traffic.constants.setdefault(use.spot, set()).add((name, constant))
+
+    def topic_of(self, producer: Use) -> str:
+        """Return the topic of a client's messages. The routing key of a message to a queue is the queue's name."""
+        end = producer.end
+        words = literal((end.key or end.name).text)
+        return topic_filter(self.labels.of(_entry_of(end)), tuple(word or "%" for word in words or ("",)))
 
     def pull_routes(self, pull: Pull, feeds: Sequence[Feed]) -> list[Route]:
         """Return the routes of a federation link.
@@ -171,10 +206,10 @@ class Forwarding:
         for given in route.filters:
             strip, add = given.strip.replace("/", "."), given.add.replace("/", ".")
             bare = given.strip.rstrip("/")
-            patterns = [(_words_of_mqtt(given.pattern), strip)]
+            patterns = [(mqtt_words(given.pattern), strip)]
             if given.strip and given.pattern == f"{bare}/#":
                 # `prefix/#` also matches the bare prefix, from which the bridge strips nothing.
-                patterns.insert(0, (_words_of_mqtt(bare), ""))
+                patterns.insert(0, (mqtt_words(bare), ""))
             for (pattern, cut), (entry, flows) in product(patterns, followed):
                 label = self.labels.of(entry)
                 narrowed = [(flow, label) for flow in self.traffic.narrowed(spot, flows, pattern)]
@@ -219,15 +254,10 @@ class Forwarding:
                 broker.clients.append(Client(key, f"{label}.#", where))
 
 
-def _words_of_mqtt(filter_: str) -> Words:
-    """Convert an MQTT filter to the binding key that the MQTT plugin uses. It matches at least one word."""
-    if filter_ == "#":
-        return ("*", "#")
-    words = filter_.split("/")
-    rest = words[-1] == "#"
-    named = words[:-1] if rest else words
-    found = ["*" if word == "+" else quoted(word) for word in named]
-    return normal([*found, "#"] if rest else found)
+def _entry_of(end: Terminus) -> Entry:
+    """Return a producer's publishing target. A topic has no empty words, so such a key becomes part of the prefix."""
+    is_constant = end.key is not None and "" in end.key.text.split(".")
+    return end.what, end.name.text, end.key.text if end.key and is_constant else None
 
 
 def _located(filters: Sequence[Filter], at: At) -> tuple[Filter, ...]:

@@ -6,19 +6,20 @@ a virtual host that the message has left (confirmed on RabbitMQ 3.10.8). Shovels
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 
 from momlint.network.broker import Broker
-from momlint.network.peers import Linked, Peers
-from momlint.products.builder import BrokerBuilder
+from momlint.network.peers import Linked, Peers, Transfer
 from momlint.products.linker import Linker
 from momlint.products.rabbitmq.bindings import check_bindings
+from momlint.products.rabbitmq.clients import admit_clients, attach_clients
 from momlint.products.rabbitmq.cluster_names import ClusterNames
+from momlint.products.rabbitmq.crossings import crossing_route, forget_crossing_addresses
 from momlint.products.rabbitmq.forwarding import Forwarding
 from momlint.products.rabbitmq.handshakes import check_schemes
 from momlint.products.rabbitmq.losses import find_losses
 from momlint.products.rabbitmq.model import packaging_problems, rabbit
-from momlint.products.rabbitmq.peers import VhostId, Wiring
+from momlint.products.rabbitmq.peers import Move, Pull, Use, VhostId, Wiring
 from momlint.products.rabbitmq.permissions import check_permissions
 from momlint.products.rabbitmq.plugins import check_plugins
 from momlint.products.rabbitmq.policies import check_policies
@@ -28,21 +29,29 @@ from momlint.products.rabbitmq.run_time import dead_letter_shovel_queues, federa
 from momlint.source.gaps import is_unread
 
 
+def transfers(brokers: Sequence[Broker], peers: Peers) -> Iterator[Transfer]:
+    """Yield the shovels that have an AMQP 1.0 end at a broker of another product."""
+    if not any(peers.foreign(broker, address) for broker in brokers for address in broker.peers):
+        return
+    wiring = _wire(brokers, peers)
+    for broker in wiring.brokers:
+        broker.routes = []
+    for move in wiring.crossings:
+        move.broker.routes.append(crossing_route(wiring, move))
+    for broker in wiring.brokers:
+        check_permissions(broker, wiring.linker)
+        yield from (Transfer(broker.id, route) for route in broker.routes)
+
+
 def link(brokers: Sequence[Broker], peers: Peers) -> Linked:
     """Resolve the links, set their filters, add subscriptions, and report faults that involve several brokers."""
-    linker = Linker(brokers, peers)
-    for broker in linker.brokers:
-        broker.settings = server = rabbit(broker).copy(broker)
-        # A command that was not evaluated may declare anything.
-        plugin_gap = server.node and server.node.plugin_gap
-        has_gap = any(is_unread(problem) and problem != plugin_gap for problem in packaging_problems(broker))
-        server.definitions.partial |= server.definitions.open and has_gap
-    wiring = Wiring(linker)
-    wiring.resolve()
+    wiring = _wire(brokers, peers)
+    linker = wiring.linker
+    forget_crossing_addresses(wiring)
+    admit_clients(wiring)
     _explain_plugins(wiring)
     federate_run_time_objects(wiring)
     wiring.merge_duplicates()
-    merge_competing_shovels(wiring)
     check_federated_queues(wiring)
     dead_letter_shovel_queues(wiring)
     bridged = {bridge.target.id for bridge in linker.mqtt_bridges}
@@ -53,9 +62,10 @@ def link(brokers: Sequence[Broker], peers: Peers) -> Linked:
             broker.incomplete(node.mqtt_override, message, "declare the broker and its `prefix` in a manifest")
     forwarding = Forwarding(wiring)
     forwarding.run()
+    attach_clients(forwarding)
+    forwarding.traffic.report_approximations()
     check_queue_delivery(forwarding)
-    for broker in wiring.brokers:
-        _check_vhosts(broker, forwarding, has_links=bool(wiring.pulls or wiring.shovels or bridged))
+    _check_vhosts(forwarding, has_links=bool(wiring.pulls or wiring.shovels or wiring.clients or bridged))
     for broker in linker.brokers:
         check_permissions(broker, linker)
         check_plugins(broker, linker)
@@ -66,20 +76,45 @@ def link(brokers: Sequence[Broker], peers: Peers) -> Linked:
     return linker.build()
 
 
-def _check_vhosts(broker: BrokerBuilder, forwarding: Forwarding, *, has_links: bool) -> None:
-    definitions = rabbit(broker).definitions
-    for name, vhost in definitions.vhosts.items():
-        check_bindings(broker, vhost)
-        check_policies(broker, vhost, has_links=has_links)
-        if not definitions.partial:
-            find_losses(broker, vhost, forwarding.traffic.tapped.get(VhostId(broker.id, name), ()))
+def _wire(brokers: Sequence[Broker], peers: Peers) -> Wiring:
+    """Merge the clusters and resolve the links, in working copies of the brokers."""
+    linker = Linker(brokers, peers)
+    for broker in linker.brokers:
+        broker.settings = server = rabbit(broker).copy(broker)
+        # A command that was not evaluated may declare anything.
+        plugin_gap = server.node and server.node.plugin_gap
+        has_gap = any(is_unread(problem) and problem != plugin_gap for problem in packaging_problems(broker))
+        server.definitions.partial |= server.definitions.open and has_gap
+    wiring = Wiring(linker)
+    wiring.resolve()
+    merge_competing_shovels(wiring)
+    return wiring
+
+
+def _check_vhosts(forwarding: Forwarding, *, has_links: bool) -> None:
+    clients: dict[VhostId, list[Use]] = {}
+    for use in forwarding.wiring.clients.values():
+        clients.setdefault(use.spot, []).append(use)
+    for broker in forwarding.wiring.brokers:
+        definitions = rabbit(broker).definitions
+        for name, vhost in definitions.vhosts.items():
+            spot = VhostId(broker.id, name)
+            uses = clients.get(spot, ())
+            check_bindings(broker, vhost, {end.key.text for _, end, consumes in uses if end.key and not consumes})
+            check_policies(broker, vhost, has_links=has_links)
+            if not definitions.partial:
+                sources = [end for _, end, consumes in uses if consumes]
+                tapped = [
+                    *forwarding.traffic.tapped.get(spot, ()),
+                    *(end.name.text for end in sources if end.what == "exchange"),
+                ]
+                find_losses(broker, vhost, tapped, {end.name.text for end in sources if end.what == "queue"})
 
 
 def _explain_plugins(wiring: Wiring) -> None:
     """Withdraw the gap about an unused plugin at each end of a link. Both ends usually enable the same plugins."""
-    linked = {
-        spot.broker for links in (wiring.pulls, wiring.shovels) for link in links for spot in (link.source, link.target)
-    }
+    links: list[Pull | Move] = [*wiring.pulls, *wiring.shovels, *wiring.crossings]
+    linked = {spot.broker for link in links for spot in (link.source, link.target)}
     for broker in wiring.linker.brokers:
         leader, node = wiring.leaders[broker.id], rabbit(broker).node
         if node and (leader.id in linked or rabbit(leader).definitions.has_routing):

@@ -7,7 +7,7 @@ routing key. A message in a dead-letter cycle is dropped on its second visit to 
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Iterable
+from collections.abc import Collection, Iterable
 
 from momlint.findings import Related
 from momlint.network.locations import Token
@@ -20,18 +20,22 @@ from momlint.products.rabbitmq.model import rabbit
 from momlint.products.rabbitmq.routing import QUEUES, Routing, binding_words
 
 
-def find_losses(broker: BrokerBuilder, vhost: Vhost, tapped: Iterable[str]) -> None:
-    """Report the message losses in a virtual host. `tapped` lists the exchanges that links consume from."""
+def find_losses(broker: BrokerBuilder, vhost: Vhost, tapped: Iterable[str], consumed: Collection[str]) -> None:
+    """Report the message losses in a virtual host. `tapped` lists the exchanges that links consume from.
+
+    `consumed` lists the queues that clients consume, and may declare.
+    """
     dead = [queue for queue in vhost.queues.values() if queue.dead is not None]
     alternate = [exchange for exchange in vhost.exchanges.values() if exchange.alternate is not None]
     if dead or alternate:
-        _Losses(broker, vhost, set(tapped)).run(dead, alternate)
+        _Losses(broker, vhost, set(tapped), consumed).run(dead, alternate)
 
 
 class _Losses:
-    def __init__(self, broker: BrokerBuilder, vhost: Vhost, tapped: set[str]) -> None:
+    def __init__(self, broker: BrokerBuilder, vhost: Vhost, tapped: set[str], consumed: Collection[str]) -> None:
         self.broker = broker
         self.vhost = vhost
+        self.consumed = consumed
         self.routing = Routing(vhost, tapped)
         self.to_queues = self.routing.flows(QUEUES)
         self.tapped = tapped | self._federated()
@@ -214,7 +218,7 @@ class _Losses:
     def _dead_to_queue(self, queue: Queue) -> bool:
         """Report and return whether a queue dead-letters through the default exchange to a missing queue."""
         key = queue.dead_key
-        if key is None or not key.text or key.text in self.vhost.queues:
+        if key is None or not key.text or key.text in self.vhost.queues or key.text in self.consumed:
             return False
         if rabbit(self.broker).definitions.open and not similar_name(key.text, self.vhost.queues):
             return False

@@ -20,9 +20,9 @@ def _binding_keys(wiring: Wiring, first: Pull, exchange: str) -> set[str]:
     for at, name, depth in waiting:
         vhost = wiring.vhost(at)
         found.update(one.key.text for one in (() if vhost is None else vhost.bindings) if one.source.text == name)
-        for _, shovel, source, _ in wiring.shovels:
-            if source == at and shovel.source.what == "exchange" and shovel.source.name.text == name:
-                found.add("" if shovel.source.key is None else shovel.source.key.text)
+        for spot, end, consumes in wiring.uses():
+            if consumes and (spot, end.what, end.name.text) == (at, "exchange", name):
+                found.add("" if end.key is None else end.key.text)
         for pull in wiring.pulls:
             far_enough = pull.federation.what == "exchange" and pull.federation.upstream.hops > depth
             if pull.source != at or not far_enough or pull.target in (first.source, first.target):

@@ -52,8 +52,8 @@ class Federation(NamedTuple):
         return local, renamed.text if renamed else local
 
 
-class ShovelEnd(NamedTuple):
-    """A shovel's source or destination: a queue, or an exchange with an optional routing key."""
+class Terminus(NamedTuple):
+    """The source or destination of a shovel or client: a queue, or an exchange with an optional routing key."""
 
     what: What
     name: Token
@@ -62,6 +62,9 @@ class ShovelEnd(NamedTuple):
     vhost: str
     #: The objects that a static shovel declares at this end.
     declares: Vhost | None = None
+    protocol: Protocol = "amqp091"
+    #: The AMQP 1.0 address as written. A broker of another product interprets it in its own way.
+    written: str = ""
 
     @property
     def addresses(self) -> tuple[Address, ...]:
@@ -72,8 +75,8 @@ class ShovelEnd(NamedTuple):
 class ShovelLink(NamedTuple):
     """A shovel and its route. `republishes` says that it sends each message to the message's original exchange."""
 
-    source: ShovelEnd
-    target: ShovelEnd
+    source: Terminus
+    target: Terminus
     route: Route
     republishes: bool = False
 

@@ -10,23 +10,27 @@ from momlint.base.hosts import is_loopback
 from momlint.network.addresses import Address
 from momlint.network.locations import At, Token
 from momlint.network.model import End, Node, Route
-from momlint.network.peers import MqttBridge, Queue
+from momlint.network.peers import MqttBridge, Queue, Request
 from momlint.products.builder import BrokerBuilder
 from momlint.products.linker import Linker
 from momlint.products.rabbitmq.bindings import check_direct_key
 from momlint.products.rabbitmq.clusters import merge_nodes
 from momlint.products.rabbitmq.declarations import Vhost
-from momlint.products.rabbitmq.model import Federation, ShovelEnd, ShovelLink, at_self, rabbit, upstream_vhost
+from momlint.products.rabbitmq.model import Federation, ShovelLink, Terminus, at_self, rabbit, upstream_vhost
 from momlint.products.rabbitmq.own_host import is_own_host
 from momlint.products.rabbitmq.static_shovels import declare_at
 
 
 class VhostId(NamedTuple):
-    """Identifies a virtual host. `broker` is the broker's id, or None for the external broker at `address`."""
+    """Identifies a virtual host. `broker` is the broker's id, or None for the external broker at `address`.
+
+    `foreign` is the id of the broker of another product that stands in place of a virtual host.
+    """
 
     broker: str | None
     vhost: str
     address: tuple[str, int | None] = ("", None)
+    foreign: str = ""
 
 
 @dataclass(slots=True, eq=False)
@@ -50,18 +54,30 @@ class Move(NamedTuple):
     target: VhostId
 
 
+class Use(NamedTuple):
+    """A queue or exchange that a shovel or client consumes from or publishes to."""
+
+    spot: VhostId
+    end: Terminus
+    consumes: bool
+
+
 class Wiring:
     """The links that can carry messages. `leaders` maps each node's id to the node that represents its cluster."""
 
     def __init__(self, linker: Linker) -> None:
         self.linker = linker
         self.leaders = leaders = merge_nodes(linker)
-        self._nodes: dict[str, list[BrokerBuilder]] = {}
+        #: The nodes of each cluster, by the id of the first.
+        self.nodes: dict[str, list[BrokerBuilder]] = {}
         for node in sorted(linker.brokers, key=lambda node: leaders[node.id] is not node):
-            self._nodes.setdefault(leaders[node.id].id, []).append(node)
+            self.nodes.setdefault(leaders[node.id].id, []).append(node)
         self.brokers = [broker for id_, broker in leaders.items() if broker.id == id_]
         self.pulls: list[Pull] = []
         self.shovels: list[Move] = []
+        #: The shovels with an end at another product. Their other end becomes one of the `clients`.
+        self.crossings: list[Move] = []
+        self.clients: dict[Request, Use] = {}
         #: The external virtual hosts that shovels use, each with the broker whose files locate its declarations.
         self.external: dict[VhostId, tuple[BrokerBuilder, Vhost]] = {}
 
@@ -69,7 +85,8 @@ class Wiring:
         """Resolve every link, and leave out those that cannot carry messages."""
         for broker in self.brokers:
             for end in (end for shovel in rabbit(broker).shovels for end in (shovel.source, shovel.target)):
-                self._declare(broker, end)
+                if not self._foreign(broker, end):
+                    self._declare(broker, end)
         for broker in self.brokers:
             for federation in rabbit(broker).federations:
                 self.pull(broker, federation)
@@ -78,7 +95,9 @@ class Wiring:
             for first, *others in rabbit(broker).alternatives:
                 for other in others:
                     there = self.broker_at(broker, other)
-                    if there is not None and (there is not self.broker_at(broker, first) or other.path != first.path):
+                    differs = there and (there is not self.broker_at(broker, first) or other.path != first.path)
+                    # The fallback of another product's broker is not taken for a node of the same cluster.
+                    if differs or (self.foreign_at(broker, first) and not self.foreign_at(broker, other)):
                         message = "this URI leads to a different broker than the first; momlint checks only the first"
                         broker.incomplete(
                             other.at,
@@ -86,7 +105,22 @@ class Wiring:
                             "if the hosts are nodes of one cluster, list them as its `hosts` in a manifest",
                         )
 
-    def _declare(self, broker: BrokerBuilder, end: ShovelEnd) -> None:
+    def foreign_at(self, broker: BrokerBuilder, address: Address) -> str:
+        """Return the id of the broker of another product at an address, or an empty string."""
+        found = (self.linker.peers.foreign(node, address) for node in self.nodes[broker.id])
+        return next((target.id for target in found if target is not None), "")
+
+    def _foreign(self, broker: BrokerBuilder, end: Terminus) -> str:
+        return self.foreign_at(broker, end.address) if end.address and end.protocol == "amqp10" else ""
+
+    def uses(self) -> Iterator[Use]:
+        """Yield the ends of all shovels and clients."""
+        for _, shovel, source, target in self.shovels:
+            yield Use(source, shovel.source, consumes=True)
+            yield Use(target, shovel.target, consumes=False)
+        yield from self.clients.values()
+
+    def _declare(self, broker: BrokerBuilder, end: Terminus) -> None:
         """Add a shovel's declarations to the virtual host at one of its ends."""
         spot = self.spot(broker, end.address, end.vhost)
         owner = spot.broker
@@ -113,11 +147,14 @@ class Wiring:
             if spots.keys() >= set(names):
                 yield queue, {name: spots[name] for name in names}
 
-    def shovelled_queues(self) -> set[tuple[VhostId, str]]:
-        """Return the queues that shovels consume."""
-        return {
-            (source, shovel.source.name.text) for _, shovel, source, _ in self.shovels if shovel.source.what == "queue"
-        }
+    def consumed_queues(self) -> set[tuple[VhostId, str]]:
+        """Return the queues that shovels and clients consume."""
+        return {(spot, end.name.text) for spot, end, consumes in self.uses() if consumes and end.what == "queue"}
+
+    def is_stream(self, spot: VhostId, name: str) -> bool:
+        """Return whether a queue is declared as a stream, whose consumers each get every message."""
+        vhost = self.vhost(spot)
+        return vhost is not None and name in vhost.queues and vhost.queues[name].kind == "streams"
 
     def is_partial(self, spot: VhostId) -> bool:
         """Return whether a virtual host may have objects that its definitions do not declare."""
@@ -144,7 +181,7 @@ class Wiring:
         if address.unknown:
             return None
         # A cluster's addresses were resolved for the node that declares them.
-        found = next(filter(None, (self.linker.broker_at(node, address) for node in self._nodes[broker.id])), None)
+        found = next(filter(None, (self.linker.broker_at(node, address) for node in self.nodes[broker.id])), None)
         if found is not None:
             return self.leaders[found.id]
         if is_loopback(address.host) and address.port in (5671, 5672):
@@ -237,6 +274,9 @@ class Wiring:
         """Resolve a shovel, or report why it carries nothing."""
         ends: list[VhostId | None] = []
         for end in (shovel.source, shovel.target):
+            if foreign := self._foreign(broker, end):
+                ends.append(VhostId(None, end.written, foreign=foreign))
+                continue
             spot = self.spot(broker, end.address, end.vhost)
             there = self.vhost(spot)
             if spot.broker is not None and there is None:
@@ -252,13 +292,19 @@ class Wiring:
         source, target = ends
         if source is None or target is None:
             return
-        if source.broker is not None or target.broker is not None:
+        if source.foreign or target.foreign:
+            # Otherwise the address at the other product is reported as not modelled.
+            if all(spot.broker or spot.foreign for spot in (source, target)) and not (
+                source.foreign and shovel.republishes
+            ):
+                self.shovels.append(Move(broker, shovel, source, target))
+        elif source.broker is not None or target.broker is not None:
             self.shovels.append(Move(broker, shovel, source, target))
         elif not any(address.unknown for address in shovel.route.addresses()):
             help_ = "add the definitions of either broker, and list its `hosts` in a manifest"
             broker.incomplete(shovel.route.at, "momlint does not check a shovel between two external brokers", help_)
 
-    def check_key(self, broker: BrokerBuilder, end: ShovelEnd, there: Vhost) -> None:
+    def check_key(self, broker: BrokerBuilder, end: Terminus, there: Vhost) -> None:
         """Report a shovel whose source exchange needs a binding key and has none (MOM805)."""
         exchange = there.exchanges.get(end.name.text)
         kind = "" if exchange is None or exchange.assumed else exchange.kind

@@ -21,7 +21,7 @@ def check_queue_delivery(forwarding: Forwarding) -> None:
         if any(map(has_unread_routes, wiring.brokers)):
             continue
         steps = forwarding.steps()
-        consumed = {(spots[name], queue.name) for name in queue.consumers} | wiring.shovelled_queues()
+        consumed = {(spots[name], queue.name) for name in queue.consumers} | wiring.consumed_queues()
         idle = {one for one in steps if one.on_demand and (one.target, one.arrival[1]) not in consumed}
         active = [one for one in steps if one not in idle]
         for producer in queue.producers:
@@ -29,6 +29,10 @@ def check_queue_delivery(forwarding: Forwarding) -> None:
             consumer = next((name for name in queue.consumers if spots[name] not in reached), None)
             if consumer is None:
                 continue
+            if {use.consumes for use in wiring.clients.values()} == {True, False}:
+                # The messages may travel through another product, so the queue is reported as not checked.
+                wiring.linker.checked_queues.discard(queue)
+                break
             broker = wiring.leaders[spots[consumer].broker or ""]
             at, help_ = broker.nodes[0].at, f"federate the queue at `{consumer}` from `{producer}`, or shovel it"
             path = _paths(forwarding, steps, spots[producer], queue.name).get(spots[consumer], ())

@@ -6,26 +6,30 @@ from momlint.findings import Severity
 from momlint.products.builder import BrokerBuilder
 from momlint.products.rabbitmq.bindings import report_undeclared, similar_name
 from momlint.products.rabbitmq.model import ShovelLink, rabbit
-from momlint.products.rabbitmq.peers import Move, Pull, VhostId, Wiring
+from momlint.products.rabbitmq.peers import Pull, VhostId, Wiring
 
 
 def merge_competing_shovels(wiring: Wiring) -> None:
-    """Report shovels that split a queue between destinations (MOM818). Keep one of those with the same destination."""
+    """Report shovels that split a queue between destinations (MOM818). Keep one of those with the same destination.
+
+    Move the remaining shovels that have an end at another product to `Wiring.crossings`.
+    """
     consumers: dict[tuple[VhostId, str], dict[object, tuple[BrokerBuilder, ShovelLink]]] = {}
-    kept = []
-    for broker, shovel, source, target in wiring.shovels:
-        vhost, name, end = wiring.vhost(source), shovel.source.name, shovel.target
-        is_stream = vhost is not None and name.text in vhost.queues and vhost.queues[name.text].kind == "streams"
-        if shovel.source.what == "queue" and not is_stream and not name.text.startswith("amq.gen-"):
-            others = consumers.setdefault((source, name.text), {})
+    moves, wiring.shovels = wiring.shovels, []
+    for move in moves:
+        broker, shovel, source, target = move
+        name, end = shovel.source.name.text, shovel.target
+        # Another product may give each consumer a copy.
+        is_copied = source.foreign or wiring.is_stream(source, name) or name.startswith("amq.gen-")
+        if shovel.source.what == "queue" and not is_copied:
+            others = consumers.setdefault((source, name), {})
             destination = (target, end.what, end.name.text, end.key and end.key.text, shovel.republishes)
             if destination in others:
                 continue
             if others:
                 _report_split(broker, shovel, *next(iter(others.values())))
             others[destination] = broker, shovel
-        kept.append(Move(broker, shovel, source, target))
-    wiring.shovels = kept
+        (wiring.crossings if source.foreign or target.foreign else wiring.shovels).append(move)
 
 
 def _report_split(broker: BrokerBuilder, shovel: ShovelLink, owner: BrokerBuilder, first: ShovelLink) -> None:
@@ -49,10 +53,10 @@ def check_federated_queues(wiring: Wiring) -> None:
     has_consumers = bool(pulls) and any(
         subscribed(broker, key) for broker in wiring.brokers for key in rabbit(broker).keys.values()
     )
-    shovelled = wiring.shovelled_queues()
+    consumed = wiring.consumed_queues()
     for pull in pulls:
         _check_name(wiring, pull)
-        if has_consumers and shovelled.isdisjoint((pull.target, local) for local, _ in pull.pairs):
+        if has_consumers and consumed.isdisjoint((pull.target, local) for local, _ in pull.pairs):
             pull.route = pull.route._replace(demand_hops=1)
 
 

@@ -7,7 +7,7 @@ exchange once, and a queue receives one copy (confirmed on RabbitMQ 3.10.8).
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping, Sequence
 from typing import Final, NamedTuple, TypeAlias
 
 from momlint.network.locations import At
@@ -67,11 +67,19 @@ def binding_words(kind: str, key: str) -> Words:
 class Routing:
     """The routing graph of a virtual host.
 
-    `tapped` lists the exchanges that a link consumes from; these never use their alternate exchange. `dead_letters`
-    selects whether expired and overflowing messages continue to their dead-letter exchange.
+    `tapped` lists the exchanges that a link consumes from; these never use their alternate exchange.
+    `client_bindings` holds the keys that clients bind at run time. `dead_letters` selects whether expired and
+    overflowing messages continue to their dead-letter exchange.
     """
 
-    def __init__(self, vhost: Vhost, tapped: Iterable[str] = (), *, dead_letters: bool = True) -> None:
+    def __init__(
+        self,
+        vhost: Vhost,
+        tapped: Iterable[str] = (),
+        client_bindings: Mapping[str, Sequence[Words]] = {},
+        *,
+        dead_letters: bool = True,
+    ) -> None:
         self.vhost = vhost
         self.tapped = set(tapped)
         #: Whether a size limit truncated a result.
@@ -81,7 +89,7 @@ class Routing:
         for binding in vhost.bindings:
             self._bind(binding)
         for exchange in vhost.exchanges.values():
-            self._alternate(exchange)
+            self._alternate(exchange, client_bindings.get(exchange.name, ()))
         for queue in vhost.queues.values():
             if dead_letters and queue.dead is not None and queue.expires:
                 key = None if queue.dead_key is None else queue.dead_key.text
@@ -114,11 +122,12 @@ class Routing:
         where = None if binding.to_exchange else binding.at
         self._add_edge(target, _Edge(("exchange", source.name), pattern, frozenset(), None, where))
 
-    def _alternate(self, exchange: Exchange) -> None:
+    def _alternate(self, exchange: Exchange, client_keys: Sequence[Words]) -> None:
         """Add the edge that sends unroutable messages to the alternate exchange."""
         if exchange.alternate is None or exchange.name in self.tapped:
             return
-        taken = frozenset(self.bound(exchange.name)) if exchange.kind in ("topic", "direct", "fanout") else frozenset()
+        is_known = exchange.kind in ("topic", "direct", "fanout")
+        taken = frozenset((*self.bound(exchange.name), *client_keys) if is_known else ())
         if EVERYTHING not in taken:
             edge = _Edge(("exchange", exchange.name), EVERYTHING, taken, None, None)
             self._add_edge(("exchange", exchange.alternate.text), edge)

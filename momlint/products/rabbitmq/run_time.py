@@ -21,9 +21,8 @@ def federate_run_time_objects(wiring: Wiring) -> None:
         if there := wiring.vhost(pull.source):
             declared = there.exchanges if pull.federation.what == "exchange" else there.queues
             names[pull.source, pull.federation.what].update({name: None for name in declared if name not in BUILT_IN})
-    for _, shovel, source, target in wiring.shovels:
-        for spot, end in ((source, shovel.source), (target, shovel.target)):
-            names[spot, end.what][end.name.text] = None
+    for spot, end, _ in wiring.uses():
+        names[spot, end.what][end.name.text] = None
     for queue, spots in wiring.declared_queues():
         for spot in spots.values():
             names[spot, "queue"][queue.name] = None
@@ -41,12 +40,11 @@ def federate_run_time_objects(wiring: Wiring) -> None:
 
 
 def dead_letter_shovel_queues(wiring: Wiring) -> None:
-    """Add the queues that shovels declare to each virtual host whose policies dead-letter one of them."""
+    """Add the queues that shovels and clients declare to each virtual host whose policies dead-letter one of them."""
     names: dict[VhostId, set[str]] = defaultdict(set)
-    for _, shovel, source, target in wiring.shovels:
-        for spot, end in ((source, shovel.source), (target, shovel.target)):
-            if end.what == "queue":
-                names[spot].add(end.name.text)
+    for spot, end, _ in wiring.uses():
+        if end.what == "queue":
+            names[spot].add(end.name.text)
     for spot, used in names.items():
         if vhost := wiring.vhost(spot):
             queues = [with_policies(vhost, vhost.queues.get(name) or Queue(name, vhost.at)) for name in sorted(used)]

@@ -13,7 +13,7 @@ from momlint.products.builder import BrokerBuilder
 from momlint.products.rabbitmq.declarations import EXPORT, Shovel, Vhost
 from momlint.products.rabbitmq.definitions import queue_of
 from momlint.products.rabbitmq.guarantees import link_guarantees
-from momlint.products.rabbitmq.model import DECLARE_LINKS, ShovelEnd, ShovelLink, rabbit
+from momlint.products.rabbitmq.model import DECLARE_LINKS, ShovelLink, Terminus, rabbit
 from momlint.products.rabbitmq.settings import assumption
 from momlint.products.rabbitmq.uris import check_vhost_path, first_address
 
@@ -63,7 +63,7 @@ def _dead_letters(shovel: Shovel, side: str) -> bool:
     return queue.dead is not None or queue.expires
 
 
-def _with_queue(shovel: Shovel, side: str, end: ShovelEnd) -> ShovelEnd:
+def _with_queue(shovel: Shovel, side: str, end: Terminus) -> Terminus:
     """Return the end of a dynamic shovel with the queue that it declares."""
     if end.what != "queue" or shovel.value.true(f"{side}-predeclared"):
         return end
@@ -71,7 +71,7 @@ def _with_queue(shovel: Shovel, side: str, end: ShovelEnd) -> ShovelEnd:
     return end._replace(declares=Vhost(end.vhost, end.name.at, queues={queue.name: queue}))
 
 
-def _end(broker: BrokerBuilder, shovel: Shovel, side: str, source: ShovelEnd | None) -> ShovelEnd | None:
+def _end(broker: BrokerBuilder, shovel: Shovel, side: str, source: Terminus | None) -> Terminus | None:
     """Return the ``src`` or ``dest`` end of a shovel. A destination without a name has the name of `source`."""
     value = shovel.value
     uris = value.uris(f"{side}-uri")
@@ -102,15 +102,15 @@ def _end(broker: BrokerBuilder, shovel: Shovel, side: str, source: ShovelEnd | N
     if queue is not None and exchange is not None and exchange.text:
         _refuse(broker, shovel, f"has both `{side}-queue` and `{side}-exchange`", "remove one of them")
     elif queue is not None:
-        return ShovelEnd("queue", queue, None, address, vhost)
+        return Terminus("queue", queue, None, address, vhost)
     elif exchange is not None and exchange.text:
-        return ShovelEnd("exchange", exchange, routing_key, address, vhost)
+        return Terminus("exchange", exchange, routing_key, address, vhost)
     elif side == "src":
         _refuse(broker, shovel, "has no source", "add `src-queue` or `src-exchange`")
     elif exchange is not None and routing_key is not None:
-        return ShovelEnd("queue", routing_key, None, address, vhost)  # The default exchange routes by queue name.
+        return Terminus("queue", routing_key, None, address, vhost)  # The default exchange routes by queue name.
     elif exchange is None and source is not None:
-        return ShovelEnd(source.what, source.name, routing_key, address, vhost)
+        return Terminus(source.what, source.name, routing_key, address, vhost)
     elif source is not None:
         message = f"the shovel `{shovel.name}` sets neither `dest-queue` nor `dest-exchange`, so it is not checked"
         broker.incomplete(shovel.at, message, DECLARE_LINKS)
@@ -119,7 +119,7 @@ def _end(broker: BrokerBuilder, shovel: Shovel, side: str, source: ShovelEnd | N
 
 def _amqp10_end(
     broker: BrokerBuilder, shovel: Shovel, side: str, address: Address | None, vhost: str
-) -> ShovelEnd | None:
+) -> Terminus | None:
     """Return an end that uses an AMQP 1.0 address. A bare name is a queue."""
     token = shovel.value.text(f"{side}-address")
     if token is None:
@@ -127,15 +127,16 @@ def _amqp10_end(
         return None
     found = _ADDRESS.fullmatch(token.text)
     kind, name, key = (unquote(part or "") for part in found.groups()) if found else ("queue", token.text, "")
+    end = Terminus("queue", Token(name, token.at), None, address, vhost, protocol="amqp10", written=token.text)
     if kind.endswith("queue"):
-        return ShovelEnd("queue", Token(name, token.at), None, address, vhost)
+        return end
     if kind == "topic":
         name, key = "amq.topic", name
     if not key and side == "dest":
         message = f"the destination of the shovel `{shovel.name}` has no routing key, so it is not checked"
         broker.incomplete(token.at, message, "if all messages use one key, write `/exchange/<name>/<key>`")
         return None
-    return ShovelEnd("exchange", Token(name, token.at), Token(key, token.at) if key else None, address, vhost)
+    return end._replace(what="exchange", name=Token(name, token.at), key=Token(key, token.at) if key else None)
 
 
 def _refuse(broker: BrokerBuilder, shovel: Shovel, fault: str, help_: str) -> None:

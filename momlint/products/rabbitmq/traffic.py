@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import NamedTuple
 
-from momlint.network.locations import TOP
+from momlint.network.locations import TOP, At
 from momlint.network.model import Filter
 from momlint.products.amqp_keys import EVERYTHING, Words, literal
 from momlint.products.rabbitmq.model import rabbit
@@ -51,6 +51,8 @@ class Traffic:
         self.labels = _labels(wiring)
         self.routings: dict[VhostId, Routing] = {}
         self.tapped: dict[VhostId, set[str]] = {}
+        #: The key patterns with which clients bind to each exchange.
+        self.client_bindings: dict[VhostId, dict[str, list[Words]]] = {}
         self.constants: dict[VhostId, set[tuple[str, str]]] = {}
         #: The queues that links and declared producers publish to. The routing key is then the queue's name.
         self.fed = {(spots[one], queue.name) for queue, spots in wiring.declared_queues() for one in queue.producers}
@@ -80,10 +82,7 @@ class Traffic:
             steps: list[tuple[Entry, Entry]] = []
             filters: list[Filter] = []
             for entry, flows in entries.items():
-                taken = flows
-                if feed.keys is not None:
-                    taken = [flow for words in feed.keys for flow in self.narrowed(feed.source, flows, words)]
-                targets = [(flow, self.arrival(feed, entry, flow)) for flow in taken]
+                targets = [(flow, self.arrival(feed, entry, flow)) for flow in self._taken(feed, flows)]
                 if len(targets) > 1 and self._forks(feed.source, targets):
                     self.forked.setdefault(feed.source, feed.name)
                 steps += [(entry, target) for _, target in targets]
@@ -91,6 +90,19 @@ class Traffic:
             arrivals = tuple(dict.fromkeys(target for _, target in steps))
             self._messages[feed] = Messages(frozenset(entries), arrivals, filters, steps)
         return self._messages[feed]
+
+    def selected(self, feed: Feed, at: At) -> tuple[Filter, ...]:
+        """Return the filters that select the messages of a feed, without renaming them."""
+        filters: list[Filter] = []
+        for entry, flows in self.entries(feed.source, feed.what, feed.name).items():
+            label = self.labels.of(entry)
+            filters += passes(label, [(flow, label) for flow in self._taken(feed, flows)], at)
+        return tuple(filters)
+
+    def _taken(self, feed: Feed, flows: list[Flow]) -> list[Flow]:
+        if feed.keys is None:
+            return flows
+        return [flow for words in feed.keys for flow in self.narrowed(feed.source, flows, words)]
 
     def _forks(self, spot: VhostId, targets: Sequence[tuple[Flow, Entry]]) -> bool:
         """Return whether dead-lettering gives one message two targets. A link's filters can express only one."""
@@ -124,7 +136,7 @@ class Traffic:
             vhost = self.wiring.known_objects(spot)
             if vhost is None:
                 return None
-            found = self.routings[spot] = Routing(vhost, self.tapped.get(spot, ()))
+            found = self.routings[spot] = Routing(vhost, self.tapped.get(spot, ()), self.client_bindings.get(spot, {}))
         return found
 
     def entries(self, spot: VhostId, what: str, name: str) -> dict[Entry, list[Flow]]:
@@ -174,4 +186,6 @@ def _labels(wiring: Wiring) -> Labels:
         for shovel in rabbit(broker).shovels:
             for end in (shovel.source, shovel.target):
                 (exchanges if end.what == "exchange" else queues).append(end.name.text)
+    for _, end, _ in wiring.clients.values():
+        (exchanges if end.what == "exchange" else queues).append(end.name.text)
     return Labels(exchanges, queues)

@@ -1,0 +1,100 @@
+"""Answers the requests of links that use a RabbitMQ broker as a client: shovels, pipelines and other brokers."""
+
+from __future__ import annotations
+
+from momlint.network.model import Destination, DestinationKind, NodeId
+from momlint.network.peers import Attachment, Request, Unattached
+from momlint.network.protocols import SEPARATORS
+from momlint.products.builder import BrokerBuilder
+from momlint.products.rabbitmq.declarations import EXPORT
+from momlint.products.rabbitmq.forwarding import Forwarding
+from momlint.products.rabbitmq.model import rabbit
+from momlint.products.rabbitmq.names import V2_ADDRESS, terminus_of
+from momlint.products.rabbitmq.peers import Use, VhostId, Wiring
+from momlint.source.gaps import Effect
+
+
+def admit_clients(wiring: Wiring) -> None:
+    """Find the queue or exchange of each request. Routing then treats the client like the end of a shovel."""
+    shovelled = {
+        (move.source, move.shovel.source.name.text): move
+        for move in wiring.shovels
+        if move.shovel.source.what == "queue"
+    }
+    for request in wiring.linker.requests:
+        use = _use(wiring, request)
+        if isinstance(use, Unattached):
+            wiring.linker.attachments[request] = use
+            continue
+        wiring.clients[request] = use
+        name = use.end.name.text
+        is_own = request.owner in wiring.leaders  # Two shovels on one queue are reported as MOM818.
+        if use.consumes and not is_own and _kind(wiring, use) == "queue" and (use.spot, name) in shovelled:
+            broker, shovel, *_ = shovelled[use.spot, name]
+            message = f"several links consume the queue `{name}`; momlint does not know which one gets a message"
+            help_ = "give each link a queue of its own if each should get every message"
+            broker.incomplete(shovel.source.name.at, message, help_, effect=Effect.COUNT)
+
+
+def attach_clients(forwarding: Forwarding) -> None:
+    """Answer the admitted requests with the topics that each client consumes or produces."""
+    wiring = forwarding.wiring
+    for request, use in wiring.clients.items():
+        broker = wiring.leaders[request.broker]
+        node = NodeId(broker.id, rabbit(broker).keys[use.spot.vhost])
+        destination = Destination(node, use.end.name.text, _kind(wiring, use), request.at)
+        if use.consumes:
+            filters = forwarding.traffic.selected(forwarding.consumers[request], request.at)
+            wiring.linker.attachments[request] = Attachment(destination, "amqp", filters)
+        else:
+            wiring.linker.attachments[request] = Attachment(destination, "amqp", topic=forwarding.topic_of(use))
+
+
+def _kind(wiring: Wiring, use: Use) -> DestinationKind:
+    if use.end.what == "exchange":
+        return "topic"
+    return "stream" if wiring.is_stream(use.spot, use.end.name.text) else "queue"
+
+
+def _use(wiring: Wiring, request: Request) -> Use | Unattached:
+    peers, broker = wiring.linker.peers, wiring.leaders[request.broker]
+    name, node = peers.name_of(broker), rabbit(wiring.linker.by_id[request.broker]).node
+    if request.protocol not in ("amqp091", "amqp10", "mqtt"):
+        return Unattached(f"`{name}` does not accept `{request.protocol}`")
+    if request.protocol == "mqtt" and node and node.mqtt_override:
+        return Unattached(f"`{name}` changes the exchange or virtual host of MQTT clients")
+    version = rabbit(broker).definitions.version
+    # A newer broker can import an old export.
+    is_old = version.source != EXPORT and not version.at_least(4)
+    if is_old and request.protocol == "amqp10" and V2_ADDRESS.fullmatch(request.name):
+        return Unattached(f"the address `{request.name}` needs RabbitMQ 4.0, and `{name}` is older")
+    spot = _vhost(wiring, broker, request)
+    vhost = wiring.vhost(spot)
+    if vhost is None:
+        return Unattached(f"`{name}` has no virtual host `{spot.vhost}`")
+    separator, frozen = SEPARATORS[peers.syntax], peers.brokers[request.broker]
+    mqtt_exchange = peers.prefix(frozen).removesuffix(separator).replace(separator, ".") or frozen.family.mqtt_prefix
+    end = terminus_of(request, spot.vhost, mqtt_exchange, vhost.at)
+    if isinstance(end, Unattached):
+        return end
+    if end.what == "exchange":
+        exchange = vhost.exchanges.get(end.name.text)
+        if exchange is None and not wiring.is_partial(spot):
+            return Unattached(f"`{name}` does not declare the exchange `{end.name.text}`")
+        if exchange and exchange.internal and not request.consumes:
+            return Unattached(f"clients cannot publish to the internal exchange `{exchange.name}` of `{name}`")
+    return Use(spot, end, request.consumes)
+
+
+def _vhost(wiring: Wiring, broker: BrokerBuilder, request: Request) -> VhostId:
+    """Return the virtual host that a client opens. AMQP 1.0 selects it with the host name ``vhost:NAME``."""
+    server = rabbit(broker)
+    if request.address is None:
+        name = next((name for name, key in server.keys.items() if key == request.key), request.key or "/")
+    elif request.protocol == "amqp091":
+        name = request.key or request.address.path or "/"
+    elif request.protocol == "amqp10":
+        name = request.key.removeprefix("vhost:") or (server.inputs.vhost.value if server.inputs.vhost else "/")
+    else:
+        name = next(iter(server.keys)) if len(server.keys) == 1 else "/"
+    return wiring.spot(broker, None, name)

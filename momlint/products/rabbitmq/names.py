@@ -1,0 +1,76 @@
+"""Translates between the destination names that clients use and RabbitMQ's queues and exchanges."""
+
+from __future__ import annotations
+
+import re
+from typing import Final
+from urllib.parse import quote, unquote
+
+from momlint.network.locations import At, Token
+from momlint.network.peers import Request, Unattached
+from momlint.products.amqp_keys import Words, normal, quoted
+from momlint.products.rabbitmq.model import Terminus, What
+
+#: The AMQP 1.0 addresses that RabbitMQ 4.0 added. They also name the destinations of AMQP 0-9-1 clients.
+V2_ADDRESS: Final = re.compile(r"/queues/(?P<queue>.+)|/exchanges/(?P<exchange>[^/]*)(?:/(?P<key>.*))?")
+#: The original AMQP 1.0 addresses. Their only escape is ``%2F``.
+_V1_ADDRESS: Final = re.compile(
+    r"(?:/queue/|/amq/queue/)?(?P<queue>[^/]+)|/exchange/(?P<exchange>[^/]+)(?:/(?P<key>[^/]*))?|/topic/(?P<topic>[^/]+)"
+)
+
+
+def name_of(end: Terminus) -> str:
+    """Return the name under which a shovel's end attaches."""
+    if end.protocol == "amqp10":
+        return end.written
+    parts = (end.name, end.key) if end.key and end.what == "exchange" else (end.name,)
+    return "/".join((f"/{end.what}s", *(quote(part.text, safe="*#") for part in parts)))
+
+
+def terminus_of(request: Request, vhost: str, mqtt_exchange: str, at: At) -> Terminus | Unattached:
+    """Return the queue or exchange that a client uses. A producer's exchange always has a routing key."""
+
+    def terminus(what: What, name: str, key: str | None = None) -> Terminus:
+        return Terminus(what, Token(name, at), None if key is None else Token(key, at), None, vhost)
+
+    name, is_amqp10 = request.name, request.protocol == "amqp10"
+    if request.protocol == "mqtt":
+        if "." in name or name.startswith("$share/"):
+            return Unattached(f"momlint does not model how RabbitMQ routes the MQTT topic `{name}`")
+        return terminus(
+            "exchange", mqtt_exchange, ".".join(mqtt_words(name)) if request.consumes else name.replace("/", ".")
+        )
+    if found := V2_ADDRESS.fullmatch(name):
+        queue, exchange, key = (part and unquote(part) for part in found.groups())
+        if is_amqp10 and not queue:
+            # Only producers can use an exchange, and the default exchange has no address.
+            if request.consumes or exchange in ("", "amq.default") or name.count("/") > 3:
+                return Unattached(f"RabbitMQ refuses the address `{name}`")
+            key = key or ""
+        elif exchange == "" and key and not request.consumes:
+            queue = key  # The default exchange routes by queue name.
+    elif is_amqp10 and (found := _V1_ADDRESS.fullmatch(name)):
+        queue, exchange, key, topic = (part and part.replace("%2F", "/") for part in found.groups())
+        exchange, key = ("amq.topic", topic) if topic else (exchange, key)
+        # Without a key, a consumer binds with the empty key, and a message is routed by its subject.
+        key = key or ("" if request.consumes else None)
+    else:
+        return Unattached(f"momlint does not know what the address `{name}` means to RabbitMQ")
+    if queue:
+        return terminus("queue", queue)
+    if not exchange:
+        return Unattached("RabbitMQ allows no binding to the default exchange")
+    if key is None and not request.consumes:
+        return Unattached(f"it sets no routing key for the exchange `{exchange}`, so the key depends on the message")
+    return terminus("exchange", exchange, key)
+
+
+def mqtt_words(filter_: str) -> Words:
+    """Convert an MQTT filter to the binding key that the MQTT plugin uses. It matches at least one word."""
+    if filter_ == "#":
+        return ("*", "#")
+    words = filter_.split("/")
+    rest = words[-1] == "#"
+    named = words[:-1] if rest else words
+    found = ["*" if word == "+" else quoted(word) for word in named]
+    return normal([*found, "#"] if rest else found)
