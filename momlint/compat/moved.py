@@ -33,6 +33,8 @@ MOVED_MODULES = {
     "momlint.escaping": "momlint.base.escaping",
     "momlint.estate": "momlint.topology",
     "momlint.exchange": "momlint.cli.exchange",
+    "momlint.fixing.writers.bridges": "momlint.products.mqtt.bridge_writer",
+    "momlint.fixing.writers.form": "momlint.source.writer",
     "momlint.fleet": "momlint.workers",
     "momlint.inputs.formats": "momlint.formats",
     "momlint.inputs.formats.amazon_mq": "momlint.products.activemq.packaging.amazon_mq",

@@ -18,8 +18,8 @@ from momlint.fixing.verification import (
     ignored_codes,
     is_better,
 )
-from momlint.fixing.writers.form import UnsupportedEdit
 from momlint.source.patching import Unpatchable
+from momlint.source.writer import UnsupportedEdit
 
 #: Larger topologies get fewer trials: the total budget in analysis steps, and the minimum number of trials.
 _WORK, _MIN_TRIALS = 80_000, 24

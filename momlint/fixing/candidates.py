@@ -20,7 +20,7 @@ from momlint.analysers.bridged.repairs import repairs
 from momlint.analysers.bridged.undelivered import Missing, missing
 from momlint.findings import Finding, Place, Span
 from momlint.fixing.writers import writer_for
-from momlint.fixing.writers.form import Act, Site
+from momlint.source.writer import Act, Site
 from momlint.topology.rewriting import Rewriting, route_of
 
 if TYPE_CHECKING:
@@ -269,7 +269,7 @@ def _of_syntax(sites: Sites, number: int, finding: Finding) -> Iterator[Candidat
 
 
 def _of_cut_loop(sites: Sites, number: int, finding: Finding) -> Iterator[Candidate]:
-    """Yield a fix that removes the leaf node remote that closes a cycle, which nats-server rejects."""
+    """Yield a fix that removes the connection that closes a cycle, which the broker rejects."""
     del sites
     yield Candidate(number, (Step(Site(finding.file, finding.span), "remove_rejected"),), 1)
 

@@ -10,9 +10,9 @@ from momlint.fixing.checker import Snapshot
 from momlint.fixing.link_changes import apply_candidates
 from momlint.fixing.trials import Trials
 from momlint.fixing.verification import UNUSED_SUPPRESSIONS, first_regression, identity, is_better
-from momlint.fixing.writers.form import Site
 from momlint.inputs.model import first_file
 from momlint.source.patching import Unpatchable
+from momlint.source.writer import Site
 from momlint.topology.rewriting import route_of
 
 if TYPE_CHECKING:

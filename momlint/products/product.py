@@ -33,6 +33,8 @@ class Product(NamedTuple):
     images: str = ""
     #: Names the `momlint.formats.packaging.Packaging` record, which tells the formats about the product.
     packaging: str = ""
+    #: Names the subclass of `momlint.source.writer.Writer` with which `momlint fix` edits the product's files.
+    writer: str | None = None
 
 
 def has(data: bytes, pattern: bytes) -> bool:

@@ -1,28 +1,14 @@
-"""Write fixes as text patches, with one writer per configuration format."""
+"""Selects the writer that turns a fix into text patches. Each product has its own."""
 
 from __future__ import annotations
 
-from collections.abc import Callable
-
 from momlint.analysers.routed.recovery.quoting import yaml_name
-from momlint.fixing.writers.bridges import MosquittoWriter, VerneMQWriter
-from momlint.fixing.writers.form import Writer
-from momlint.fixing.writers.settings import ActiveMQWriter, MirrorMakerWriter
+from momlint.base.loading import load
 from momlint.fixing.writers.topology import TopologyWriter
-from momlint.fixing.writers.trees import HoconWriter, NatsWriter, RabbitMQWriter
-from momlint.source.patching import Patches, Unpatchable
+from momlint.products.registry import PRODUCTS
+from momlint.source.patching import Unpatchable
+from momlint.source.writer import Writer
 from momlint.topology.rewriting import Rewriting
-
-_WRITERS: dict[str, Callable[[Patches], Writer]] = {
-    "mosquitto": MosquittoWriter,
-    "vernemq": VerneMQWriter,
-    "rabbitmq": RabbitMQWriter,
-    "nats": NatsWriter,
-    "emqx": HoconWriter,
-    "nanomq": HoconWriter,
-    "activemq": ActiveMQWriter,
-    "mm2": MirrorMakerWriter,
-}
 
 
 def writer_for(rewriting: Rewriting, file: str) -> Writer:
@@ -30,9 +16,11 @@ def writer_for(rewriting: Rewriting, file: str) -> Writer:
     kind = kind_in(rewriting, file)
     if kind is None:
         return TopologyWriter(rewriting.patches(file), lambda number: rewriting.loaded.documents[number][1], yaml_name)
-    if kind not in _WRITERS:
+    reference = PRODUCTS[kind].writer
+    if reference is None:
         raise Unpatchable(f"momlint cannot edit {kind} files")
-    return _WRITERS[kind](rewriting.patches(file))
+    writer: Writer = load(reference)(rewriting.patches(file))
+    return writer
 
 
 def kind_in(rewriting: Rewriting, file: str) -> str | None:

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from collections.abc import Callable
 
-from momlint.fixing.writers.form import Site, Writer
 from momlint.source.nodes import Document, MappingNode, Node, ScalarNode, SequenceNode
 from momlint.source.patching import Patches, Unpatchable, has_comment
+from momlint.source.writer import Site, Writer
 
 
 class TopologyWriter(Writer):

@@ -28,4 +28,5 @@ ACTIVEMQ = Product(
     comments=("<!--",),
     images=r"apache/activemq(?:-classic)?|(?:rmohr|webcenter|symptoma)/activemq",
     packaging=f"{__name__}.packaging:PACKAGING",
+    writer=f"{__name__}.writer:ActiveMQWriter",
 )

@@ -41,4 +41,5 @@ MIRRORMAKER = Product(
     f"{__name__}.launch:launch",
     images=r"(?:apache|bitnami|bitnamilegacy)/kafka",
     packaging=f"{__name__}.packaging:PACKAGING",
+    writer=f"{__name__}.writer:MirrorMakerWriter",
 )

@@ -73,6 +73,7 @@ MOSQUITTO = Product(
     f"{__name__}.mosquitto:launch",
     images="eclipse-mosquitto",
     packaging=f"{__name__}.packaging:PACKAGING",
+    writer=f"{__name__}.bridge_writer:MosquittoWriter",
 )
 RSMB = Product("rsmb", "RSMB", FAMILY, (), _SUFFIXES, _is_rsmb, f"{__name__}.rsmb:read")
 VERNEMQ = Product(
@@ -86,6 +87,7 @@ VERNEMQ = Product(
     f"{__name__}.vernemq:launch",
     images="vernemq/vernemq|erlio/docker-vernemq",
     packaging=f"{__name__}.packaging:PACKAGING",
+    writer=f"{__name__}.bridge_writer:VerneMQWriter",
 )
 NANOMQ = Product(
     "nanomq",
@@ -99,6 +101,7 @@ NANOMQ = Product(
     images="(?:emqx|nanomq)/nanomq",
     comments=("#", "//"),
     packaging=f"{__name__}.packaging:PACKAGING",
+    writer=f"{__name__}.hocon_writer:HoconWriter",
 )
 EMQX = Product(
     "emqx",
@@ -112,4 +115,5 @@ EMQX = Product(
     images="^emqx|library/emqx|emqx/emqx(?:-enterprise|-ee)?",
     comments=("#", "//"),
     packaging=f"{__name__}.packaging:PACKAGING",
+    writer=f"{__name__}.hocon_writer:HoconWriter",
 )

@@ -62,4 +62,5 @@ NATS = Product(
     comments=("#", "//"),
     images=r"(?:^|library/|docker\.io/|bitnami/|bitnamilegacy/)nats|synadia/nats-server",
     packaging=f"{__name__}.packaging:PACKAGING",
+    writer=f"{__name__}.writer:NatsWriter",
 )

@@ -50,4 +50,5 @@ RABBITMQ = Product(
     comments=("#", "%%", "%"),
     images=r"^rabbitmq|(?:library|docker\.io|bitnami|bitnamilegacy|amd64|arm\d+v\d)/rabbitmq",
     packaging=f"{__name__}.packaging:PACKAGING",
+    writer=f"{__name__}.writer:RabbitMQWriter",
 )

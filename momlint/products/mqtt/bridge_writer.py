@@ -6,9 +6,9 @@ import re
 from collections.abc import Callable
 from typing import NamedTuple
 
-from momlint.fixing.writers.form import Site, Writer
 from momlint.products.mqtt.mosquitto_syntax import is_bridge_setting
 from momlint.source.patching import Patches, Unpatchable
+from momlint.source.writer import Site, Writer
 
 #: The settings that identify a bridge.
 _OF_ONE = frozenset(
@@ -277,6 +277,3 @@ def _of_vernemq(lines: list[str]) -> list[_Setting]:
         key = match[2] or ""
         found.append(_Setting(row, match[1], "topic" if key.startswith("topic.") else key, words))
     return found
-
-
-__all__ = ["MosquittoWriter", "VerneMQWriter"]

@@ -1,0 +1,59 @@
+"""Edits the bridges in the HOCON files of EMQX and NanoMQ."""
+
+from __future__ import annotations
+
+import re
+from itertools import pairwise
+
+from momlint.products.builder import BrokerBuilder
+from momlint.products.mqtt.hocon_syntax import read_hocon
+from momlint.products.tree_writer import ConfWriter, Part
+from momlint.source.patching import Unpatchable
+from momlint.source.writer import Site
+
+
+class HoconWriter(ConfWriter):
+    """Edits the HOCON files of EMQX and NanoMQ."""
+
+    between = " = "
+
+    def read(self) -> Part:
+        """Parse the HOCON configuration."""
+        if not re.search(r"[{\[]", self.patches.text.text):
+            raise Unpatchable("momlint cannot edit the flat `key = value` format")
+        return self.part(read_hocon(BrokerBuilder("emqx", [("", self.patches.text)]), None))
+
+    def remove_forwarding(self, site: Site) -> None:
+        """Remove an entry of a topic list, or the ingress or egress of a bridge."""
+        chain = self.around(site)
+        for (holder, key), (part, index) in pairwise(chain):
+            name = holder.keys[key].lower() if holder.kind == "map" else ""
+            if name in ("forwards", "subscription") and part.kind == "list":
+                self.cut(part, index)
+                return
+            if name in ("egress", "ingress"):
+                self.cut(holder, key)
+                return
+        raise self.unsupported(site)
+
+    def disconnect(self, site: Site) -> None:
+        """Remove the bridge at the given source location."""
+        names: list[str] = []
+        for part, index in self.around(site):
+            if part.kind == "map":
+                names.append(part.keys[index].lower())
+                if names[0] in ("bridges", "bridge") and names[1:2] == ["mqtt"] and len(names) == 3:
+                    self.cut(part, index)
+                    return
+        raise self.unsupported(site)
+
+    def add_filter(self, site: Site, filter_: str) -> None:
+        """Append a filter to the topic list at the given source location."""
+        chain = self.around(site)
+        for (holder, key), (part, _) in pairwise(chain):
+            name = holder.keys[key].lower() if holder.kind == "map" else ""
+            if name in ("forwards", "subscription") and part.kind == "list" and '"' not in filter_:
+                scalars = all(one.kind == "scalar" for one in part.parts)
+                self.add_item(part, f'"{filter_}"' if scalars else f'{{ topic = "{filter_}" }}')
+                return
+        raise self.unsupported(site)

@@ -1,0 +1,109 @@
+"""Edits RabbitMQ definitions."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Sequence
+
+from momlint.products.tree_writer import Part, TreeWriter
+from momlint.source import read_source
+from momlint.source.nodes import MappingNode, Node, ScalarNode, SequenceNode
+from momlint.source.patching import Unpatchable
+from momlint.source.writer import Site
+
+
+class RabbitMQWriter(TreeWriter):
+    """Edits RabbitMQ definitions, which list upstreams and shovels under `parameters`."""
+
+    comments = ()
+
+    def read(self) -> Part:
+        """Parse the JSON. Replace Unicode escapes with filler of the same width to keep the offsets."""
+        text = re.sub(r"\\u[0-9a-fA-F]{4}", "______", self.patches.text.text)
+        source = read_source(text.encode("utf-8", "surrogatepass"), "definitions")
+        node = source.documents[0].root if source.documents else None
+        if source.problems or not isinstance(node, MappingNode):
+            raise Unpatchable("the file is not valid JSON")
+        return self.part(node)
+
+    def part(self, node: Node) -> Part:
+        """Convert a node and its children to a `Part`."""
+        start, end = self.patches.place_of(node)
+        if isinstance(node, MappingNode):
+            pairs = list(node.pairs())
+            return Part(
+                "map",
+                start,
+                end,
+                "",
+                [self.part(value) for _, value in pairs],
+                [key.text for key, _ in pairs],
+                [self.patches.place_of(key)[0] for key, _ in pairs],
+            )
+        if isinstance(node, SequenceNode):
+            return Part("list", start, end, "", [self.part(item) for item in node.items])
+        return Part("scalar", start, end, node.text if isinstance(node, ScalarNode) else "")
+
+    def remove_forwarding(self, site: Site) -> None:
+        """Remove the upstream or shovel, which has only one direction."""
+        self.disconnect(site)
+
+    def disconnect(self, site: Site) -> None:
+        """Remove the upstream or shovel at the given source location."""
+        parameters = self.root.get("parameters")
+        for part, index in self.around(site):
+            if part is parameters:
+                self.cut(part, index)
+                return
+        raise self.unsupported(site)
+
+    def limit(self, site: Site, hops: int) -> None:
+        """Set ``max-hops`` on an upstream or on a member of an upstream set."""
+        for part, index in reversed(self.around(site)):
+            here = [part, part.parts[index]] if part.parts[index].kind == "map" else [part]
+            for one in here:
+                inner = one.get("value") if one.kind == "map" and one.get("component") is not None else one
+                if inner is None or inner.kind != "map":
+                    continue
+                held = inner.get("max-hops")
+                if held is not None:
+                    self.patches.put(held.start, held.end, str(hops))
+                    return
+                if inner.get("uri") is not None or inner.get("upstream") is not None:
+                    self.add_entry(inner, "max-hops", str(hops))
+                    return
+        raise self.unsupported(site)
+
+    def fan_out(self, site: Site, exchange: str) -> None:
+        """Change an exchange to fanout if it has at most one destination, so that no queue gets unwanted copies."""
+        chain = self.around(site)
+        owner = next((one for one, _ in reversed(chain) if one.kind == "map" and one.get("vhost") is not None), None)
+        if owner is None:
+            raise self.unsupported(site)
+        vhost = _text(owner, "vhost")
+        bound = {
+            (_text(one, "destination_type"), _text(one, "destination"))
+            for one in self.things("bindings")
+            if (_text(one, "vhost"), _text(one, "source")) == (vhost, exchange)
+        }
+        found = [
+            one for one in self.things("exchanges") if (_text(one, "vhost"), _text(one, "name")) == (vhost, exchange)
+        ]
+        kind = found[0].get("type") if len(found) == 1 else None
+        if kind is None or len(bound) > 1:
+            raise Unpatchable("a fanout exchange would copy every message to several queues")
+        self.patches.put(kind.start, kind.end, '"fanout"')
+
+    def things(self, section: str) -> Sequence[Part]:
+        """Return the objects in a top-level section."""
+        part = self.root.get(section)
+        return [] if part is None else [one for one in part.parts if one.kind == "map"]
+
+    def key(self, key: str) -> str:
+        """Return a key in double quotes."""
+        return f'"{key}"'
+
+
+def _text(part: Part, key: str) -> str:
+    found = part.get(key)
+    return found.text if found is not None else ""
