@@ -155,7 +155,7 @@ def test_recognised(name: str) -> None:
     kind, data = WHOLE[name]
     assert kind_of(name, data) == kind
     (native,) = read_files({name: data}, kind)
-    assert native.links
+    assert native.routes
     assert {one.code for one in native.problems} <= {"MOM814", "MOM816"}
 
 
