@@ -258,8 +258,12 @@ def random_routes(rng: random.Random, *, dollars: bool = False) -> str:
     """Generate a bridged topology with fixed topics. Some links have their own syntax or forward on demand."""
     topology = yaml.safe_load(random_overlay(rng, dollars=dollars))
     syntax = topology["routing"]["syntax"]
-    # A Kafka name with dots would have other levels in MQTT, which `respelt` cannot express.
-    others = [name for name in SEPARATORS if name != "kafka" or syntax != "mqtt"] if rng.random() < 0.5 else [syntax]
+    others = [*SEPARATORS] if rng.random() < 0.5 else [syntax]
+
+    def spelt(text: str, own: str) -> str:
+        """Keep dots out of Kafka names in an MQTT topology, because `respelt` would make levels of them."""
+        return text.replace(".", SEPARATORS[syntax]) if own == "kafka" else text
+
     on_demand = rng.random() < 0.3
     for link in topology["links"]:
         if on_demand and rng.random() < 0.7:
@@ -267,7 +271,7 @@ def random_routes(rng: random.Random, *, dollars: bool = False) -> str:
         own = rng.choice(others) if rng.random() < 0.4 else syntax
         if own != syntax or rng.random() < 0.2:
             link.update(syntax=own, forgets=rng.random() < 0.7, echo=rng.random() < 0.5)
-            link["topics"] = [{"filter": random_filter(rng, own)} for _ in range(rng.randint(1, 2))]
+            link["topics"] = [{"filter": spelt(random_filter(rng, own), own)} for _ in range(rng.randint(1, 2))]
         for entry in link.get("topics", ()):
             if rng.random() < 0.45:
                 for key in ("strip", "add", "deny"):
@@ -275,7 +279,8 @@ def random_routes(rng: random.Random, *, dollars: bool = False) -> str:
                 if rng.random() < 0.4:
                     entry["to_syntax"] = rng.choice(others)
                 levels = rng.choices(WORDS[:2], k=rng.randint(1, 2))
-                entry["to"] = SEPARATORS[entry.get("to_syntax", own)].join(levels)
+                target = entry.get("to_syntax", own)
+                entry["to"] = spelt(SEPARATORS[target].join(levels), target)
     return yaml.safe_dump(topology, sort_keys=False, default_flow_style=None)
 
 

@@ -2,15 +2,20 @@
 
 from __future__ import annotations
 
+import random
 from collections import Counter
+from itertools import product
 from pathlib import Path
 
 import pytest
 
 from momlint.analysers.bridged.form import relay_of
+from momlint.fixing.fixer import Fixer
 from momlint.flow.difference import Difference
 from momlint.lint import Options, lint_bytes
+from tests.bridged.brute import parsed, published, random_routes, random_topic
 from tests.bridged.test_brute import topology_of
+from tests.budget import ALL
 from tests.flow.traced import traced
 from tests.inputs.support import run
 
@@ -45,6 +50,11 @@ def test_only_the_topic_that_equals_the_fixed_one_is_duplicated() -> None:
     links = route("filter: t/#"), route("filter: t/#, to: t/all")
     assert findings(topology(*links)) == [("MOM804", "t/all")]
     assert findings(topology(*links, more="publications: [{at: a, filter: t/+/+}]")) == []
+
+
+def test_a_prefix_is_not_stripped_from_a_fixed_topic_that_lacks_it() -> None:
+    relay = relay_of(topology_of(topology(route("filter: t, to: u"), route("filter: u/#, strip: u/", "bc"))))
+    assert traced(relay, "a", "t") == Counter([("b", "u"), ("c", "u")])
 
 
 def test_a_long_topic_does_not_count_as_shrinking() -> None:
@@ -97,6 +107,21 @@ def test_fix_removes_a_fixed_route_only_if_another_replaces_it(tmp_path: Path) -
     file.write_text(text := topology(wide, route("filter: '+/x', to: all")))
     run("fix", str(file))
     assert file.read_text() == text
+
+
+@pytest.mark.slow
+def test_fixes_of_random_topologies_lose_no_delivery(tmp_path: Path) -> None:
+    file, rng = tmp_path / "t.yaml", random.Random("fixed topics")
+    changed = 0
+    while changed < (100 if ALL else 6):
+        file.write_text(before := random_routes(rng))
+        (fixed,) = Fixer(Options(engine="graph", select=("MOM801", "MOM804"), timeout=2)).fix([str(file)])
+        for after in map(bytes.decode, fixed.contents.values()):
+            changed += 1
+            syntax = parsed(before)["routing"]["syntax"]
+            for origin, topic in product(parsed(before)["brokers"], {random_topic(rng, syntax) for _ in range(30)}):
+                old, new = published(before, origin, topic), published(after, origin, topic)
+                assert new.many or old.arrivals.keys() - {(origin, topic)} <= new.arrivals.keys(), (before, after)
 
 
 @pytest.mark.parametrize(

@@ -296,11 +296,14 @@ class Classes:
         strip = entry.strip
         if not strip and not entry.add:
             return topic
+        glued = self.relay.language.glued
         if topic.is_fixed:
-            return Rewritten.fixed(entry.renamed(add, glued=self.relay.language.glued))
+            return Rewritten.fixed(entry.renamed(add, glued=glued))
+        if found.is_isolated or cut == len(found.example) or (entry.whole and entry.pattern and entry.pattern.is_topic):
+            # The class contains only this topic.
+            return Rewritten.between(found.example, entry.renamed(found.called(topic), glued=glued))
         if entry.whole:
-            is_one_topic = found.is_isolated or (entry.pattern is not None and entry.pattern.is_topic)
-            return Rewritten.between(found.example, entry.add) if is_one_topic else Rewritten.fixed(entry.add)
+            return Rewritten.fixed(entry.add)
         if strip:
             shared = min(len(strip), len(add))
             if strip[:shared] == add[:shared]:
