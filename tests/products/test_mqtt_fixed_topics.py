@@ -4,9 +4,14 @@ The expected values follow the brokers' source: ``emqx_rule_actions.erl`` in EMQ
 ``pub_handler.c`` in NanoMQ. Neither broker is run.
 """
 
+import random
+import re
+from collections import Counter
+
 import pytest
 
 import momlint
+from tests.budget import examples
 from tests.inputs.support import codes, mosquitto, run, write
 
 LOOP, TWICE, INCOMPLETE, MAY_LOOP = ["MOM801 error"], ["MOM804 warning"], ["MOM816 note"], ["MOM816 warning"]
@@ -163,6 +168,44 @@ def test_other_templates_are_not_checked(target, found):
 )
 def test_emqx_rules_that_republish(rules, expected, found):
     assert found({"emqx.conf": "".join(rules)}) == expected
+
+
+def deliveries(rules, topic, path=()):
+    """Count the copies that EMQX's rules make of a message, by topic. Raise `RecursionError` on a loop."""
+    copies = Counter([topic])
+    for number, (source, targets, direct) in enumerate(rules):
+        is_own = path and path[-1][0] == number
+        if not is_own and re.fullmatch(source.replace("+", "[^/]*").replace("/#", "(/.*)?"), topic):
+            for target in targets:
+                if (number, target) in path:
+                    raise RecursionError
+                copies += Counter([target]) if direct else deliveries(rules, target, (*path, (number, target)))
+    return copies
+
+
+@pytest.mark.parametrize("seed", range(examples(200)))
+def test_random_rules_agree_with_a_simulation(seed, found):
+    chance, topics = random.Random(seed), [f"{first}/{second}" for first in "abc" for second in "xy"]
+    sources = ["a/#", "b/#", "c/#", "+/x", *topics]
+    rules = [
+        (chance.choice(sources), chance.sample(topics, chance.choice((1, 1, 2))), chance.random() < 0.3)
+        for _ in range(chance.randint(2, 5))
+    ]
+    text = "".join(
+        rule(f"r{number}", source, *targets, direct=str(direct).lower())
+        for number, (source, targets, direct) in enumerate(rules)
+    )
+    try:
+        most = max(max(deliveries(rules, topic).values()) for topic in [*topics, "a", "b", "c", "z/x"])
+        expected = TWICE if most > 1 else []
+    except RecursionError:
+        expected = LOOP
+    reported = found({"emqx.conf": text})
+    if any(code.startswith("MOM816") for code in reported):
+        assert any(direct for _, _, direct in rules)
+        assert LOOP[0] not in reported or expected == LOOP
+    else:
+        assert (LOOP if LOOP[0] in reported else reported) == expected
 
 
 @pytest.mark.parametrize(
