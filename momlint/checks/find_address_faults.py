@@ -26,10 +26,13 @@ def find(network: Network) -> Iterator[Problem]:
     for broker in network.brokers.values():
         ends = [end for route in broker.routes for end in (route.local, route.remote)]
         linked = {address for end in ends for address in end.addresses[1 if end.broker else 0 :]}
+        unattached = {address for end in ends if end.protocol is None for address in end.addresses}
         for address in dict.fromkeys(broker.addresses()):
             kind = peers.resolution(broker, address).kind
             if kind == "foreign":
-                yield from _other_product(network, broker, address)
+                # One connection can have both transfers and routes that only the broker's own family understands.
+                if address in unattached or (broker.id, address) not in network.transfer_addresses:
+                    yield _other_product(peers, broker, address)
             elif peers.manifest.closed and peers.name_at(broker, address) is None and not address.unknown:
                 if address in linked:
                     message = f"no broker is known by the address `{address.text}`"
@@ -43,14 +46,13 @@ def find(network: Network) -> Iterator[Problem]:
                 yield from _unresolved(peers, broker, address)
 
 
-def _other_product(network: Network, broker: Broker, address: Address) -> Iterator[Problem]:
-    """Yield a gap if an address names a broker of another product, and no transfer accounts for it."""
-    if (broker.id, address) not in network.transfer_addresses:
-        target = network.peers.foreign(broker, address)
-        name = f"`{network.peers.name_of(target)}`, a broker" if target else "a broker"
-        message = f"the address `{address.text}` leads to {name} of another product; momlint does not model this link"
-        help_ = "to check the messages that it forwards, declare equivalent `links` in a manifest"
-        yield _gap(broker, address, message, help_, Effect.ROUTE)
+def _other_product(peers: Peers, broker: Broker, address: Address) -> Problem:
+    """Return the gap for an address that names a broker of another product."""
+    target = peers.foreign(broker, address)
+    name = f"`{peers.name_of(target)}`, a broker" if target else "a broker"
+    message = f"the address `{address.text}` leads to {name} of another product; momlint does not model this link"
+    help_ = "to check the messages that it forwards, declare equivalent `links` in a manifest"
+    return _gap(broker, address, message, help_, Effect.ROUTE)
 
 
 def _unresolved(peers: Peers, broker: Broker, address: Address) -> Iterator[Problem]:

@@ -6,8 +6,8 @@ from collections.abc import Mapping
 from typing import Final, Literal, NamedTuple, TypeAlias
 
 Syntax: TypeAlias = Literal["mqtt", "amqp", "nats", "jms", "kafka"]
-#: The protocols that several products speak.
-Protocol: TypeAlias = Literal["mqtt", "amqp091", "amqp10", "nats", "kafka"]
+#: The protocols that several products speak. ``other`` stands for the rest of a listener's protocols.
+Protocol: TypeAlias = Literal["mqtt", "amqp091", "amqp10", "nats", "kafka", "other"]
 
 #: The syntax of the destination names of each protocol.
 NAME_SYNTAX: Final[dict[Protocol, Syntax]] = {

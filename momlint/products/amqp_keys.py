@@ -34,6 +34,11 @@ def literal(key: str) -> Words:
     return tuple(quoted(word) for word in key.split(".")) if key else ()
 
 
+def has_wildcard(pattern: str) -> bool:
+    """Return whether the text of a pattern contains a wildcard sign."""
+    return "*" in pattern or "#" in pattern
+
+
 def quoted(word: str) -> str:
     """Escape a word so that it is not read as a wildcard."""
     return {"*": "%2A", "#": "%23", "+": "%2B", ">": "%3E", "": ""}.get(word, word)

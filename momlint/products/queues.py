@@ -89,6 +89,10 @@ def check_queues(
             continue
         producer, consumer = missing[0]
         owner, at = nodes[producer][0], nodes[producer][1].at
+        if {request.consumes for request in linker.requests} == {True, False}:
+            message = f"momlint does not follow the queue `{queue.name}` through brokers of another product"
+            owner.incomplete(at, message, f"make sure that its messages travel from `{producer}` to `{consumer}`")
+            continue
         help_ = "forward this queue along a path between the two brokers, and check the excluded and included queues"
         if advice:
             help_ = advice

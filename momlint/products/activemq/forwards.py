@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 from collections.abc import Iterator
 
+from momlint.network.locations import At
 from momlint.products.activemq.config import Config, attribute
 from momlint.products.activemq.model import KINDS, Forward, Target, pattern_of
 from momlint.products.xml_syntax import Element
@@ -24,8 +25,13 @@ def read_forwards(config: Config, broker: Element, key: str) -> Iterator[Forward
         is_exact = forward.is_exact and "," not in name and not any(map(unknown_names, texts))
         yield forward._replace(is_exact=is_exact)
     if not broker.child("destinationInterceptors") and attribute(broker, "useVirtualTopics") not in config.false:
-        name_words, prefix = pattern_of("VirtualTopic.>"), pattern_of("Consumer.*")
-        yield Forward(key, broker.at, "topic", name_words, affixes=(prefix, ()), is_built_in=True)
+        yield built_in(key, broker.at)
+
+
+def built_in(key: str, at: At) -> Forward:
+    """Return the virtual topic that a broker has by default."""
+    affixes = pattern_of("Consumer.*"), ()
+    return Forward(key, at, "topic", pattern_of("VirtualTopic.>"), affixes=affixes, is_built_in=True)
 
 
 def _virtual_topic(element: Element, key: str, is_on: dict[str, bool]) -> Forward:

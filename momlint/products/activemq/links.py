@@ -10,6 +10,7 @@ from momlint.network.broker import Broker
 from momlint.network.locations import At
 from momlint.network.model import End, NodeId, Route
 from momlint.network.peers import Linked, Peers
+from momlint.products.activemq.attachments import Clients
 from momlint.products.activemq.connectors import DECLARE_PEERS
 from momlint.products.activemq.default_ttl import check_default_ttl
 from momlint.products.activemq.duplicates import check_duplicates
@@ -49,11 +50,13 @@ def link(members: Sequence[Broker], peers: Peers) -> Linked:
     is_complete = not any(problem.code == "MOM101" or is_unread(problem) for problem in problems)
     if is_complete and not linker.manifest.declares_interest and not linker.manifest.queues:
         check_default_ttl(bridges, linker)
-    network.check_settings(bridges)
+    clients = Clients(bridges, linker)
+    network.check_settings(bridges, clients.nodes)
     check_forwards(bridges, network.restricted, linker)
     has_subscriptions = any(peers.subscribed(broker, node.key) for broker in brokers for node in broker.nodes)
     check_duplicates(bridges, linker, has_subscriptions=has_subscriptions)
     check_queues(brokers, linker, lambda name: filter(None, (hop.route("queue", literal(name)) for hop in bridges)))
+    clients.attach(network.restricted)
     return linker.build()
 
 
@@ -140,9 +143,9 @@ class _Network:
         sees_demand = self.no_advisories(remote if route.outward else local) is None
         return route if route.demand_hops is None or sees_demand else None
 
-    def check_settings(self, bridges: Sequence[Bridge]) -> None:
-        """Report the settings of each broker that affect its bridges."""
-        linked = {end for one in bridges for end in (one.source, one.target)}
+    def check_settings(self, bridges: Sequence[Bridge], attached: set[NodeId]) -> None:
+        """Report the settings of each broker that affect its bridges, or the transfers at `attached` brokers."""
+        linked = attached | {end for one in bridges for end in (one.source, one.target)}
         for bridge in bridges:
             self._check_advisories(bridge)
         for broker in self.brokers.values():

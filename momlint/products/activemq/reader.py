@@ -19,7 +19,7 @@ from momlint.products.activemq.permissions import read_authorisation
 from momlint.products.activemq.settings import check_names, unmodelled
 from momlint.products.activemq.spring import load_context
 from momlint.products.activemq.topic_links import topic_links
-from momlint.products.activemq.uris import scheme_of
+from momlint.products.activemq.uris import protocols_of, scheme_of
 from momlint.products.builder import BrokerBuilder
 from momlint.products.context import Context
 from momlint.products.xml_syntax import Element
@@ -98,7 +98,7 @@ def _read_listeners(config: Config, element: Element, key: str) -> frozenset[str
         address = read_address(value.text.partition("?")[0], value.at)
         if address.port:
             has_port = True
-            config.broker.listeners.append(Listener(address.port, address.at))
+            config.broker.listeners.append(Listener(address.port, address.at, protocols_of(value.text)))
             config.settings.nodes.setdefault(address.port, key)
             config.settings.listeners.setdefault(address.port, []).append(address)
         elif scheme_of(value.text) != "vm":

@@ -6,16 +6,31 @@ import re
 from typing import Final
 
 from momlint.network.locations import At, Token
+from momlint.network.protocols import Protocol
 
 _NEXT_URI: Final = re.compile(r"\s*(?:(?:[A-Za-z][\w+.-]*:)+(?://|\()|\$\{|\$[A-Z_]+\s*[,)]|\{\{)")
 _USER_INFO: Final = re.compile(r"(?:(?!://)[^@]){0,500}@")
 _SCHEME: Final = re.compile(r"[A-Za-z][A-Za-z0-9+.-]*:(?://)?")
+#: The protocols of the transports. ``auto.protocols`` calls OpenWire ``default``.
+_PROTOCOLS: Final[dict[str, Protocol]] = {
+    "amqp": "amqp10",
+    "mqtt": "mqtt",
+    **dict.fromkeys(("tcp", "nio", "ssl", "stomp", "default"), "other"),
+}
 
 
 def scheme_of(text: str) -> str:
     """Return the scheme of a URI in lower case, or an empty string."""
     found = _SCHEME.match(text)
     return found[0].rstrip(":/").lower() if found else ""
+
+
+def protocols_of(uri: str) -> frozenset[Protocol]:
+    """Return the protocols that a listener accepts, or none if it may accept any."""
+    transport = scheme_of(uri).partition("+")[0]
+    listed = re.search(r"[?&]auto\.protocols=([^&]*)", uri) if transport == "auto" else None
+    names = listed[1].split(",") if listed else [transport]
+    return frozenset(_PROTOCOLS[name] for name in names if _PROTOCOLS.keys() >= {*names})
 
 
 def split_uri(uri: Token, *schemes: str) -> list[Token]:

@@ -33,7 +33,13 @@ def _detect(data: bytes) -> bool:
 
 
 # AMQP federation does not return a message to the broker that it came from.
-_FAMILY = Family("artemis", "amqp", {"split_horizon": "connection"}, link=f"{__name__}.linking:link")
+_FAMILY = Family(
+    "artemis",
+    "amqp",
+    {"split_horizon": "connection"},
+    transfers=f"{__name__}.transfers:transfers",
+    link=f"{__name__}.linking:link",
+)
 ARTEMIS = Product(
     "artemis",
     "ActiveMQ Artemis",

@@ -10,10 +10,11 @@ from momlint.network.model import End, Filter, Route
 from momlint.products.artemis.cluster_settings import read_prefixes
 from momlint.products.artemis.config import Config, undeclared_note
 from momlint.products.artemis.filters import route_filters
-from momlint.products.artemis.model import BY_AMQP
+from momlint.products.artemis.model import BY_AMQP, AmqpPolicy
 from momlint.products.artemis.prefixes import AddressSet
 from momlint.products.artemis.queues import matched, read_queue_policy
 from momlint.products.xml_syntax import Element
+from momlint.source.template_variables import unknown_names
 
 
 def read_amqp(config: Config, element: Element) -> None:
@@ -103,50 +104,71 @@ def _bridge(config: Config, element: Element, called: str, remote: End) -> None:
     for policy in element.children:
         if policy.name in ("bridge-from-queue", "bridge-to-queue") and _includes_any(config, policy):
             _bridge_queues(config, policy, called, remote)
-        if policy.name not in ("bridge-from-address", "bridge-to-address") or not _includes_any(config, policy):
-            continue
-        outward = policy.name == "bridge-to-address"
-        settings = {key.lower().replace("-", ""): value for key, value in policy.attributes.items()}
-        for child in policy.children:
-            key, value = child.attributes.get("key"), child.attributes.get("value")
-            if child.name == "property" and key is not None and value is not None:
-                settings[key.text.lower().replace("-", "")] = value
-        config.report_unmodelled(policy)
-        is_open = "filter" not in settings or config.passes_selector(settings["filter"].at)
-        other = next((settings[key] for key in ("remoteaddress", "remoteaddresssuffix") if key in settings), None)
-        if other is not None:
-            config.incomplete(other.at, "momlint does not check a bridge that sets a remote address or suffix")
-            continue
-        prefix = settings.get("remoteaddressprefix")
-        if prefix is not None and config.broker.is_unknown(prefix.text, prefix.at, "remote address prefix"):
-            continue
-        before = "" if prefix is None else prefix.text.replace(config.wildcards.delimiter, ".")
-        filters = tuple(
-            entry._replace(add=before) if outward else entry._replace(pattern=before + entry.pattern, strip=before)
-            for entry in route_filters(config.matches(policy), ())
-        )
-        name = policy.attributes.get("name")
-        route_id = config.unique_id(f"{called}.{policy.name if name is None else name.text}")
-        at = policy.at if name is None else name.at
-        if filters and is_open:
-            config.add_policy(Route(route_id, at, outward, filters, remote, unguarded=True), policy)
+        elif policy.name in ("bridge-from-address", "bridge-to-address") and _includes_any(config, policy):
+            _bridge_addresses(config, policy, called, remote)
+
+
+def _bridge_addresses(config: Config, element: Element, called: str, remote: End) -> None:
+    """Read an address policy of a bridge."""
+    settings, name = _settings(element), element.attributes.get("name", Token(element.name, element.at))
+    config.report_unmodelled(element)
+    is_open = "filter" not in settings or config.passes_selector(settings["filter"].at)
+    other = next((settings[key] for key in ("remoteaddress", "remoteaddresssuffix") if key in settings), None)
+    gap = other and Token("momlint does not check a bridge that sets a remote address or suffix", other.at)
+    prefix = settings.get("remoteaddressprefix", Token("", element.at))
+    if config.broker.is_unknown(prefix.text, prefix.at, "remote address prefix"):
+        return
+    outward, before, matches = element.name == "bridge-to-address", config.dotted(prefix.text), config.matches(element)
+    route = Route(config.unique_id(f"{called}.{name.text}"), name.at, outward, (), remote, unguarded=True)
+    includes, excludes = ([(pattern.text, "#") for pattern in patterns] for patterns in matches)
+    _add_bridge_policy(config, AmqpPolicy(route, "address", includes, excludes, gap=gap), settings)
+    filters = tuple(
+        entry._replace(add=before) if outward else entry._replace(pattern=before + entry.pattern, strip=before)
+        for entry in route_filters(matches, ())
+    )
+    if filters and is_open and gap is None:
+        config.add_policy(route._replace(filters=filters), element)
 
 
 def _bridge_queues(config: Config, element: Element, called: str, remote: End) -> None:
     """Read a queue policy of a bridge. It pulls for local consumers, or pushes every message."""
     config.check(element, "AMQP bridge policy", "a bridge policy")
-    if other := next((one for key, one in element.attributes.items() if key.startswith("remote-address")), None):
-        config.incomplete(other.at, "momlint does not check a queue policy that changes the remote address")
-        return
-    if "filter" in element.attributes and not config.passes_selector(element.attributes["filter"].at):
-        return
+    other = next((value for key, value in element.attributes.items() if key.startswith("remote-address")), None)
+    gap = other and Token("momlint does not check a queue policy that changes the remote address", other.at)
+    is_open = "filter" not in element.attributes or config.passes_selector(element.attributes["filter"].at)
     policy = read_queue_policy(config, element, called, remote, outward=element.name == "bridge-to-queue")
+    settings = _settings(element)
+    _add_bridge_policy(config, AmqpPolicy(policy.route, "queue", policy.includes, policy.excludes, gap=gap), settings)
+    if gap is not None or not is_open:
+        return
     server = config.server
     topics = AddressSet.named(server.multicast - {address for address, _ in server.queues})
     if not policy.route.outward:
         server.queue_policies.append(policy)
     elif carries := matched(policy, server.queues) - topics:
         config.broker.routes.append(carries.restrict(policy.route._replace(unguarded=True), policy.route.at))
+
+
+def _settings(policy: Element) -> dict[str, Token]:
+    """Return the attributes and properties of a bridge policy, by their names in lower case and without hyphens."""
+    pairs = (child.attributes for child in policy.children if child.name == "property")
+    given = policy.attributes | {pair["key"].text: pair["value"] for pair in pairs if {"key", "value"} <= pair.keys()}
+    return {key.lower().replace("-", ""): value for key, value in given.items()}
+
+
+def _add_bridge_policy(config: Config, policy: AmqpPolicy, settings: dict[str, Token]) -> None:
+    keys = ("remoteaddressprefix", "remoteaddress", "remoteaddresssuffix", "remoteterminuscapabilities")
+    prefix, address, suffix, capabilities = (settings[key].text if key in settings else "" for key in keys)
+    config.server.amqp_policies.append(
+        policy._replace(
+            route=policy.route.may_block() if "filter" in settings else policy.route,
+            prefix=prefix,
+            remote_address=address.strip(),
+            suffix=suffix,
+            # Another capability, such as that of a waypoint, can change the meaning of the name.
+            is_exact=capabilities in ("", "queue", "topic") and not unknown_names(prefix + address + suffix),
+        )
+    )
 
 
 def _mirror(config: Config, element: Element, called: str, remote: End) -> None:
@@ -172,6 +194,7 @@ def _transfer(config: Config, element: Element, called: str, remote: End) -> Non
     pattern = config.pattern(given if match is not None else Token(config.bound_to(given), given.at))
     if pattern is not None:
         route_id = config.unique_id(f"{called}.{element.name}")
-        filters = (Filter(pattern.text, "", "", pattern.at),)
-        outward = element.name == "sender"
-        config.broker.routes.append(Route(route_id, given.at, outward, filters, remote, unguarded=True))
+        route = Route(route_id, given.at, element.name == "sender", (), remote, unguarded=True)
+        config.broker.routes.append(route._replace(filters=(Filter(pattern.text, "", "", pattern.at),)))
+        queues = "#" if match is not None else config.dotted(given.text.rpartition("::")[2])
+        config.server.amqp_policies.append(AmqpPolicy(route, "link", [(pattern.text, queues)], []))

@@ -57,7 +57,7 @@ def report_undeclared(brokers: Brokers) -> None:
                 for owner, route in brokers.routes()
                 if broker.id in brokers.ends(owner, route)
             )
-            if brokers.has_declarations or server.diverts or not is_only_link:
+            if brokers.has_declarations or brokers.linker.requests or server.diverts or not is_only_link:
                 broker.incomplete(*undeclared_note(queue))
 
 

@@ -13,7 +13,7 @@ from typing import TypeAlias
 from momlint.base.hosts import is_loopback
 from momlint.network.addresses import Address
 from momlint.network.model import End, Node, Route
-from momlint.products.artemis.ends import Brokers, is_match
+from momlint.products.artemis.ends import Brokers
 from momlint.products.artemis.model import BY_CLUSTER, DISCOVERY, STOCK_QUEUES, Cluster, Server
 from momlint.products.artemis.prefixes import EVERYTHING, NOTHING, AddressSet
 from momlint.products.builder import BrokerBuilder
@@ -188,6 +188,4 @@ def _balanced(cluster: Cluster, server: Server) -> AddressSet:
 
 
 def _redistributes(server: Server, address: str) -> bool:
-    """Return whether the most specific address setting turns redistribution on."""
-    found = [one for one in server.redistributes if is_match(one, address)]
-    return bool(found) and server.redistributes[max(found, key=lambda one: ("#" not in one, "*" not in one, len(one)))]
+    return not (server.setting("redistribution-delay", address) or "-1").startswith("-")

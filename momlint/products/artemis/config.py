@@ -3,14 +3,14 @@
 from __future__ import annotations
 
 import re
-from typing import Final, NamedTuple
+from typing import Final
 
 from momlint.base.hosts import ANY_HOST, is_loopback
 from momlint.network.addresses import Address
 from momlint.network.locations import TOP, At, Token
 from momlint.network.model import Route
 from momlint.products.artemis.extensions import only_adds_headers
-from momlint.products.artemis.model import DISCOVERY, Filters, Selector, Server
+from momlint.products.artemis.model import DISCOVERY, Filters, Selector, Server, Wildcards
 from momlint.products.artemis.uris import parse_uri
 from momlint.products.builder import BrokerBuilder
 from momlint.products.context import Context
@@ -34,14 +34,6 @@ def undeclared_note(queue: Token) -> tuple[At, str, str]:
     return queue.at, message, "declare the queue in `addresses`"
 
 
-class Wildcards(NamedTuple):
-    """The special characters of address patterns."""
-
-    delimiter: str = "."
-    any_words: str = "#"
-    single_word: str = "*"
-
-
 class Config(XmlConfig):
     """The declarations of one Artemis broker, and the look-ups that every kind of link needs."""
 
@@ -51,11 +43,9 @@ class Config(XmlConfig):
     def __init__(self, broker: BrokerBuilder, context: Context) -> None:
         super().__init__(broker, context)
         self.server = broker.settings = Server(version=context.version)
-        self.wildcards = Wildcards()
         #: The URI of each connector.
         self.connectors: dict[str, Token] = {}
-        #: The address that each queue is bound to, and the location of the queue's filter.
-        self.queues: dict[str, str] = {}
+        #: The location of each queue's filter.
         self.queue_filters: dict[str, At] = {}
         #: The transformers that federations declare, by name.
         self.transformers: dict[str, list[Element]] = {}
@@ -68,13 +58,14 @@ class Config(XmlConfig):
         #: The route ids of the core bridges that include a divert, by the id of its element.
         self.bridged_diverts: dict[int, list[str]] = {}
 
+    @property
+    def wildcards(self) -> Wildcards:
+        """Return the special characters of the broker's address patterns."""
+        return self.server.wildcards
+
     def dotted(self, address: str) -> str:
         """Return an address with the default delimiter."""
         return address.replace(self.wildcards.delimiter, ".")
-
-    def standard(self, pattern: str) -> str:
-        """Return the `match` of a setting with the default delimiter and wildcards."""
-        return pattern.translate(dict(zip(map(ord, self.wildcards), Wildcards(), strict=True)))
 
     def add_forwarder(self, route: Route, element: Element) -> None:
         """Add the link of a core bridge or divert."""
@@ -103,11 +94,14 @@ class Config(XmlConfig):
     def bound_to(self, queue: Token) -> str:
         """Return the address of a queue, which is given by name or as ``address::queue``."""
         address, parted, _ = queue.text.partition("::")
-        return address if parted else self.queues.get(queue.text, queue.text)
+        declared = self.server.declared_queues.get(queue.text)
+        return address if parted or declared is None else declared.address
 
     def is_undeclared(self, queue: Token) -> bool:
         """Return whether `bound_to` has to assume the address of a queue."""
-        return "::" not in queue.text and queue.text not in self.queues and not unknown_names(queue.text)
+        return (
+            "::" not in queue.text and queue.text not in self.server.declared_queues and not unknown_names(queue.text)
+        )
 
     def peers(self, element: Element) -> list[list[Address]]:
         """Return the addresses of each static connector or discovery group. An unusable connector has none."""

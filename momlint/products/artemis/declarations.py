@@ -2,11 +2,22 @@
 
 from __future__ import annotations
 
+from typing import Final
+
 from momlint.network.locations import At
 from momlint.network.model import Listener
-from momlint.products.artemis.config import Config, Wildcards
-from momlint.products.artemis.uris import parameters, parse_uri, transport_uri
+from momlint.network.protocols import Protocol
+from momlint.products.artemis.config import Config
+from momlint.products.artemis.model import ANYCAST, MULTICAST, DeclaredQueue, Prefix, Wildcards
+from momlint.products.artemis.uris import options, parameters, parse_uri, transport_uri
 from momlint.products.xml_syntax import Element
+
+_ADDRESS_SETTINGS: Final = ("redistribution-delay", "auto-create-addresses", "default-address-routing-type")
+_PROTOCOLS: Final[dict[str, Protocol]] = {
+    "AMQP": "amqp10",
+    "MQTT": "mqtt",
+    **dict.fromkeys(("CORE", "HORNETQ", "OPENWIRE", "STOMP"), "other"),
+}
 
 
 def read_declarations(config: Config, core: Element) -> None:
@@ -16,7 +27,7 @@ def read_declarations(config: Config, core: Element) -> None:
     _read_groups(config, core)
     _read_addresses(config, core)
     _read_queues(config, core)
-    _read_redistribution(config, core)
+    _read_address_settings(config, core)
     config.server.backup = _backup(core)
     for transformer in core.all("transformer"):
         if name := transformer.attributes.get("name"):
@@ -33,7 +44,7 @@ def _read_wildcards(config: Config, core: Element) -> None:
         name = key.replace("_", "-")
         given = None if element is None else element.value(name)
         if given is not None and len(given.text) == 1:
-            config.wildcards = config.wildcards._replace(**{key: given.text})
+            config.server.wildcards = config.wildcards._replace(**{key: given.text})
         elif given is not None:
             config.invalid(name, given, "a single character")
 
@@ -44,12 +55,18 @@ def _read_transports(config: Config, core: Element) -> None:
             config.connectors.setdefault(name.text, transport_uri(element))
     ports = []
     for element in core.all("acceptor"):
-        uri = transport_uri(element)
+        uri, given = transport_uri(element), options(element)
+        named = [name.strip() for name in given.get("protocols", "").split(",")]
+        # An acceptor without a known protocol accepts all of them.
+        protocols = frozenset(_PROTOCOLS[name] for name in named if _PROTOCOLS.keys() >= {*named})
         for address in parse_uri(uri):
             config.add_host(address)
             ports.append(address.port)
             if address.port:
-                config.broker.listeners.append(Listener(address.port, address.at))
+                config.broker.listeners.append(Listener(address.port, address.at, protocols))
+            for kind in (ANYCAST, MULTICAST):
+                texts = filter(None, given.get(f"{kind}Prefix", "").split(","))
+                config.server.prefixes += (Prefix(address.port, text, kind) for text in texts)
             if "router=" in uri.text or "router" in parameters(element):
                 config.server.routed_ports.add(address.port)
     config.broker.ports_known = bool(ports) and all(ports) and not config.partial and not config.lacks_xml
@@ -75,26 +92,43 @@ def _read_addresses(config: Config, core: Element) -> None:
         types = " ".join([*(one.name for one in address.children), *(one.text.lower() for one in stated if one)])
         if "cast" in types and name.text and not {"*", "#"} & {*name.text}:
             (config.server.multicast if "multicast" in types else config.server.anycast).add(config.dotted(name.text))
+        routing_types = frozenset(kind for kind in (ANYCAST, MULTICAST) if kind in types)
+        config.server.addresses[name.text] = routing_types
+        anycast = {id(queue) for section in address.all(ANYCAST) for queue in section.children}
         for queue in address.all("queue"):
-            if called := queue.attributes.get("name"):
-                config.queues.setdefault(called.text, name.text)
+            _add_queue(config, queue, name.text, is_anycast=id(queue) in anycast or routing_types == {ANYCAST})
+
+
+def _add_queue(config: Config, queue: Element, address: str, *, is_anycast: bool) -> None:
+    if called := queue.attributes.get("name"):
+        stated = queue.value("routing-type")
+        is_anycast = is_anycast if stated is None else stated.text.lower() == ANYCAST
+        declared = DeclaredQueue(address, is_anycast, config.selector(queue) is not None)
+        config.server.declared_queues.setdefault(called.text, declared)
+        types = config.server.addresses.get(address, frozenset())
+        config.server.addresses[address] = types | {ANYCAST if is_anycast else MULTICAST}
 
 
 def _read_queues(config: Config, core: Element) -> None:
     for queue in core.all("queue"):
         called, address = queue.attributes.get("name"), queue.value("address")
-        if called is not None and address is not None:
-            config.queues.setdefault(called.text, address.text)
+        if called is not None and address is not None and called.text not in config.server.declared_queues:
+            _add_queue(config, queue, address.text, is_anycast=False)
         if called is not None and (selector := config.selector(queue)) is not None:
             config.queue_filters[called.text] = selector
-    config.server.queues = {(config.dotted(one), config.dotted(queue)) for queue, one in config.queues.items() if one}
+    declared = config.server.declared_queues.items()
+    config.server.queues = {
+        (config.dotted(queue.address), config.dotted(name)) for name, queue in declared if queue.address
+    }
 
 
-def _read_redistribution(config: Config, core: Element) -> None:
+def _read_address_settings(config: Config, core: Element) -> None:
     for setting in core.all("address-setting"):
-        match, delay = setting.attributes.get("match"), setting.value("redistribution-delay")
-        if match is not None and delay is not None:
-            config.server.redistributes[config.standard(match.text)] = not delay.text.startswith("-")
+        match = setting.attributes.get("match")
+        for name in _ADDRESS_SETTINGS:
+            if match is not None and (value := setting.value(name)) is not None:
+                values = config.server.address_settings.setdefault(name, {})
+                values[config.wildcards.standard(match.text)] = value.text.lower()
 
 
 def _backup(core: Element) -> At | None:

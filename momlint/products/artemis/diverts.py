@@ -11,8 +11,8 @@ from typing import Final
 from momlint.network.locations import Token
 from momlint.network.model import End, Filter, Node, Route
 from momlint.products.artemis.config import Config
-from momlint.products.artemis.ends import Brokers, blocked, filter_for, is_match
-from momlint.products.artemis.model import BY_CLUSTER, DIVERTS, Divert, Server
+from momlint.products.artemis.ends import Brokers, blocked, filter_for
+from momlint.products.artemis.model import BY_CLUSTER, DIVERTS, Divert, Server, is_match
 from momlint.products.builder import BrokerBuilder
 from momlint.products.xml_syntax import Element
 
@@ -56,7 +56,7 @@ def _read_divert(config: Config, element: Element) -> list[Token]:
         return []
     exclusive = config.truth("exclusive", element.value("exclusive"), default=False) and selector is None
     if bridges := config.bridged_diverts.get(id(element)):
-        config.server.diverts.append(Divert(source, exclusive, tuple(bridges)))
+        config.server.diverts.append(Divert(source, exclusive, tuple(bridges), config.dotted(forwarding.text)))
         return []
     name = element.attributes.get("name", Token("divert", element.at))
     config.add_selector(selector, name.at)
@@ -80,12 +80,12 @@ def apply_diverts(brokers: Brokers) -> None:
 
 def _require_demand(brokers: Brokers, broker: BrokerBuilder, server: Server) -> None:
     """Stop federating an address that only a divert needs, unless the policy has ``enable-divert-bindings``."""
-    subscribed = brokers.peers.subscribed(broker, "")
+    subscribed, consumed = brokers.peers.subscribed(broker, ""), brokers.consumed.get(broker.id, ())
     leaving = [route for owner, route in brokers.routes() if brokers.leaves(owner, route, broker.id)]
     without_demand = {
         address
         for address in {divert.source.text for divert in server.diverts} - {address for address, _ in server.queues}
-        if subscribed and not any(is_match(pattern, address) for pattern in subscribed)
+        if subscribed and not any(is_match(pattern, address) for pattern in (*subscribed, *consumed))
         if not any(filter_for(route, address) for route in leaving)
     }
 
@@ -128,7 +128,7 @@ def _report_starved(brokers: Brokers, broker: BrokerBuilder, server: Server) -> 
     """Report the subscriptions to an address whose messages an exclusive divert takes."""
     subscribed, name = brokers.peers.subscribed(broker, ""), brokers.name(broker.id)
     local = {route.id: route for route in broker.routes if route.remote.key == DIVERTS}
-    for source, _, ids in (divert for divert in server.diverts if divert.exclusive):
+    for source, _, ids, _ in (divert for divert in server.diverts if divert.exclusive):
         targets = [by.add for id_ in ids if id_ in local and (by := filter_for(local[id_], source.text))]
         matching = [pattern for pattern in subscribed if is_match(pattern, source.text)]
         if any(not any(is_match(pattern, target) for target in targets) for pattern in matching):

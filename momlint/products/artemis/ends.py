@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Iterator
 
 from momlint.network.model import Filter, Route
-from momlint.products.amqp_keys import literal, matches, words_of
-from momlint.products.artemis.model import Server, server_of
+from momlint.products.amqp_keys import TooMany, meet, words_of
+from momlint.products.artemis.model import Server, is_match, server_of
 from momlint.products.builder import BrokerBuilder
 from momlint.products.linker import Linker
 
@@ -18,6 +18,8 @@ class Brokers:
         self.linker, self.peers, self.by_id = linker, linker.peers, linker.by_id
         #: The declarations of each broker. Linking replaces an entry, and never changes one.
         self.servers = {broker.id: server_of(broker) for broker in linker.brokers}
+        #: The address patterns that transfers consume at each broker.
+        self.consumed: dict[str, set[str]] = {}
 
     def __iter__(self) -> Iterator[tuple[BrokerBuilder, Server]]:
         return ((broker, self.servers[id_]) for id_, broker in self.by_id.items())
@@ -63,9 +65,12 @@ class Brokers:
             owner.routes = [changed(owner, route) for route in owner.routes]
 
 
-def is_match(pattern: str, address: str) -> bool:
-    """Return whether a wildcard pattern matches an address."""
-    return matches(words_of(pattern), literal(address))
+def overlaps(pattern: str, other: str) -> bool:
+    """Return whether two wildcard patterns may match the same address."""
+    try:
+        return meet([words_of(pattern)], [words_of(other)])
+    except TooMany:
+        return True
 
 
 def filter_for(route: Route, address: str) -> Filter | None:

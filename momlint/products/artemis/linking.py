@@ -10,6 +10,7 @@ from momlint.network.addresses import Address
 from momlint.network.broker import Broker
 from momlint.network.model import End, NodeId, Route
 from momlint.network.peers import Linked, Peers
+from momlint.products.artemis.attachments import attach_termini, find_termini
 from momlint.products.artemis.bridges import report_undeclared
 from momlint.products.artemis.clusters import Carried, link_clusters, report_unknown
 from momlint.products.artemis.diverts import apply_diverts
@@ -20,6 +21,7 @@ from momlint.products.artemis.queue_delivery import check_delivery, declare_queu
 from momlint.products.artemis.refusals import report_refusals
 from momlint.products.artemis.selectors import settle_selectors
 from momlint.products.artemis.single_copy import hops_of, link_hops
+from momlint.products.artemis.transfers import remove_transferred, report_created
 from momlint.products.builder import BrokerBuilder
 from momlint.products.discovery import Discovery
 from momlint.products.linker import Linker
@@ -32,6 +34,12 @@ def link(members: Sequence[Broker], peers: Peers) -> Linked:
     brokers, discovery = Brokers(linker), Discovery(linker.brokers)
     _stop_backups(brokers)
     declare_queues(brokers)
+    transferred, termini = remove_transferred(brokers), find_termini(brokers)
+    used: dict[str, set[str]] = defaultdict(set)
+    for request, terminus in termini.items():
+        used[request.broker].add(terminus.topic)
+        if request.consumes:
+            brokers.consumed.setdefault(request.broker, set()).add(terminus.topic)
     for broker in linker.brokers:
         _resolve(brokers, discovery, broker)
         _skip_standby_routes(brokers, broker)
@@ -46,6 +54,8 @@ def link(members: Sequence[Broker], peers: Peers) -> Linked:
     _share_bridges(brokers, carried)
     apply_diverts(brokers)
     report_undeclared(brokers)
+    report_created(brokers, transferred, used)
+    attach_termini(brokers, termini)
     settle_selectors(brokers)
     check_delivery(brokers)
     brokers.change(lambda _, route: _in_one_file(route))

@@ -3,13 +3,14 @@
 from __future__ import annotations
 
 from dataclasses import dataclass, field
-from typing import Final, NamedTuple
+from typing import Final, Literal, NamedTuple
 
 from momlint.base.versions import CURRENT, Version
 from momlint.network.addresses import Address
 from momlint.network.broker import BrokerView
 from momlint.network.locations import At, Token
 from momlint.network.model import Route
+from momlint.products.amqp_keys import literal, matches, words_of
 from momlint.products.artemis.prefixes import EVERYTHING, AddressSet
 from momlint.products.discovery import Member
 
@@ -21,6 +22,41 @@ DISCOVERY: Final = "discovery group"
 DIVERTS: Final = "diverts"
 #: The anycast addresses that every new broker has.
 STOCK_QUEUES: Final = frozenset(("DLQ", "ExpiryQueue"))
+#: The routing types.
+ANYCAST, MULTICAST = "anycast", "multicast"
+
+
+def is_match(pattern: str, address: str) -> bool:
+    """Return whether a wildcard pattern matches an address."""
+    return matches(words_of(pattern), literal(address))
+
+
+class Wildcards(NamedTuple):
+    """The special characters of address patterns."""
+
+    delimiter: str = "."
+    any_words: str = "#"
+    single_word: str = "*"
+
+    def standard(self, pattern: str) -> str:
+        """Return a pattern with the default delimiter and wildcards."""
+        return pattern.translate(dict(zip(map(ord, self), Wildcards(), strict=True)))
+
+
+class Prefix(NamedTuple):
+    """A prefix by which the clients of the acceptor on `port` select a routing type."""
+
+    port: int | None
+    text: str
+    routing_type: str
+
+
+class DeclaredQueue(NamedTuple):
+    """A queue of the configuration. `address` is written as in the file."""
+
+    address: str
+    is_anycast: bool
+    has_filter: bool
 
 
 class Filters(NamedTuple):
@@ -62,12 +98,43 @@ class QueuePolicy(NamedTuple):
     chains: bool
 
 
+class AmqpPolicy(NamedTuple):
+    """A sender or receiver (`kind` is ``link``) or a bridge policy, which can connect to any AMQP 1.0 broker.
+
+    `route` holds its ends and has no filters. A match is an address pattern and a queue pattern.
+    """
+
+    route: Route
+    kind: Literal["link", "address", "queue"]
+    includes: list[tuple[str, str]]
+    excludes: list[tuple[str, str]]
+    #: The parts of the name at the remote broker. The default of `remote_address` is the local name.
+    prefix: str = ""
+    remote_address: str = ""
+    suffix: str = ""
+    #: Whether these fields decide what the remote broker does with the link.
+    is_exact: bool = True
+    #: The message to report unless the remote broker is of another product.
+    gap: Token | None = None
+
+    def matches(self, address: str, queue: str) -> bool:
+        """Return whether the policy applies to a queue."""
+        return has_match(self.includes, address, queue) and not has_match(self.excludes, address, queue)
+
+
+def has_match(patterns: list[tuple[str, str]], address: str, queue: str) -> bool:
+    """Return whether a pair of an address pattern and a queue pattern matches a queue."""
+    return any(is_match(addresses, address) and is_match(queues, queue) for addresses, queues in patterns)
+
+
 class Divert(NamedTuple):
     """A divert from `source`. `routes` holds the ids of the routes that carry its copies."""
 
     source: Token
     exclusive: bool
     routes: tuple[str, ...]
+    #: The forwarding address, if the divert is part of the routes of core bridges.
+    bridged: str = ""
 
 
 class Selector(NamedTuple):
@@ -84,6 +151,7 @@ class Server(Member):
     """The declarations of one broker. Addresses and patterns use the default delimiter and wildcards."""
 
     version: Version = CURRENT
+    wildcards: Wildcards = field(default_factory=Wildcards)
     clusters: list[Cluster] = field(default_factory=list)
     #: The route ids of all address policies, and whether a divert counts as demand for each.
     policies: dict[str, bool] = field(default_factory=dict)
@@ -91,6 +159,7 @@ class Server(Member):
     bridges: dict[str, str] = field(default_factory=dict)
     mirrors: list[tuple[Route, AddressSet]] = field(default_factory=list)
     queue_policies: list[QueuePolicy] = field(default_factory=list)
+    amqp_policies: list[AmqpPolicy] = field(default_factory=list)
     diverts: list[Divert] = field(default_factory=list)
     selectors: list[Selector] = field(default_factory=list)
     #: The source queues that are not declared, by the route id of their core bridge.
@@ -99,8 +168,12 @@ class Server(Member):
     queues: set[tuple[str, str]] = field(default_factory=set)
     anycast: set[str] = field(default_factory=set)
     multicast: set[str] = field(default_factory=set)
-    #: Whether redistribution is on, by address pattern.
-    redistributes: dict[str, bool] = field(default_factory=dict)
+    #: The routing types of each address, and the queues. These names are written as in the file.
+    addresses: dict[str, frozenset[str]] = field(default_factory=dict)
+    declared_queues: dict[str, DeclaredQueue] = field(default_factory=dict)
+    #: The lower-case values of some address settings, by name and address pattern.
+    address_settings: dict[str, dict[str, str]] = field(default_factory=dict)
+    prefixes: list[Prefix] = field(default_factory=list)
     #: Whether the host that the broker gives to its peers is filled in at start-up.
     is_template: bool = False
     #: The permissions (`send` or `consume`) that fewer roles have for an address pattern than for other addresses.
@@ -109,6 +182,26 @@ class Server(Member):
     routing_types: list[tuple[Route, Token]] = field(default_factory=list)
     #: The ports whose acceptors use a connection router.
     routed_ports: set[int | None] = field(default_factory=set)
+
+    def setting(self, name: str, address: str) -> str | None:
+        """Return the most specific value of an address setting."""
+        values = self.address_settings.get(name, {})
+        found = [match for match in values if is_match(match, address)]
+        return values[max(found, key=lambda match: ("#" not in match, "*" not in match, len(match)))] if found else None
+
+    def creates_addresses(self, address: str) -> bool:
+        """Return whether a client certainly creates an address that it uses."""
+        return self.setting("auto-create-addresses", address) in (None, "true", "1")
+
+    def may_create(self, pattern: str) -> bool:
+        """Return whether a client may create an address that matches a pattern."""
+        values = {self.setting("auto-create-addresses", pattern)}
+        return not values.union(self.address_settings.get("auto-create-addresses", {}).values()) <= {"false", "0"}
+
+    def queues_of(self, address: str, *, only_anycast: bool = False) -> list[str]:
+        """Return the names of the queues that are declared for an address."""
+        queues = self.declared_queues.items()
+        return [name for name, queue in queues if queue.address == address and (queue.is_anycast or not only_anycast)]
 
 
 def server_of(broker: BrokerView) -> Server:

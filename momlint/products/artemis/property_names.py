@@ -31,6 +31,7 @@ _POLICY: Final = {
     "remoteAddress": "@remote-address",
     "remoteAddressPrefix": "@remote-address-prefix",
     "remoteAddressSuffix": "@remote-address-suffix",
+    "remoteTerminusCapabilities": "@remote-terminus-capabilities",
 }
 _ELEMENT: Final = {
     "matchAddress": "@address-match",

@@ -7,8 +7,8 @@ from collections.abc import Collection
 from momlint.network.locations import Token
 from momlint.network.model import End, Route
 from momlint.products.artemis.config import Config
-from momlint.products.artemis.ends import Brokers, filter_for, is_match
-from momlint.products.artemis.model import DIVERTS, STOCK_QUEUES, QueuePolicy
+from momlint.products.artemis.ends import Brokers, filter_for
+from momlint.products.artemis.model import DIVERTS, STOCK_QUEUES, QueuePolicy, has_match
 from momlint.products.artemis.prefixes import NOTHING, AddressSet, is_exact
 from momlint.products.builder import BrokerBuilder
 from momlint.products.xml_syntax import Element
@@ -36,17 +36,13 @@ def matched(policy: QueuePolicy, queues: Collection[tuple[str, str]]) -> Address
 
     The result is exact for the known (address, queue) pairs in `queues`. Any other queue has the name of its address.
     """
-
-    def has(patterns: list[tuple[str, str]], address: str, queue: str) -> bool:
-        return any(is_match(one, address) and is_match(two, queue) for one, two in patterns)
-
     found = NOTHING
     for address, queue in policy.includes:
         found |= AddressSet.around(address) & AddressSet.around(queue)
     for address, queue in policy.excludes:
         if is_exact(address) and is_exact(queue):
             found -= AddressSet.around(address) & AddressSet.around(queue)
-    known = (one[0] for one in queues if has(policy.includes, *one) and not has(policy.excludes, *one))
+    known = (pair[0] for pair in queues if has_match(policy.includes, *pair) and not has_match(policy.excludes, *pair))
     return (found - AddressSet.named(address for address, _ in queues)) | AddressSet.named(known)
 
 

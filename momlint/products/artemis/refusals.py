@@ -4,9 +4,8 @@ from __future__ import annotations
 
 from momlint.network.locations import Token
 from momlint.network.model import Route
-from momlint.products.amqp_keys import TooMany, meet, words_of
 from momlint.products.artemis.config import Config
-from momlint.products.artemis.ends import Brokers
+from momlint.products.artemis.ends import Brokers, overlaps
 from momlint.products.xml_syntax import Element
 from momlint.source.gaps import Effect
 
@@ -21,7 +20,7 @@ def read_permissions(config: Config, core: Element) -> None:
     for match, setting in settings.items():
         for action in () if match.text.startswith("activemq.") else ("send", "consume"):
             if general is not None and _roles(general, action) - _roles(setting, action):
-                config.server.restricted.append((action, Token(config.standard(match.text), match.at)))
+                config.server.restricted.append((action, Token(config.wildcards.standard(match.text), match.at)))
 
 
 def _roles(setting: Element, action: str) -> set[str]:
@@ -58,7 +57,4 @@ def report_refusals(brokers: Brokers) -> None:
 def _may_carry(route: Route, pattern: str) -> bool:
     carried = [one for one in route.filters if not one.denied]
     names = (one.add + one.pattern.removeprefix(one.strip) if route.outward else one.pattern for one in carried)
-    try:
-        return meet(map(words_of, names), [words_of(pattern)])
-    except TooMany:
-        return True
+    return any(overlaps(name, pattern) for name in names)

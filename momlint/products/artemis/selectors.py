@@ -39,7 +39,8 @@ def settle_selectors(brokers: Brokers) -> None:
         return
     graph = _Graph(brokers)
     for broker, selector in selectors:
-        if brokers.has_declarations or graph.matters(broker, selector):
+        # The graph lacks the paths through brokers of other products.
+        if brokers.has_declarations or brokers.linker.requests or graph.matters(broker, selector):
             broker.incomplete(selector.at, *SELECTOR_NOTE, effect=Effect.FILTER)
             for index, route in enumerate(broker.routes):
                 if route.at == selector.route and not selector.is_widened:

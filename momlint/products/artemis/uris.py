@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 from typing import Final
+from urllib.parse import unquote
 
 from momlint.network.addresses import Address, read_address
 from momlint.network.locations import Token
@@ -18,6 +19,14 @@ def parameters(element: Element) -> dict[str, Token]:
     """Return the ``param`` children of a connector or acceptor, which old files and broker properties have."""
     pairs = (one.attributes for one in element.all("param"))
     return {one["key"].text: one["value"] for one in pairs if {"key", "value"} <= one.keys()}
+
+
+def options(element: Element) -> dict[str, str]:
+    """Return the options of an acceptor, from its URI and its ``param`` children."""
+    query = element.text.text.partition("?")[2] if element.text else ""
+    pairs = (option.strip().partition("=") for option in re.split("[;&]", query))
+    written = {key: unquote(value) for key, _, value in pairs}
+    return written | {key: value.text for key, value in parameters(element).items()}
 
 
 def transport_uri(element: Element) -> Token:

@@ -1,0 +1,159 @@
+"""Says what an AMQP 1.0 client of an ActiveMQ destination consumes, and where its messages go.
+
+A name is a queue unless it starts with ``topic://`` (`AmqpSupport.createDestination`). A queue is independent of the
+topic of the same name, so the queues that transfers use are the topics of the extra broker ``NAME/queues``.
+"""
+
+from __future__ import annotations
+
+import re
+from collections import defaultdict
+from collections.abc import Collection, Sequence
+from typing import Final
+
+from momlint.network.locations import At
+from momlint.network.model import Destination, End, Filter, Node, NodeId, Route
+from momlint.network.peers import Attachment, Request, Unattached
+from momlint.products.activemq.forward_steps import Name, Step, forward_steps
+from momlint.products.activemq.model import Bridge, pattern_of, settings_of
+from momlint.products.activemq.topic_links import ALSO_QUEUES
+from momlint.products.amqp_keys import Words, matches
+from momlint.products.linker import Linker
+from momlint.products.queues import QueueRoute, Routes
+from momlint.source.template_variables import unknown_names
+
+_WORD: Final = r"[^.,?*>#\s]+"
+_NAME: Final = re.compile(rf"{_WORD}(?:\.{_WORD})*")
+_PATTERN: Final = re.compile(rf"(?:(?:{_WORD}|\*)\.)*(?:{_WORD}|\*|>)")
+
+
+class Clients:
+    """The ends of transfers at the ActiveMQ brokers of one deployment. `nodes` holds the brokers that they use."""
+
+    def __init__(self, bridges: Sequence[Bridge], linker: Linker) -> None:
+        self._bridges, self._linker = bridges, linker
+        self._names: dict[Request, tuple[NodeId, Name]] = {}
+        for request in linker.requests:
+            if request.protocol == "amqp10":
+                self._read(request)
+        self.nodes = {node for node, _ in self._names.values()}
+
+    def _read(self, request: Request) -> None:
+        broker = self._linker.by_id[request.broker]
+        key = settings_of(broker).nodes.get(request.port, broker.nodes[0].key if len(broker.nodes) == 1 else None)
+        kind = "topic" if request.name.startswith("topic://") else "queue"
+        text = request.name.removeprefix(f"{kind}://")
+        form = _PATTERN if request.consumes and kind == "topic" else _NAME
+        if key is None:
+            self._refuse(request, "may belong to any broker of that file")
+        elif unknown_names(text) or "://" in text or not form.fullmatch(text):
+            self._refuse(request, "is not the plain name of one queue or topic")
+        else:
+            self._names[request] = NodeId(broker.id, key), Name(kind, pattern_of(text))
+
+    def _refuse(self, request: Request, reason: str) -> None:
+        self._linker.attachments[request] = Unattached(self._about(request, reason))
+
+    def _about(self, request: Request, reason: str) -> str:
+        return f"`{request.name[:80]}` at `{self._linker.peers.name(request.broker)}` {reason}"
+
+    def attach(self, restricted: Collection[NodeId]) -> None:
+        """Add the routes of queues and virtual destinations, and answer the requests.
+
+        Permissions may block a bridge at the `restricted` brokers.
+        """
+        if not self._names:
+            return
+        steps = forward_steps(self._names.values(), self._bridges, self._linker)
+        producers: dict[Words, dict[NodeId, None]] = defaultdict(dict)
+        consumers: dict[Words, dict[NodeId, None]] = defaultdict(dict)
+        for request, (node, name) in self._names.items():
+            if name.kind == "queue":
+                (consumers if request.consumes else producers)[name.words][node] = None
+        for number, step in enumerate(steps, 1):
+            self._add_step(step, number)
+            if step.target.kind == "queue":
+                producers[step.target.words][step.node] = None
+        shared = {
+            (node, queue)
+            for queue, nodes in consumers.items()
+            for node in self._link_queue(queue, producers[queue], nodes, restricted)
+        }
+        for request, (node, name) in self._names.items():
+            is_shared = request.consumes and name.kind == "queue" and (node, name.words) in shared
+            self._answer(request, node, name, is_shared=is_shared)
+
+    def _answer(self, request: Request, node: NodeId, name: Name, *, is_shared: bool) -> None:
+        forwards = settings_of(self._linker.by_id[node.broker]).forwards
+        own = [forward for forward in forwards if (forward.node, forward.kind) == (node.key, name.kind)]
+        matching = [forward for forward in own if matches(forward.name, name.words)]
+        if request.consumes and len(matching) > 1:
+            self._refuse(request, "matches several virtual destinations")
+            return
+        text = ".".join(name.words)
+        taken = [".".join(forward.name) for forward in own if forward.is_exact and not forward.keeps]
+        denied = () if name.is_literal else (Filter(pattern, "", "", request.at, denied=True) for pattern in taken)
+        is_taken = name.is_literal and any(forward.is_exact and not forward.keeps for forward in matching)
+        self._linker.attachments[request] = Attachment(
+            Destination(self._space(node, name.kind), text, "queue" if name.kind == "queue" else "topic", request.at),
+            "amqp",
+            () if is_taken else (*denied, Filter(text, "", "", request.at)),
+            text,
+            (self._about(request, "shares its messages with another broker of the network"),) if is_shared else (),
+        )
+
+    def _space(self, node: NodeId, kind: str) -> NodeId:
+        """Return the node that holds a broker's topics or queues."""
+        if kind == "topic":
+            return node
+        nodes, key = self._linker.by_id[node.broker].nodes, f"{node.key}/queues".lstrip("/")
+        if all(known.key != key for known in nodes):
+            nodes.append(Node(key, next(known.at for known in nodes if known.key == node.key)))
+        return NodeId(node.broker, key)
+
+    def _add_step(self, step: Step, number: int) -> None:
+        source, target = (End(*self._space(step.node, name.kind)) for name in (step.source, step.target))
+        entry = Filter(".".join(step.source.words), "", "", step.at, to=".".join(step.target.words))
+        route = _route(f"forward {number}", step.at, entry, source, target)
+        self._linker.by_id[step.node.broker].routes.append(route._replace(republishes=True, forgets=True, echoes=True))
+
+    def _link_queue(
+        self, queue: Words, producers: Collection[NodeId], consumers: Collection[NodeId], restricted: Collection[NodeId]
+    ) -> set[NodeId]:
+        """Add a route from each producer to each consumer that it reaches. Return the consumers that compete."""
+        hops = Routes(filter(None, (bridge.route("queue", queue) for bridge in self._bridges)))
+        competing: set[NodeId] = set()
+        for start in dict.fromkeys([*producers, *consumers]):
+            paths = hops.paths(start)
+            reached = {end: paths[end] for end in consumers if end in paths}
+            passed = {hop.target for path in reached.values() for hop in path}
+            # A static bridge takes messages although no consumer waits behind it.
+            is_drained = any(path and path[-1].static and end not in passed for end, path in paths.items())
+            if len(reached) > 1 or is_drained:
+                competing.update(reached)
+            for path in filter(None, reached.values()):
+                self._add_path(queue, path, is_restricted=any(end in restricted for hop in path for end in hop[:2]))
+        return competing
+
+    def _add_path(self, queue: Words, path: Sequence[QueueRoute], *, is_restricted: bool) -> None:
+        ends, (owner, at) = (path[0].source, path[-1].target), path[-1][2:4]
+        text, (first, last) = ".".join(queue), (self._linker.peers.name(*end) for end in ends)
+        source, target = (End(*self._space(end, "queue")) for end in ends)
+        # The path is complete, so a message that has taken it takes no other.
+        route = _route(f"{text} from {first} to {last}", at, Filter(text, "", "", at), source, target, max_hops=1)
+        owner.routes.append(route.may_block() if is_restricted else route)
+
+
+def _route(id_: str, at: At, entry: Filter, source: End, target: End, max_hops: int | None = None) -> Route:
+    return Route(
+        id_,
+        at,
+        True,
+        (entry,),
+        target,
+        source,
+        syntax="amqp",
+        max_hops=max_hops,
+        unmodelled=ALSO_QUEUES,
+        removable=False,
+    )

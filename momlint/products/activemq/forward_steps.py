@@ -1,0 +1,109 @@
+"""Finds the copies that virtual destinations make of the messages that transfers produce or consume."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Collection, Iterable, Iterator, Sequence
+from typing import NamedTuple
+
+from momlint.network.locations import At
+from momlint.network.model import NodeId
+from momlint.products.activemq.forwards import built_in
+from momlint.products.activemq.model import Bridge, Forward, Settings, common_name
+from momlint.products.amqp_keys import TooMany, Words, matches, meet
+from momlint.products.linker import Linker
+from momlint.products.xml_values import DECLARE_LINKS
+
+
+class Name(NamedTuple):
+    """The topics or the queues that match a pattern."""
+
+    kind: str
+    words: Words
+
+    @property
+    def is_literal(self) -> bool:
+        """Return whether the pattern has no wildcard."""
+        return "*" not in self.words and "#" not in self.words
+
+
+class Step(NamedTuple):
+    """A virtual destination at `at`, which copies the messages of `source` to `target`."""
+
+    node: NodeId
+    at: At
+    source: Name
+    target: Name
+
+
+def forward_steps(used: Collection[tuple[NodeId, Name]], bridges: Sequence[Bridge], linker: Linker) -> list[Step]:
+    """Return the steps that lead to or from the `used` names. Report a virtual destination that is not followed."""
+    forwards = [
+        (node, forward) for node in _connected((node for node, _ in used), bridges) for forward in _at(node, linker)
+    ]
+    names = list(dict.fromkeys(name for _, name in used))
+    known = set(names)
+    steps: dict[Step, None] = {}
+    undecided: dict[tuple[NodeId, Forward], None] = {}
+    for name in names:
+        for node, forward in forwards:
+            try:
+                found = [*_steps(node, forward, name)]
+                is_plain = not forward.is_fallback and not any(target.has_selector for target in forward.targets)
+                is_decided = forward.is_exact and all(is_plain and _is_local(step, bridges) for step in found)
+            except TooMany:
+                found, is_decided = [], False
+            if not is_decided:
+                undecided[node, forward] = None
+                continue
+            steps.update(dict.fromkeys(found))
+            further = dict.fromkeys(end for step in found for end in step[2:] if end not in known)
+            known.update(further)
+            names += further
+    for node, forward in undecided:
+        message = "momlint does not follow the messages of a link to another product through this virtual destination"
+        linker.by_id[node.broker].incomplete(forward.at, message, DECLARE_LINKS)
+    return list(steps)
+
+
+def _connected(starts: Iterable[NodeId], bridges: Sequence[Bridge]) -> list[NodeId]:
+    """Return the known brokers in the networks of `starts`."""
+    neighbours = defaultdict(list)
+    for bridge in bridges:
+        neighbours[bridge.source].append(bridge.target)
+        neighbours[bridge.target].append(bridge.source)
+    found = list(starts)
+    for node in found:
+        found += neighbours.pop(node, ())
+    return [node for node in dict.fromkeys(found) if node.broker]
+
+
+def _at(node: NodeId, linker: Linker) -> list[Forward]:
+    broker = linker.by_id[node.broker]
+    if not isinstance(broker.settings, Settings):
+        return [built_in(node.key, broker.nodes[0].at)]
+    return [forward for forward in broker.settings.forwards if forward.node == node.key]
+
+
+def _steps(node: NodeId, forward: Forward, name: Name) -> Iterator[Step]:
+    """Yield the steps of a virtual destination that concern `name`. A queue of a virtual topic needs a consumer."""
+    if forward.affixes is None:
+        source, targets = Name(forward.kind, forward.name), [Name(*target[:2]) for target in forward.targets]
+        if meet([end.words for end in (source, *targets) if end.kind == name.kind], [name.words]):
+            yield from (Step(node, forward.at, source, target) for target in targets)
+    elif name.kind == "queue" and meet([forward.queues(forward.name)], [name.words]):
+        prefix, postfix = forward.affixes
+        topic = name.words[len(prefix) : len(name.words) - len(postfix)]
+        if not name.is_literal or (topic and matches(forward.name, topic)):
+            yield Step(node, forward.at, Name("topic", topic), name)
+
+
+def _is_local(step: Step, bridges: Sequence[Bridge]) -> bool:
+    """Return whether a step has one target, and no connector forwards its source.
+
+    Otherwise a copy inherits the hop count and the visited brokers of a message that has crossed the network.
+    """
+    kind, words = step.source
+    touching = (bridge for bridge in bridges if step.node in (bridge.source, bridge.target))
+    is_forwarded = any(common_name([words], bridge.included(kind), bridge.excluded(kind)) for bridge in touching)
+    return step.target.is_literal and not is_forwarded

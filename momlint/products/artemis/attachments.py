@@ -1,0 +1,171 @@
+"""Says what an AMQP 1.0 client of an Artemis address consumes, and where its messages go.
+
+The rules follow `DefaultSenderController` and `ProtonServerReceiverContext`, for a client that sets no capabilities.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Iterator
+from dataclasses import replace
+from typing import NamedTuple
+
+from momlint.network.model import Destination, Filter, NodeId
+from momlint.network.peers import Attachment, Request, Unattached
+from momlint.products.amqp_keys import has_wildcard
+from momlint.products.artemis.ends import Brokers, filter_for, overlaps
+from momlint.products.artemis.model import ANYCAST, BY_CLUSTER, MULTICAST, STOCK_QUEUES, Server, is_match
+from momlint.source.template_variables import unknown_names
+
+
+class Terminus(NamedTuple):
+    """The address that a client uses, as a topic pattern. `queue` is empty unless it shares a queue with others."""
+
+    topic: str
+    queue: str
+    is_anycast: bool
+
+
+def find_termini(brokers: Brokers) -> dict[Request, Terminus]:
+    """Return the requests' termini, and declare the addresses that they create. Refuse a request that has none."""
+    termini = {}
+    for request in brokers.linker.requests:
+        if request.protocol != "amqp10":
+            continue
+        found = _terminus(request, brokers.server(request.broker))
+        if isinstance(found, str):
+            brokers.linker.attachments[request] = Unattached(_about(request, brokers, found))
+        else:
+            termini[request] = found
+    for request, terminus in termini.items():
+        server = brokers.server(request.broker)
+        if terminus.is_anycast and terminus.topic not in server.multicast | server.anycast:
+            brokers.servers[request.broker] = replace(server, anycast=server.anycast | {terminus.topic})
+    return termini
+
+
+def _about(request: Request, brokers: Brokers, clause: str) -> str:
+    return f"`{request.name[:80]}` at `{brokers.name(request.broker)}` {clause}"
+
+
+def _terminus(request: Request, server: Server) -> Terminus | str:
+    """Return the terminus of a request, or the reason why it is unknown."""
+    if server.backup is not None:
+        return "is on a backup, which accepts connections only after a failover"
+    if request.address is not None and request.port in server.routed_ports:
+        return "is behind a connection router, which can redirect the link"
+    prefixes = [prefix for prefix in server.prefixes if request.address and request.port in (prefix.port, None)]
+    if unknown_names(" ".join([request.name, *(prefix.text for prefix in prefixes)])):
+        return "depends on a placeholder in the name or in a prefix of the acceptor"
+    prefix = next((prefix for prefix in prefixes if request.name.startswith(prefix.text)), None)
+    if prefix is not None and request.port is None:
+        return "may have the prefix of an acceptor, and the link's port is unknown"
+    address, _, queue = request.name.removeprefix(prefix.text if prefix else "").partition("::")
+    topic = server.wildcards.standard(address)
+    words = topic.split(".")
+    if "?" in request.name or "" in words or any(len(word) > 1 and has_wildcard(word) for word in words):
+        return "has a form that momlint does not support"
+    declared = server.addresses.get(address, frozenset())
+    if prefix is not None and declared - {prefix.routing_type}:
+        return "has a prefix that does not match the declared routing types"
+    default = server.setting("default-address-routing-type", topic) or MULTICAST
+    if default not in (ANYCAST, MULTICAST) and not (declared or prefix):
+        return "has an unknown routing type"
+    # The broker's own bridge of an address subscribes to it, even if the address also has anycast queues.
+    is_subscriber = request.address is None and not queue and (MULTICAST in declared or not declared)
+    is_anycast = ANYCAST in (declared or [prefix.routing_type if prefix else default]) and not is_subscriber
+    if queue in server.declared_queues:
+        is_anycast = server.declared_queues[queue].is_anycast
+    if fault := _address_fault(request, server, address, queue, is_anycast=is_anycast):
+        return fault
+    if is_anycast and not queue:
+        queues = server.queues_of(address, only_anycast=True)
+        queue = address if address in queues or not queues else queues[0]
+    return Terminus(topic, queue, is_anycast)
+
+
+def _address_fault(request: Request, server: Server, address: str, queue: str, *, is_anycast: bool) -> str:
+    """Return why the messages of an address or queue cannot be followed, or an empty string."""
+    topic, is_declared = server.wildcards.standard(address), address in server.addresses
+    named = server.declared_queues.get(queue or address)
+    if named is not None and named.address != address and (queue or not is_declared):
+        return f"names a queue of the address `{named.address[:80]}`; use the form `address::queue`"
+    if not is_declared and not server.creates_addresses(topic):
+        return "is not declared, and the broker may not create addresses"
+    if has_wildcard(topic):
+        meets_queue = any(is_match(topic, name) for name in server.anycast - STOCK_QUEUES)
+        if not request.consumes or is_anycast or meets_queue:
+            return "has a wildcard, which momlint supports only for subscribers to multicast addresses"
+    if not request.consumes:
+        has_others = queue and (not is_anycast or set(server.queues_of(address)) - {queue})
+        return "bypasses the other queues of its address" if has_others else ""
+    # The route of a core bridge includes the diverts that feed it, so their copies are missing at the broker itself.
+    sources = {divert.source.text for divert in server.diverts}
+    fed = (divert.bridged for divert in server.diverts if divert.bridged)
+    if any(is_match(topic, target) or target in sources for target in fed):
+        return "may get messages from a divert that also feeds a core bridge"
+    return ""
+
+
+def attach_termini(brokers: Brokers, termini: dict[Request, Terminus]) -> None:
+    """Answer the requests that have a terminus. Call this when the routes are complete."""
+    # The queues of one name count as one queue in a cluster, behind a queue policy, and in a mirror.
+    groups = {
+        end: route.connection or end
+        for owner, route in (brokers.routes() if termini else ())
+        if route.counter == BY_CLUSTER
+        for end in brokers.ends(owner, route)
+    }
+    consumers: dict[tuple[str, str], set[str]] = defaultdict(set)
+    for request, terminus in termini.items():
+        if request.consumes and terminus.queue:
+            consumers[groups.get(request.broker, request.broker), terminus.queue].add(request.broker)
+    for request, terminus in termini.items():
+        server, group = brokers.server(request.broker), groups.get(request.broker, request.broker)
+        caveats = [*_caveats(request, terminus, server)]
+        if request.consumes and terminus.queue:
+            members = {request.broker, *(end for end in groups if groups[end] == group)}
+            if len(consumers[group, terminus.queue]) > 1 or _is_forwarded(brokers, members, terminus):
+                caveats.append("has a queue that another link also consumes")
+        taken = {divert.source.text for divert in server.diverts if divert.exclusive}
+        denied = [Filter(name, "", "", request.at, True) for name in sorted(taken) if is_match(terminus.topic, name)]
+        filters = () if terminus.topic in taken else (*denied, Filter(terminus.topic, "", "", request.at))
+        node, name = NodeId(request.broker), terminus.queue or terminus.topic
+        brokers.linker.attachments[request] = Attachment(
+            Destination(node, name, "queue" if terminus.queue else "topic", request.at),
+            "amqp",
+            filters,
+            terminus.topic,
+            tuple(_about(request, brokers, caveat) for caveat in caveats),
+        )
+
+
+def _caveats(request: Request, terminus: Terminus, server: Server) -> Iterator[str]:
+    """Yield the broker's own reasons why a client may move only some of the messages."""
+    action = "consume" if request.consumes else "send"
+    restricted = (match.text for withdrawn, match in server.restricted if withdrawn == action)
+    if request.address is not None and any(overlaps(match, terminus.topic) for match in restricted):
+        yield f"has a security setting that may deny `{action}`"
+    queue = server.declared_queues.get(terminus.queue) if request.consumes else None
+    if queue is not None and queue.has_filter:
+        yield "has a queue with a message filter"
+    if queue is not None and queue.is_anycast and len(server.queues_of(queue.address, only_anycast=True)) > 1:
+        yield "shares its messages among several anycast queues"
+    is_strict = any(cluster.balancing == "STRICT" and terminus.topic in cluster.carries for cluster in server.clusters)
+    if request.consumes and terminus.is_anycast and is_strict:
+        yield "shares its messages with cluster members that may have no consumer"
+
+
+def _is_forwarded(brokers: Brokers, members: set[str], terminus: Terminus) -> bool:
+    """Return whether a core bridge or an AMQP link between Artemis brokers consumes a queue at one of `members`."""
+    for owner, route in brokers.routes():
+        sender, receiver = brokers.ends(owner, route)
+        server = brokers.server(owner.id)
+        if sender not in members or sender == receiver:
+            continue
+        if route.id in server.bridges:
+            if server.bridges[route.id].rpartition("::")[2] == terminus.queue:
+                return True
+        elif route.unguarded and route.id not in server.policies and filter_for(route, terminus.topic):
+            return True
+    return False
