@@ -121,7 +121,7 @@ def _bridge_addresses(config: Config, element: Element, called: str, remote: End
     outward, before, matches = element.name == "bridge-to-address", config.dotted(prefix.text), config.matches(element)
     route = Route(config.unique_id(f"{called}.{name.text}"), name.at, outward, (), remote, unguarded=True)
     includes, excludes = ([(pattern.text, "#") for pattern in patterns] for patterns in matches)
-    _add_bridge_policy(config, AmqpPolicy(route, "address", includes, excludes, gap=gap), settings)
+    _add_policy(config, AmqpPolicy(route, "address", includes, excludes, gap=gap), settings)
     filters = tuple(
         entry._replace(add=before) if outward else entry._replace(pattern=before + entry.pattern, strip=before)
         for entry in route_filters(matches, ())
@@ -138,7 +138,7 @@ def _bridge_queues(config: Config, element: Element, called: str, remote: End) -
     is_open = "filter" not in element.attributes or config.passes_selector(element.attributes["filter"].at)
     policy = read_queue_policy(config, element, called, remote, outward=element.name == "bridge-to-queue")
     settings = _settings(element)
-    _add_bridge_policy(config, AmqpPolicy(policy.route, "queue", policy.includes, policy.excludes, gap=gap), settings)
+    _add_policy(config, AmqpPolicy(policy.route, "queue", policy.includes, policy.excludes, gap=gap), settings)
     if gap is not None or not is_open:
         return
     server = config.server
@@ -156,9 +156,10 @@ def _settings(policy: Element) -> dict[str, Token]:
     return {key.lower().replace("-", ""): value for key, value in given.items()}
 
 
-def _add_bridge_policy(config: Config, policy: AmqpPolicy, settings: dict[str, Token]) -> None:
+def _add_policy(config: Config, policy: AmqpPolicy, settings: dict[str, Token]) -> None:
     keys = ("remoteaddressprefix", "remoteaddress", "remoteaddresssuffix", "remoteterminuscapabilities")
     prefix, address, suffix, capabilities = (settings[key].text if key in settings else "" for key in keys)
+    config.broker.peers += policy.route.remote.addresses[1:]
     config.server.amqp_policies.append(
         policy._replace(
             route=policy.route.may_block() if "filter" in settings else policy.route,
@@ -197,4 +198,4 @@ def _transfer(config: Config, element: Element, called: str, remote: End) -> Non
         route = Route(route_id, given.at, element.name == "sender", (), remote, unguarded=True)
         config.broker.routes.append(route._replace(filters=(Filter(pattern.text, "", "", pattern.at),)))
         queues = "#" if match is not None else config.dotted(given.text.rpartition("::")[2])
-        config.server.amqp_policies.append(AmqpPolicy(route, "link", [(pattern.text, queues)], []))
+        _add_policy(config, AmqpPolicy(route, "link", [(pattern.text, queues)], []), {})

@@ -27,8 +27,11 @@ def transfers(brokers: Sequence[Broker], peers: Peers) -> Iterator[Transfer]:
 
 def _routes(broker: BrokerView, policy: AmqpPolicy, peers: Peers) -> list[Route]:
     server, route = server_of(broker), policy.route
-    if server.backup is not None or not policy.is_exact or peers.foreign(broker, route.remote.addresses[0]) is None:
+    target = peers.foreign(broker, route.remote.addresses[0])
+    if server.backup is not None or not policy.is_exact or target is None:
         return []
+    # A failover to another broker is not modelled, so its address keeps its gap.
+    addresses = tuple(address for address in route.remote.addresses if peers.foreign(broker, address) is target)
     matched, routes = _matched(policy, server), []
     for address, queue in matched:
         local = address if not queue or (policy.kind == "link" and not route.outward) else f"{address}::{queue}"
@@ -37,7 +40,7 @@ def _routes(broker: BrokerView, policy: AmqpPolicy, peers: Peers) -> list[Route]
             route._replace(
                 id=route.id if len(matched) == 1 else f"{route.id} {queue or address}",
                 local=End(protocol="amqp10", name=local),
-                remote=route.remote._replace(protocol="amqp10", name=policy.prefix + remote + policy.suffix),
+                remote=End(addresses=addresses, protocol="amqp10", name=policy.prefix + remote + policy.suffix),
                 bridge=route.id,
             )
         )
