@@ -11,6 +11,7 @@ from collections.abc import Callable, Mapping, Sequence
 from dataclasses import field
 from typing import Any, Literal, NamedTuple, TypeAlias
 
+from momlint.base.phrasing import Phrase, reason_of
 from momlint.base.records import dataclass
 
 
@@ -142,6 +143,17 @@ class Repair(NamedTuple):
     edits: tuple[Edit, ...]
 
 
+class Fix(NamedTuple):
+    """A change that may fix a problem in a broker's configuration. `momlint.fixing` writes and verifies it.
+
+    ``make_unique`` adds a number to one of `names` at a location of the finding, or without `names` to the name at the
+    primary location. ``make_equal`` replaces one of `names` with another. ``fan_out`` makes an exchange a fanout.
+    """
+
+    act: Literal["make_unique", "make_equal", "fan_out"]
+    names: tuple[str, ...] = ()
+
+
 #: The kind and identity of an object that a finding refers to, such as ``("row", 12)`` or ``("hop", 1, 2)``. Only
 #: `momlint.lint.precedence` uses it.
 Subject: TypeAlias = tuple[str | int, ...]
@@ -155,8 +167,8 @@ class Draft:
 
     `message` states the problem in one sentence, `label` annotates the primary location, and `help` gives advice. They
     do not repeat `witness`, `affected` or `related`, which the reports add. `data` holds the names in the message.
-    `steps` locates the line that forwards each hop of the witness. `noted` lowers the severity to a note. `anchor` and
-    `repair` are as in `Finding`.
+    `steps` locates the line that forwards each hop of the witness. `noted` lowers the severity to a note. `anchor`,
+    `repair` and `examples` are as in `Finding`. Build `message` with `momlint.base.phrasing.phrase`.
 
     The other fields are for `momlint.lint.precedence`. `about` lists the affected objects, each with all its aliases.
     `rank` decides between two drafts whose rules supersede each other. `without` returns the draft without the objects
@@ -176,6 +188,7 @@ class Draft:
     noted: bool = False
     anchor: Place | None = None
     repair: Repair | None = None
+    examples: tuple[str, ...] = ()
     about: Sequence[frozenset[Subject]] = field(default=(), hash=False, compare=False)
     rank: int = field(default=LAST_RANK, hash=False, compare=False)
     without: Callable[[Callable[[Subject], bool]], Draft | None] | None = field(default=None, hash=False, compare=False)
@@ -197,7 +210,8 @@ class Finding:
     `file` is the path as the user gave it, with ``/`` as the separator. `rule` and `url` come from the rule catalogue.
 
     A loop or duplicate is reported where its `repair` applies. If that is not the location that identifies the finding
-    in baselines and fingerprints, `anchor` holds the latter. Suppressions apply at both. These two fields are internal.
+    in baselines and fingerprints, `anchor` holds the latter. Suppressions apply at both. `examples` names the keys of
+    `data` for which an earlier release may have chosen another example. These fields and `fix` are internal.
     """
 
     code: str
@@ -216,6 +230,22 @@ class Finding:
     steps: tuple[Related, ...] = ()
     anchor: tuple[str, Span] | None = field(default=None, repr=False)
     repair: Repair | None = field(default=None, hash=False, compare=False, repr=False)
+    examples: tuple[str, ...] = field(default=(), hash=False, compare=False, repr=False)
+    fix: Fix | None = field(default=None, hash=False, compare=False, repr=False)
+    #: The message with its reason and fields. Use it to identify the finding, or as a field of another message.
+    phrase: str = field(default="", hash=False, compare=False, repr=False)
+
+    def __post_init__(self) -> None:
+        # Serialisers such as PyYAML and Spark refuse a subclass of `str`, so the public fields hold plain text.
+        if isinstance(self.message, Phrase) or self.message != self.phrase:
+            object.__setattr__(self, "phrase", self.message)
+        for name in ("message", "help", "label"):
+            object.__setattr__(self, name, getattr(self, name)[:])
+
+    @property
+    def reason(self) -> str:
+        """Return the name of the message's template. It is internal, and empty if the finding was imported."""
+        return reason_of(self.phrase)
 
     @property
     def stable_location(self) -> tuple[str, Span]:
@@ -245,6 +275,7 @@ class Problem:
     data: Data = field(default_factory=dict, hash=False)
     #: Overrides the rule's severity.
     severity: Severity | None = None
+    fix: Fix | None = None
 
 
 @dataclass(slots=True)

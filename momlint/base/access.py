@@ -14,6 +14,7 @@ from io import BufferedReader
 from typing import BinaryIO
 
 from momlint.base.globs import matches_name
+from momlint.base.phrasing import phrase
 from momlint.base.read_cache import keep_content, kept_content, once_per_run, real_path
 
 #: The default size limit of one file, in MB (10⁶ bytes). A parsed file needs many times its size in memory.
@@ -116,20 +117,20 @@ def read_stream(stream: BinaryIO | BufferedReader, most: int, expected: int = 0)
 def reason(error: OSError) -> str:
     """Return the reason for a read error, as a clause for an error message."""
     words = error.strerror or str(error)
-    return f"it cannot be read: {words}" if isinstance(error, Refused) else words
+    return phrase("read-refused", why=words) if isinstance(error, Refused) else words
 
 
 def too_large(most: int) -> Refused:
     """Return the error for a file that has more than `most` bytes."""
-    return Refused(f"it is larger than {most / MEGABYTE:,g} MB", "split it, or allow more with `--max-file-mb`")
+    return Refused(phrase("file-too-large", limit=most / MEGABYTE), "split it, or allow more with `--max-file-mb`")
 
 
 def _check_kind(mode: int, path: str) -> None:
     for is_kind, words in _KINDS:
         if is_kind(mode):
-            raise Refused(f"it is {words}, not a regular file")
+            raise Refused(phrase("not-regular-file", kind=words))
     if _is_system(path):
-        raise Refused("it holds system state, not a regular file")
+        raise Refused(phrase("system-file"))
 
 
 @once_per_run
@@ -234,7 +235,7 @@ class Access:
         """Raise `Refused` if the path is outside the root, whether or not the file exists."""
         if not self.has(file):
             raise Refused(
-                "it is outside the root",
+                phrase("outside-root"),
                 "momlint reads only files below the configuration's folder (or the input's, without one); use "
                 "`--root` to allow a parent folder",
             )
@@ -274,7 +275,7 @@ class Access:
         parts = pattern.split("/")
         first = next(index for index, part in enumerate(parts) if not _MAGIC.isdisjoint(part))
         if os.pardir in parts[first:]:
-            raise Refused("`..` follows a wildcard", "name the folder")
+            raise Refused(phrase("parent-after-wildcard"), "name the folder")
         fixed = "/".join(parts[:first]) or ("/" if pattern.startswith("/") else "")
         self.check(fixed or os.curdir)
         return sorted(set(self._glob(fixed, [part for part in parts[first:] if part not in ("", os.curdir)])))
@@ -308,8 +309,7 @@ class Access:
                     self._looked_at += 1
                     if self._looked_at > MAX_LOOKED_AT:
                         raise Refused(
-                            f"the include patterns search more than {MAX_LOOKED_AT:,} names",
-                            "name the folder the files are in",
+                            phrase("include-search-limit", limit=MAX_LOOKED_AT), "name the folder the files are in"
                         )
                     found.append((entry.name, entry.is_dir(), entry.is_symlink()))
         except (NotADirectoryError, FileNotFoundError, PermissionError):

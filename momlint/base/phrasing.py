@@ -1,12 +1,79 @@
-"""Formats names and numbers for messages. This module imports nothing from momlint."""
+"""Builds the messages of findings, and formats the names and numbers in them.
+
+The wording of each message is in ``momlint/messages/*.json``. This module imports nothing from momlint.
+"""
 
 from __future__ import annotations
 
-import re
-from collections.abc import Iterable, Sequence
+import os
+from collections.abc import Iterable, Mapping, Sequence
+from functools import cache
+from typing import Any
 
 #: How many names a sentence lists before it counts the rest.
 LISTED = 4
+
+
+class Phrase(str):
+    """A message, or a part of one, that keeps its `reason` and the `fields` that were filled in.
+
+    It equals its text. String operations return a plain `str`, so pass a phrase as a field to make it part of another.
+    `recorded` replaces the fields of a phrase that was masked or read from a file; see `momlint.compat.wording`.
+    """
+
+    __slots__ = ("fields", "reason", "recorded")
+    reason: str
+    fields: Mapping[str, Any]
+    recorded: str | None
+
+    def __new__(cls, text: str, reason: str, fields: Mapping[str, Any], recorded: str | None = None) -> Phrase:
+        self = super().__new__(cls, text)
+        self.reason, self.fields, self.recorded = reason, fields, recorded
+        return self
+
+    def __str__(self) -> str:
+        # ``str(error)`` calls this, so a phrase survives as the argument of an exception.
+        return self
+
+    def __reduce__(self) -> tuple[object, ...]:
+        return Phrase, (self[:], self.reason, self.fields, self.recorded)
+
+
+def phrase(reason: str, /, **fields: object) -> str:
+    """Fill in the template of `reason`. A field is a string, number or tuple; any other object becomes its text."""
+    for name, value in fields.items():
+        if type(value).__format__ is object.__format__ and type(value) is not tuple:
+            fields[name] = str(value)
+    return Phrase(templates()[reason].format_map(fields), reason, fields)
+
+
+def reason_of(text: str) -> str:
+    """Return the reason of a phrase, or an empty string for other text."""
+    return text.reason if isinstance(text, Phrase) else ""
+
+
+def fields_of(text: str) -> Mapping[str, Any]:
+    """Return the fields of a phrase. Other text has none."""
+    return text.fields if isinstance(text, Phrase) else {}
+
+
+@cache
+def templates() -> dict[str, str]:
+    """Return the current template of each reason."""
+    import json  # imported late to keep start-up fast
+
+    folder = os.path.join(os.path.dirname(os.path.dirname(__file__)), "messages")
+    found: dict[str, str] = {}
+    for name in os.listdir(folder):
+        if name.endswith(".json"):
+            with open(os.path.join(folder, name), "rb") as stream:
+                found.update(json.load(stream))
+    return found
+
+
+def lower_first(text: str) -> str:
+    """Return `text` without a leading capital, so that an operating system's message can continue a sentence."""
+    return text[0].lower() + text[1:] if text[:1].isupper() else text
 
 
 def joined(words: Sequence[str], conjunction: str = "and") -> str:
@@ -32,8 +99,3 @@ def counted(number: int, noun: str, plural: str | None = None) -> str:
 def arrow(walk: Iterable[str]) -> str:
     """Format a path as ``1 → 2 → 4``."""
     return " → ".join(walk)
-
-
-def without_lines(message: str) -> str:
-    """Remove the line numbers from `message`, because they change when lines are inserted above."""
-    return re.sub(r"\b(lines?) [0-9]+(?:(?:, | and )[0-9]+)*", r"\1", message)

@@ -5,6 +5,8 @@ from __future__ import annotations
 import re
 from typing import NamedTuple
 
+from momlint.base.phrasing import phrase
+
 _NUMBERS = re.compile(r"v?([0-9]{1,4}(?:\.[0-9]{1,4}){0,2})(?![0-9a-zA-Z])")
 
 
@@ -21,8 +23,8 @@ class Version(NamedTuple):
     def assumed(self, product: str, current: str) -> str:
         """Return the clause for a finding that depends on the version. `current` is the product's current release."""
         if not self.numbers:
-            return f"this assumes {product} {current}; set `version` in a manifest for another release"
-        return f"this assumes {product} {'.'.join(map(str, self.numbers))}, from {self.source}"
+            return phrase("current-version-assumed", product=product, current=current)
+        return phrase("version-assumed", product=product, version=".".join(map(str, self.numbers)), source=self.source)
 
 
 #: The version of a broker that states none.

@@ -8,7 +8,7 @@ from collections.abc import Iterator
 from dataclasses import replace
 
 from momlint.base.hosts import is_loopback
-from momlint.base.phrasing import listed
+from momlint.base.phrasing import listed, phrase
 from momlint.findings import Problem, Severity
 from momlint.network.addresses import EXAMPLE_HELP, Address
 from momlint.network.broker import Broker
@@ -35,11 +35,11 @@ def find(network: Network) -> Iterator[Problem]:
                     yield _other_product(peers, broker, address)
             elif peers.manifest.closed and peers.name_at(broker, address) is None and not address.unknown:
                 if address in linked:
-                    message = f"no broker is known by the address `{address.text}`"
+                    message = phrase("unknown-address", address=address.text)
                     help_ = "add the address to its broker's `hosts`, or remove `closed` if the broker is external"
                     yield _fault(broker, address, message, help_, "unknown address", None)
             elif _PLACEHOLDER_HOST.search(address.text) and kind == "external":
-                message = f"the address `{address.text}` looks like a placeholder"
+                message = phrase("placeholder-address", address=address.text)
                 help_ = "check the finished file, or write the host in lower case if it is real"
                 yield _gap(broker, address, message, help_, Effect.ROUTE)
             else:
@@ -50,7 +50,7 @@ def _other_product(peers: Peers, broker: Broker, address: Address) -> Problem:
     """Return the gap for an address that names a broker of another product."""
     target = peers.foreign(broker, address)
     name = f"`{peers.name_of(target)}`, a broker" if target else "a broker"
-    message = f"the address `{address.text}` leads to {name} of another product; momlint does not model this link"
+    message = phrase("foreign-peer", address=address.text, name=name)
     help_ = "to check the messages that it forwards, declare equivalent `links` in a manifest"
     return _gap(broker, address, message, help_, Effect.ROUTE)
 
@@ -63,35 +63,35 @@ def _unresolved(peers: Peers, broker: Broker, address: Address) -> Iterator[Prob
         return
     choose = f"in a manifest, add `hosts: [{json.dumps(address.text)}]` to the broker that this address reaches"
     if kind == "closed" and forwarded and address.port not in dict(forwarded):
-        message = f"`{address.host}` does not forward port {address.port}"
+        message = phrase("port-not-forwarded", host=address.host, port=address.port)
         label = f"it forwards {listed([str(port) for port, _ in forwarded], plain=True)}"
         yield _fault(broker, address, message, "correct the port, or add it to the Service", label)
     elif kind == "closed" and present:
-        message = f"`{peers.name_of(present[0])}` has no listener on port {peers.port_at(broker, address)}"
+        message = phrase("no-listener", broker=peers.name_of(present[0]), port=peers.port_at(broker, address))
         help_ = f"correct the port; if a proxy forwards it, {_manifest(peers, broker, present[0], address)}"
         label = f"the broker listens on {listed([*map(str, sorted(present[0].ports))], plain=True) or 'no port'}"
         yield _fault(broker, address, message, help_, label)
     elif kind == "ambiguous":
-        message = f"the address `{address.text}` matches several brokers: {listed(targets, 10)}"
+        message = phrase("ambiguous-address", address=address.text, targets=listed(targets, 10))
         yield replace(_gap(broker, address, message, choose), label="ambiguous address", severity=None)
     elif kind == "similar":
         is_single = len(present) == 1
         names = [peers.name_of(present[0])] if is_single else targets
-        message = f"the address `{address.text}` does not resolve to a broker, but may mean {listed(names)}"
+        message = phrase("similar-address", address=address.text, names=listed(names))
         help_ = f"if it does, {_manifest(peers, broker, present[0], address)}" if is_single else choose
         yield _gap(broker, address, message, help_)
     elif kind == "claimed":
-        message = f"the address `{address.text}` matches `{targets[0]}`, whose manifest does not list this broker"
+        message = phrase("peer-not-in-manifest", address=address.text, target=targets[0])
         yield _gap(broker, address, message, f"add `{peers.name_of(broker)}` to that manifest")
     elif kind == "ignored":
-        message = f"the address `{address.text}` matches `{targets[0]}`, which was skipped because Git ignores it"
+        message = phrase("peer-ignored-by-git", address=address.text, target=targets[0])
         help_ = "to check that file, pass it as an argument or set `respect-gitignore = false`; otherwise exclude it"
         yield _gap(broker, address, message, help_)
     elif kind in ("external", "private") and address.host in broker.example_hosts:
-        message = f"the address `{address.text}` comes from a README and matches no broker, so it may be an example"
+        message = phrase("example-address", address=address.text)
         yield _gap(broker, address, message, EXAMPLE_HELP, Effect.ROUTE)
     elif kind == "service":
-        message = f"the address `{address.text}` leads to a service that momlint does not recognise as a broker"
+        message = phrase("unrecognised-service", address=address.text)
         yield _gap(broker, address, message, choose)
 
 
@@ -105,7 +105,7 @@ def _loopback_listener(peers: Peers, broker: Broker, address: Address, target: B
         (listener.loopback for listener in target.listeners if listener.port == port and listener.loopback), None
     )
     if bound is not None and target.is_fully_read:
-        message = f"`{peers.name_of(target)}` accepts only local connections on port {port}"
+        message = phrase("local-listener", broker=peers.name_of(target), port=port)
         help_ = "bind the listener to an address that this broker can reach, and require a login there"
         problem = _fault(broker, address, message, help_, "connection fails")
         yield replace(problem, related=(target.related(bound, "bound to loopback"),))

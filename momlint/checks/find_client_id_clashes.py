@@ -5,7 +5,8 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from momlint.base.hosts import is_loopback
-from momlint.findings import Problem
+from momlint.base.phrasing import phrase
+from momlint.findings import Fix, Problem
 from momlint.network.broker import Broker
 from momlint.network.model import ClientId
 from momlint.network.network import Network
@@ -25,15 +26,20 @@ def find(network: Network) -> Iterator[Problem]:
             owner = broker.id if peers.resolution(broker, address).kind in ("private", "ambiguous") else None
             other, first = seen.setdefault((owner, target, client.explicit, client.name), (broker, client))
             if first is not client:
-                what = f"client id `{client.name}`" if client.explicit else f"default client id of `{client.name}`"
-                what = "same user name" if client.is_user_name else what
+                what = (
+                    phrase("client-id", name=client.name)
+                    if client.explicit
+                    else phrase("default-client-id", name=client.name)
+                )
+                what = phrase("same-user-name") if client.is_user_name else what
                 yield Problem(
                     "MOM809",
                     client.at.span,
-                    f"two connections have the {what} at `{target}`, {client.effect}",
+                    phrase("client-clash", what=what, broker=target, effect=client.effect),
                     client.advice,
                     (other.related(first.at, "the same client id"),),
                     broker.file_of(client.at),
                     "already used by another connection",
                     {"broker": target},
+                    fix=None if client.is_user_name else Fix("make_unique"),  # A new user needs an account.
                 )

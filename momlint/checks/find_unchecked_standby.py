@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from momlint.base.phrasing import phrase
 from momlint.findings import Problem
 from momlint.network.ends import changes_protocol
 from momlint.network.network import Network
@@ -19,7 +20,7 @@ def find(network: Network) -> Iterator[Problem]:
             if target is not None and changes_protocol(broker, route, address, peers):
                 yield gap(
                     address.at.span,
-                    f"the standby broker `{peers.name_of(target)}` is not checked: its protocol differs from the first",
+                    phrase("standby-protocol", broker=peers.name_of(target)),
                     "use brokers of one product for all addresses of a bridge",
                     file=broker.file_of(address.at),
                 )

@@ -7,10 +7,12 @@ Normalising both the stored key and the new key lets them match.
 from __future__ import annotations
 
 import re
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from typing import Any
 
 _WORD = re.compile(r"[^\s`]+")
+#: A value in a configuration file, without the quotes, brackets and separators around it.
+_VALUE = re.compile(r"""(?:\[[0-9a-fA-F:]+\]|[^\s"'<>,()\[\]{}])+""")
 #: The start of a query that directly follows the host or path. Both a query and a password may contain ``@``.
 _QUERY = re.compile(r"[\w.-]*(?::[0-9]+)?(?:/[^@?]*)?[?;][\w.-]+=")
 
@@ -23,6 +25,13 @@ def normalise_addresses(about: str | Mapping[str, Any]) -> Any:
         key: [_normalise_text(item) for item in value] if isinstance(value, list | tuple) else _normalise_text(value)
         for key, value in about.items()
     }
+
+
+def credentials_in(lines: Iterable[str]) -> list[tuple[str, str]]:
+    """Return each address in a file that has credentials or a query, without them and as written."""
+    values = (value.replace("&amp;", "&") for line in lines for value in _VALUE.findall(line))
+    addresses = dict.fromkeys(re.sub(r"^[\w.-]+=", "", value) for value in values)
+    return [(plain, address) for address in addresses if (plain := _normalise_word(address)) != address]
 
 
 def _normalise_text(value: object) -> object:

@@ -8,7 +8,6 @@ they add no finding and lose no delivery.
 
 from __future__ import annotations
 
-import re
 from collections.abc import Callable, Iterator, Sequence
 from functools import cached_property
 from typing import TYPE_CHECKING, NamedTuple
@@ -18,7 +17,7 @@ from momlint.analysers.bridged.outcomes import Outcomes
 from momlint.analysers.bridged.patterns import Constrained, Sets, TooLarge, whole
 from momlint.analysers.bridged.repairs import repairs
 from momlint.analysers.bridged.undelivered import Missing, missing
-from momlint.findings import Finding, Place, Span
+from momlint.findings import Finding, Fix, Place, Span
 from momlint.fixing.writers import writer_for
 from momlint.source.writer import Act, Site
 from momlint.topology.rewriting import Rewriting, route_of
@@ -114,8 +113,8 @@ class Sites:
     def __init__(self, loaded: LoadedTopology, relay: Relay) -> None:
         self.loaded = loaded
         self.relay = relay
-        traits = loaded.configuration.link_traits() if loaded.configuration is not None else {}
-        self._unmodelled = {link for link, one in traits.items() if one.unmodelled}
+        self._traits = loaded.configuration.link_traits() if loaded.configuration is not None else {}
+        self._unmodelled = {link for link, traits in self._traits.items() if traits.unmodelled}
 
     @cached_property
     def outcomes(self) -> Outcomes | None:
@@ -135,8 +134,8 @@ class Sites:
         outward: bool | None = None
         if not link.one_way:
             outward = arc.tail == link.tail
-        elif link.id.endswith((".out", ".in")):
-            outward = link.id.endswith(".out")
+        elif link.id in self._traits:
+            outward = self._traits[link.id].outward
         return Site(file, span, outward, *route_of(place))
 
     def pointed_at(self, finding: Finding) -> list[Site]:
@@ -279,7 +278,7 @@ def _of_refusal(sites: Sites, number: int, finding: Finding) -> Iterator[Candida
     site = Site(finding.file, finding.span)
     yield Candidate(number, (Step(site, "end_prefix", (sites.relay.language.separator,)),))
     yield Candidate(number, (Step(site, "prefix_import"),))
-    yield from _of_names(sites, number, finding)
+    yield from _of_fix(sites, number, finding)
 
 
 def _of_prefix(sites: Sites, number: int, finding: Finding) -> Iterator[Candidate]:
@@ -294,35 +293,22 @@ def _of_peer(sites: Sites, number: int, finding: Finding) -> Iterator[Candidate]
     yield Candidate(number, (Step(Site(finding.file, finding.span), "join_port"),))
 
 
-def _of_names(sites: Sites, number: int, finding: Finding) -> Iterator[Candidate]:
-    """Yield fixes that make mismatched names equal, or add a number to a clashing name."""
-    said = [name for name in _QUOTED.findall(finding.message) if not set("/:") & set(name)]
+def _of_fix(sites: Sites, number: int, finding: Finding) -> Iterator[Candidate]:
+    """Yield the edits for the fix that a finding carries."""
     written = [(site, sites.name_at(site)) for site in sites.pointed_at(finding)]
-    several = [(site, name) for site, name in written if name in said]
-    others = list(dict.fromkeys([name for _, name in several][1:] + said))
-    for site, name in several:
-        for other in others:
-            if other != name:
-                yield Candidate(number, (Step(site, "rename", (other,)),))
-    for site, name in several:
-        if len(set(said)) == 1 or finding.code != "MOM810":
-            yield Candidate(number, (Step(site, "rename", (sites.free(name),)),))
-
-
-def _of_clients(sites: Sites, number: int, finding: Finding) -> Iterator[Candidate]:
-    """Yield a fix that makes a client identifier unique."""
-    site = Site(finding.file, finding.span)
-    name = sites.name_at(site)
-    if name and "same user name" not in finding.message:  # A new user needs an account on the remote broker.
-        yield Candidate(number, (Step(site, "rename", (sites.free(name),)),))
-
-
-def _of_loss(sites: Sites, number: int, finding: Finding) -> Iterator[Candidate]:
-    """Yield a fix that turns an exchange into a fanout exchange, if the finding's help recommends it."""
-    del sites
-    exchange = finding.data.get("broker")
-    if isinstance(exchange, str) and finding.help.startswith(f"make `{exchange}` a fanout exchange"):
-        yield Candidate(number, (Step(Site(finding.file, finding.span), "fan_out", (exchange,)),))
+    primary = written[0][0]
+    steps: list[Step] = []
+    match finding.fix:
+        case Fix("fan_out", names):
+            steps = [Step(primary, "fan_out", names)]
+        case Fix("make_unique", names):
+            clashing = [pair for pair in written if pair[1] in names] if names else written[:1]
+            steps = [Step(site, "rename", (sites.free(name),)) for site, name in clashing if name]
+        case Fix("make_equal", names):
+            steps = [
+                Step(site, "rename", (new,)) for site, old in written if old in names for new in names if new != old
+            ]
+    return (Candidate(number, (step,)) for step in steps)
 
 
 def _of_shadow(sites: Sites, number: int, finding: Finding) -> Iterator[Candidate]:
@@ -332,16 +318,14 @@ def _of_shadow(sites: Sites, number: int, finding: Finding) -> Iterator[Candidat
         yield Candidate(number, (Step(first, "move_before", (other,)),))
 
 
-_QUOTED = re.compile(r"`([^`]*)`")
-
 _OF_CODE: dict[str, Callable[[Sites, int, Finding], Iterator[Candidate]]] = {
     "MOM802": _of_cut_loop,
     "MOM805": _of_shadow,
     "MOM806": _of_syntax,
     "MOM808": _of_peer,
-    "MOM809": _of_clients,
-    "MOM810": _of_names,
-    "MOM811": _of_loss,
+    "MOM809": _of_fix,
+    "MOM810": _of_fix,
+    "MOM811": _of_fix,
     "MOM812": _of_prefix,
     "MOM813": _of_refusal,
 }

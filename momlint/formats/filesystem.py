@@ -12,6 +12,7 @@ from functools import cached_property
 from typing import NamedTuple, overload
 
 from momlint.base.access import Access, Refused
+from momlint.base.phrasing import phrase
 from momlint.findings import Problem
 from momlint.source.decoding import decode
 from momlint.source.files import MAX_INCLUDED, File
@@ -109,7 +110,7 @@ class ContainerFiles:
         names = self.entries("", path)
         paths = [posixpath.join(path, name) for name in names if name.endswith(suffix) and name[0] != "."]
         if len(paths) > MAX_INCLUDED:
-            raise Refused(f"it has more than {MAX_INCLUDED:,} files")
+            raise Refused(phrase("too-many-files", limit=MAX_INCLUDED))
         unknown = {mount.target for mount in self.mounts if mount.unknown}
         own = self._read_at.get(parent)
         return [self.read("", file) for file in paths if file != own and (file in unknown or self.find(file))]
@@ -215,7 +216,7 @@ class Paths(Sequence[str]):
                     folders.append((join(folder, name), posixpath.join(target, name)))
             remaining -= len(entries)
             if remaining < 0:
-                message = f"only the first {MAX_LISTED:,} names in `{mount.target}` were searched for config files"
+                message = phrase("mount-search-limit", limit=MAX_LISTED, target=mount.target)
                 self._problems.append(mount.at.problem(message, "mount a smaller folder, or check a clean checkout"))
                 return
 

@@ -8,6 +8,7 @@ from dataclasses import dataclass
 from functools import cache, cached_property
 from typing import TypeAlias
 
+from momlint.base.phrasing import phrase
 from momlint.findings import Problem
 from momlint.formats.strings import Located
 from momlint.source.values import Invalid, Scalar
@@ -75,7 +76,7 @@ class Resource:
 def text_of(value: Attribute, at: Scalar) -> Located:
     """Return a string, which is empty for None. Raise `Invalid` at `at` for a value of another type."""
     if isinstance(value, tuple | Attributes):
-        raise Invalid(at, "this value must be a string")
+        raise Invalid(at, phrase("not-a-string"))
     return Located(()) if value is None else value
 
 

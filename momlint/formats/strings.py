@@ -6,6 +6,7 @@ import re
 from collections.abc import Iterable, Iterator
 from typing import Self
 
+from momlint.base.phrasing import phrase
 from momlint.findings import Problem
 from momlint.source.generated import MAX_CHARACTERS, TextBuilder
 from momlint.source.origin import Origin
@@ -25,7 +26,7 @@ class Located(str):
         for piece in pieces:
             length += len(piece.value)
             if length > MAX_CHARACTERS:
-                raise Invalid(piece, f"it expands to more than {MAX_CHARACTERS:,} characters")
+                raise Invalid(piece, phrase("expansion-limit", limit=MAX_CHARACTERS))
             if piece.value:
                 kept.append(piece)
         self = super().__new__(cls, "".join(piece.value for piece in kept))

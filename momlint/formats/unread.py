@@ -7,6 +7,7 @@ import os
 import re
 from functools import cache
 
+from momlint.base.phrasing import phrase
 from momlint.findings import Problem
 from momlint.formats import compose
 from momlint.formats.keywords import Keywords
@@ -202,4 +203,4 @@ def problem_at(name: str, title: str, text: Text, offset: int, signature: Signat
     """Return the gap for a signature that matches at an offset."""
     word = re.match(r"[^\s:=]*", text.text[offset : offset + 60])
     span = text.span(offset, offset + max(word.end() if word else 0, 1))
-    return gap(span, f"momlint does not read {signature.what} in this {title}", signature.help, file=name)
+    return gap(span, phrase("links-not-read", what=signature.what, title=title), signature.help, file=name)

@@ -13,6 +13,7 @@ import stat
 from collections.abc import Callable, Iterable, Iterator, Sequence
 
 from momlint.base.access import MAX_MEGABYTES, MEGABYTE, Access, read_start, reason
+from momlint.base.phrasing import phrase
 from momlint.base.read_cache import keep_content, real_path
 from momlint.inputs.ignored import HOW_TO_CHECK, IGNORED, ignored_configs
 from momlint.inputs.kinds import TOPOLOGY, TOPOLOGY_SUFFIXES, UNREAD, classify, has_topology_name, may_be_input
@@ -170,7 +171,7 @@ class _Search:
         if any(added):
             self.ignored.update(ignored_configs(walk.ignored, self.excluded))
         elif not walk.failures:
-            self.found.failures.append(f"{path}: {self._why_empty(path, walk)}")
+            self.found.failures.append(phrase("input-failed", file=path, why=self._why_empty(path, walk)))
 
     def _why_empty(self, folder: str, walk: Walk) -> str:
         def has_inputs(other: Walk) -> bool:
@@ -185,15 +186,15 @@ class _Search:
 
     def add_glob(self, pattern: str) -> None:
         if not _is_glob(pattern):
-            self.found.failures.append(f"{pattern}: no such file or folder")
+            self.found.failures.append(phrase("no-such-input", path=pattern))
             return
         try:
             matched = [name for name in Access(None).names(pattern.replace(os.sep, "/")) if not self.excluded(name)]
         except OSError as error:
-            self.found.failures.append(f"{pattern}: {reason(error)}")
+            self.found.failures.append(phrase("input-failed", file=pattern, why=reason(error)))
             return
         if not matched:
-            self.found.failures.append(f"{pattern}: no file matches this pattern")
+            self.found.failures.append(phrase("no-input-matches", pattern=pattern))
         for name in matched:
             if not os.path.isdir(name):
                 self.add_file(name, inputs_only=False)

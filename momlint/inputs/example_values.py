@@ -6,6 +6,7 @@ import re
 from collections.abc import Collection, Mapping
 from dataclasses import replace
 
+from momlint.base.phrasing import phrase
 from momlint.network.addresses import EXAMPLE_HELP
 from momlint.network.broker import Broker
 from momlint.source.gaps import gap
@@ -23,7 +24,7 @@ def with_examples(broker: Broker, values: Collection[str], aliases: Mapping[str,
     hosts = frozenset(
         address.host for address in broker.addresses() if not address.unknown and is_example(address.host)
     )
-    message = "the address of this cluster comes from a README, and may be an example"
+    message = phrase("example-cluster-address")
     clusters = [node for node in broker.nodes if broker.shares_nodes and any(map(is_example, node.hosts))]
     gaps = (gap(node.at.span, message, EXAMPLE_HELP, file=broker.file_of(node.at)) for node in clusters)
     return replace(broker, example_hosts=hosts).with_problems(*gaps)

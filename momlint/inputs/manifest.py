@@ -8,6 +8,7 @@ from functools import partial
 from typing import TypeAlias
 
 from momlint.base.access import Refused
+from momlint.base.phrasing import phrase
 from momlint.base.versions import Version, parse_version
 from momlint.findings import Place
 from momlint.inputs.brokers import read_loose
@@ -106,20 +107,20 @@ def _read(
 ) -> Broker | None:
     relative = "paths are relative to the manifest"
     if is_address(file):
-        reject(f"`{file}` is a URL, but `config` needs a file", relative)
+        reject(phrase("config-is-url", file=file), relative)
         return None
     try:
         data = loaded.access.read(file)
         kind = kind or kind_of(file, data)
         if kind is not None and kind in PRODUCTS:
             return read(kind)
-        message = f"momlint has no reader for `{kind}`" if kind else f"momlint cannot detect the product of `{file}`"
+        message = phrase("no-reader", kind=kind) if kind else phrase("product-not-detected", file=file)
         reject(message, f"set `kind` to one of {', '.join(sorted(PRODUCTS))}")
     except Refused as error:
-        reject(f"`{file}` cannot be read: {error.strerror}", error.help)
+        reject(phrase("unreadable-file", file=file, why=error.strerror), error.help)
     except (OSError, ValueError) as error:
-        why = (getattr(error, "strerror", None) or "the path is invalid").lower()
-        reject(f"`{file}` cannot be read: {why}", relative)
+        why = (getattr(error, "strerror", None) or "").lower() or phrase("invalid-config-path")
+        reject(phrase("unreadable-file", file=file, why=why), relative)
     return None
 
 

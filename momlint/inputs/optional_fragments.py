@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from dataclasses import replace
 
+from momlint.base.phrasing import phrase
 from momlint.formats.filesystem import ContainerFiles, Mount
 from momlint.formats.model import Project, Service
 from momlint.formats.scripts.shell.disk import OPTIONAL
@@ -25,7 +26,7 @@ def without_optional_fragments(service: Service) -> Service:
         content = mount.content
         if content and (start := content.value.find(OPTIONAL)) >= 0:
             end = start + len(OPTIONAL)
-            message = f"a condition that momlint cannot decide enables `{mount.target.rpartition('/')[2]}`"
+            message = phrase("conditional-fragment", target=mount.target.rpartition("/")[2])
             help_ = "pass the condition's variables with `--var`, or check the configuration that the script produces"
             problems.append(content._replace(start=start, end=end - 1).problem(message, help_))
             content = content.with_value(content.value[:end])

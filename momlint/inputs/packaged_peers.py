@@ -8,6 +8,7 @@ from collections import defaultdict
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
 
+from momlint.base.phrasing import phrase
 from momlint.base.read_cache import real_path
 from momlint.formats.registry import FORMATS
 from momlint.inputs.candidates import collect, resolve
@@ -39,7 +40,7 @@ def packaged_peers(
         broker = updated[original.id]
         added = any((broker.id, *address) not in peers for address in endpoint.addresses)
         if added and not any(map(is_unread, broker.problems)):
-            message = f"the service `{endpoint.name}` gives this broker links that the manifest does not read"
+            message = phrase("links-outside-manifest", service=endpoint.name)
             help_ = f"run `momlint check {endpoint.slot}`, or move the links to this file"
             broker = broker.with_problems(gap(TOP.span, message, help_, file=broker.file))
         updated[broker.id] = replace(broker, consulted=(*broker.consulted, endpoint.slot))

@@ -8,7 +8,7 @@ from dataclasses import replace
 
 from momlint.base.access import Access
 from momlint.base.hosts import is_loopback
-from momlint.base.phrasing import listed
+from momlint.base.phrasing import listed, phrase
 from momlint.findings import Problem
 from momlint.formats.containers import Container
 from momlint.formats.filesystem import ContainerFiles
@@ -62,6 +62,6 @@ def _unmanaged(name: str, setup: Setup, setups: Sequence[Setup], access: Access)
 def _ambiguity(attachment: Attachment, setup: Setup) -> Iterator[Problem]:
     if attachment.candidates and setup.defines_links:
         yield setup.at.problem(
-            f"this call may configure any of the brokers {listed(attachment.candidates)}",
+            phrase("ambiguous-call-target", candidates=listed(attachment.candidates)),
             "address one broker, for example with `docker compose exec SERVICE` or with its host name",
         )

@@ -8,6 +8,7 @@ from collections.abc import Callable, Iterator
 from typing import TYPE_CHECKING
 
 from momlint.base.escaping import plain_path
+from momlint.base.phrasing import phrase
 from momlint.formats.searched_folders import is_searched
 from momlint.inputs.kinds import may_be_input
 
@@ -57,7 +58,7 @@ class Walk:
             with os.scandir(folder) as entries:
                 return {entry.name: entry for entry in entries}
         except OSError as error:
-            self.failures.append(f"{slashed(folder)}: the folder cannot be read: {error.strerror or error}")
+            self.failures.append(phrase("folder-unreadable", folder=slashed(folder), why=error.strerror or error))
             return {}
 
 

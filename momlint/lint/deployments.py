@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
@@ -14,7 +14,7 @@ from momlint.findings import (
 )
 from momlint.inputs.model import Deployment
 from momlint.inputs.overview import real_location
-from momlint.lint.results import FileResult
+from momlint.lint.results import FileResult, FormerNames
 
 if TYPE_CHECKING:
     from momlint.inputs.opened import Opened
@@ -23,7 +23,7 @@ if TYPE_CHECKING:
 def finish_deployment(result: FileResult, opened: Opened, deployment: Deployment) -> None:
     """Record a deployment's files and baseline names, and point its findings at the files that users edit."""
     result.file, result.inputs, result.summary.files = None, deployment.files, 0
-    result.renamed = {old: new for old, new in _former_names(opened, deployment) if old != new}
+    result.former_names = _former_names(opened, deployment)
     result.findings = [_relocated(finding, opened) for finding in result.findings]
     for name, origin in opened.origins.items():
         lines = result.sources.pop(name, ())
@@ -36,16 +36,25 @@ def finish_deployment(result: FileResult, opened: Opened, deployment: Deployment
             result.suppressions[file] = [*others, (real_location(opened, name, setting)[1].start.line, codes, moved)]
 
 
-def _former_names(opened: Opened, deployment: Deployment) -> Iterator[tuple[str, str]]:
-    """Yield (former name, current name). A broker was named after its file, or after its address if it had none."""
+def _former_names(opened: Opened, deployment: Deployment) -> FormerNames:
+    """Return the former names. A broker was named after its file, or after its address if it had none."""
+    renamed: dict[str, str] = {}
+    replicas: dict[str, str] = {}
     for joined in opened.joined.values():
         peers = joined.network.peers
-        yield from ((name, peers.names[id_]) for id_, name in deployment.former_names if id_ in peers.names)
-        yield from joined.network.spellings.items()
+        first: dict[str, str] = {}
+        for id_, former in deployment.former_names:
+            if (name := peers.names.get(id_)) and first.setdefault(former, name) != name:
+                replicas[name] = first[former]
+        # The replicas of the service NAME are NAME-1, NAME-2 and so on.
+        services = {name.removesuffix("-1"): name for name in replicas.values()}
+        renamed |= {service: services[service] for service in services.keys() - peers.names.values()}
+        renamed |= {**first, **joined.network.spellings}
         for broker in peers.brokers.values():
             for address in broker.addresses():
                 if name := peers.name_at(broker, address):
-                    yield from ((address.text, name), (f"{address.host}:{address.port}", name))
+                    renamed |= {address.text: name, f"{address.host}:{address.port}": name}
+    return FormerNames({old: new for old, new in renamed.items() if old != new}, replicas)
 
 
 def _relocated(finding: Finding, opened: Opened) -> Finding:

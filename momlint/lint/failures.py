@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING
 from momlint.base.access import reason
 from momlint.base.errors import InternalError, UsageError
 from momlint.base.memory import near_the_cap
+from momlint.base.phrasing import phrase
 from momlint.findings import (
     OWN_FAULT,
     Position,
@@ -43,7 +44,7 @@ def undecided_file(path: str, reason: str, help_text: str, options: Options) -> 
     result = FileResult(summary=Summary(files=1, undecided=1, complete=False), sources={path: ()})
     if options.selects_in(path, "MOM901"):
         start = Position(1, 1)
-        message = f"undecided: whether this file is right: {reason}"
+        message = phrase("file-undecided", why=reason)
         result.findings.append(make_finding("MOM901", path, Span(start, start), message, help_text))
     return result
 
@@ -62,7 +63,7 @@ def guarded(check: Callable[[], FileResult], file: str, options: Options) -> Fil
     except ReadTimeout as error:
         return undecided_file(file, str(error), "allow more time with `--timeout`", options)
     except OSError as error:  # A full disk or a process limit is not a bug.
-        return FileResult(failure=f"{file}: system error: {reason(error)}")
+        return FileResult(failure=phrase("system-error", file=file, why=reason(error)))
     except Exception as error:  # noqa: BLE001  reported as MOM902
         return internal_error(file, error)
     finally:

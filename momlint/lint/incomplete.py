@@ -6,6 +6,7 @@ from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from momlint.analysers.interface import FleetServices
+from momlint.base.phrasing import phrase
 from momlint.findings import (
     OWN_FAULT,
     Finding,
@@ -62,8 +63,8 @@ def account_for_gaps(result: FileResult, opened: Opened, options: Options, servi
     is_blockable = any(route.certain is not None for _, broker in brokers for route in broker.routes)
     if is_blockable and result.proof.codes & _EXTRA_COPIES:
         possible = _keep_certain_copies(result, _check_assuming("blocked-links", opened, options, services))
-        _raise_to_warnings(result, _notes_of(result, filters - topics), possible, "that would cause")
-        _raise_to_warnings(result, _notes_of(result, topics - filters), possible, "a typical value would cause")
+        _raise_to_warnings(result, _notes_of(result, filters - topics), possible, phrase("would-cause"))
+        _raise_to_warnings(result, _notes_of(result, topics - filters), possible, phrase("typical-value-would-cause"))
     if topics:
         _withdraw_sample_findings(result, topics)
         decided = {problem for network in networks if network.is_loop_free for problem in network.problems}
@@ -95,7 +96,7 @@ def account_for_optional_fragments(
     before, after = set(map(_key, result.findings)), set(map(_key, certain.findings))
     possible = [one for one in faults if _key(one) not in after]
     conditions = [n for n, one in enumerate(certain.findings) if one.code == "MOM816" and _key(one) not in before]
-    _raise_to_warnings(certain, conditions, possible, "all optional fragments together would cause")
+    _raise_to_warnings(certain, conditions, possible, phrase("fragments-would-cause"))
     return certain if possible else result
 
 
@@ -124,7 +125,7 @@ def _withdraw_missing_paths(result: FileResult, alternative: FileResult) -> None
 
 def _is_unmatched_filter(finding: Finding) -> bool:
     # The other MOM805 findings, such as a shadowed filter, do not depend on which topics arrive.
-    return finding.code == "MOM805" and "matches no published topic" in finding.message
+    return finding.reason == "unmatched-filter"
 
 
 def _notes_of(result: FileResult, problems: set[Problem]) -> list[int]:
@@ -162,10 +163,10 @@ def _warn_of_hidden_finding(result: FileResult, joined: FileResult) -> None:
     before, after = set(map(_key, result.findings)), set(map(_key, joined.findings))
     revealed = [one for one in joined.findings if one.severity is not Severity.NOTE and _key(one) not in before]
     guesses = [n for n, one in enumerate(result.findings) if one.code == "MOM815" and _key(one) not in after]
-    _raise_to_warnings(result, guesses, [one for one in revealed if one.code not in NEVER], "that link would cause")
+    _raise_to_warnings(result, guesses, [one for one in revealed if one.code not in NEVER], phrase("link-would-cause"))
 
 
-def _raise_to_warnings(result: FileResult, notes: list[int], possible: list[Finding], phrase: str) -> None:
+def _raise_to_warnings(result: FileResult, notes: list[int], possible: list[Finding], cause: str) -> None:
     """Turn notes into warnings that name the fault that they may hide.
 
     `notes` holds indices of findings. Each fault in `possible` goes to the notes in its own files, if there are any.
@@ -175,5 +176,12 @@ def _raise_to_warnings(result: FileResult, notes: list[int], possible: list[Find
         for number in [n for n in notes if result.findings[n].file in files] or notes:
             note = result.findings[number]
             if note.severity is Severity.NOTE:
-                message = f"{note.message}; {phrase} {hidden.code} ({hidden.rule}): {hidden.message}"
+                message = phrase(
+                    "hides-finding",
+                    note=note.phrase,
+                    cause=cause,
+                    code=hidden.code,
+                    rule=hidden.rule,
+                    hidden=hidden.phrase,
+                )
                 result.findings[number] = replace(note, severity=Severity.WARNING, message=message)

@@ -1,62 +1,126 @@
-"""Separates the findings that a baseline lists from the new ones."""
+"""Separates the findings that a baseline lists from the new ones.
+
+A finding first takes the entry with its own key. The entries that remain may come from an earlier release, which named
+brokers differently, kept the credentials in addresses, saw one broker for all replicas and chose other examples.
+"""
 
 from __future__ import annotations
 
 import json
 import re
-from collections.abc import Iterable, Iterator, Mapping, Sequence
-from dataclasses import replace
-from typing import TYPE_CHECKING
+from collections import defaultdict
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from functools import partial
 
-from momlint.findings import (
-    Finding,
-    Report,
-)
-from momlint.report.baseline import NEVER, Baseline, Key
-from momlint.report.masking import mask_finding
-
-if TYPE_CHECKING:
-    pass
+from momlint.compat.addresses import credentials_in
+from momlint.findings import Finding, Report
+from momlint.lint.results import FormerNames
+from momlint.report.baseline import NEVER, Baseline, Key, is_digest
+from momlint.report.masking import mask_finding, unmasked
 
 
 def apply_baseline(
-    report: Report, findings: Sequence[Finding], baseline: Baseline, renamed: Mapping[str, Mapping[str, str]]
+    report: Report, findings: Sequence[Finding], baseline: Baseline, names: Mapping[str, FormerNames]
 ) -> None:
-    """Add sorted `findings` to the report as known or new. `renamed` maps former to current broker names, by file."""
-    left = dict(baseline.known)
+    """Add sorted `findings` to the report as known or new. `names` holds the former broker names of each file."""
+    if not baseline.known:
+        report.findings += findings
+        return
+    matcher = _Matcher(report, baseline, names)
+    new = list(findings)
+    for keys in (matcher.own_keys, matcher.former_keys, matcher.keys_with_other_examples):
+        new = [finding for finding in new if not matcher.take(finding, keys)]
+    report.findings += matcher.without_replicas(new)
+    checked = baseline.named(report.sources)
+    report.outdated = sum(count for (file, _, _), count in matcher.left.items() if file in checked)
 
-    def take(finding: Finding, keys: Iterable[Key]) -> bool:
-        key = next((key for key in keys if left.get(key)), None) if left and finding.code not in NEVER else None
+
+class _Matcher:
+    """Hands out the entries of a baseline. `left` counts those that no finding has taken."""
+
+    def __init__(self, report: Report, baseline: Baseline, names: Mapping[str, FormerNames]) -> None:
+        self.report, self.baseline, self.names = report, baseline, names
+        self.left = dict(baseline.known)
+        self._entries: dict[tuple[str, str], list[Key]] = defaultdict(list)
+        for key in self.left:
+            self._entries[key[:2]].append(key)
+        self._credentials: dict[str, list[tuple[str, str]]] = {}
+
+    def take(self, finding: Finding, keys: Callable[[Finding], Iterable[Key]]) -> bool:
+        """Record a finding as known if an entry is left for one of its keys. Return whether there was one."""
+        key = None if finding.code in NEVER else next(filter(self.left.get, keys(finding)), None)
         if key is not None:
-            left[key] -= 1
-            report.known.append(finding)
+            self.left[key] -= 1
+            self.report.known.append(finding)
         return key is not None
 
-    def exact(finding: Finding) -> Iterator[Key]:
-        yield baseline.key(finding.file, finding)
-        yield baseline.key(finding.file, mask_finding(finding, report.sources))
+    def own_keys(self, finding: Finding) -> Iterator[Key]:
+        yield from self.baseline.keys(finding.file, finding)
+        yield from self.baseline.keys(finding.file, mask_finding(finding, self.report.sources))
 
-    def former(finding: Finding) -> Iterator[Key]:
-        names = renamed.get(finding.file)
-        if not names:
-            return
-        file, code, about = baseline.key(finding.file, finding)
-        yield from (key for key in left if key[:2] == (file, code) and _same(_rename(key[2], names), about))
-        # A long key is stored as a digest, which cannot be renamed.
-        back = {new: old for old, new in reversed([*names.items()])}
-        yield baseline.key(
-            finding.file, replace(finding, data=json.loads(_rename(json.dumps(dict(finding.data)), back)))
+    def former_keys(self, finding: Finding) -> Iterator[Key]:
+        """Yield the keys that match with the former names of the brokers and with the credentials of addresses."""
+        renamed, replicas = self.names.get(finding.file, FormerNames({}, {}))
+        back = {new: old for old, new in reversed([*renamed.items()])}
+        for current in self.baseline.keys(finding.file, finding, partial(_rename, replicas)):
+            unused = self._unused(current)
+            yield from (key for key in unused if renamed and _same(_rename(renamed, key[2]), current[2]))
+            if not any(map(is_digest, unused)):
+                continue
+            # A digest cannot be renamed, so compute the digests that the finding had.
+            addresses = [pair for file in _files(finding) for pair in self._addresses(file)]
+            for written in ({}, dict(reversed(addresses)), *({plain: full} for plain, full in addresses)):
+                for steps in ((written,), (replicas, back, written)):
+                    yield from self.baseline.keys(finding.file, finding, partial(_rename_in_turn, steps))
+
+    def keys_with_other_examples(self, finding: Finding) -> Iterator[Key]:
+        """Yield the keys that differ only in the examples that the analysis chose."""
+        if finding.examples and not self.baseline.exact_examples:
+            own, renamed = self.baseline.key(finding.file, finding), self.names.get(finding.file, ({},))[0]
+            yield from (key for key in self._unused(own) if _same(_rename(renamed, key[2]), own[2], finding.examples))
+
+    def without_replicas(self, findings: Sequence[Finding]) -> Iterator[Finding]:
+        """Yield the findings that do not merely repeat a known one for another replica of the same broker."""
+        known = set(map(self._for_any_replica, self.report.known)) - {None}
+        for finding in findings:
+            if known and self._for_any_replica(finding) in known:
+                self.report.known.append(finding)
+            else:
+                yield finding
+
+    def _for_any_replica(self, finding: Finding) -> object:
+        names = self.names.get(finding.file)
+        if names is None or not names.replicas:
+            return None
+        return finding.stable_location, next(
+            self.baseline.keys(finding.file, finding, partial(_rename, names.replicas))
         )
 
-    unmatched = [one for one in findings if not take(one, exact(one))]
-    report.findings += [one for one in unmatched if not take(one, former(one))]
-    if left:
-        checked = baseline.named(report.sources)
-        report.outdated = sum(count for (file, _, _), count in left.items() if file in checked)
+    def _unused(self, like: Key) -> list[Key]:
+        """Return the entries that are left for the file and code of a key."""
+        entries = self._entries[like[:2]] = [*filter(self.left.get, self._entries[like[:2]])]
+        return entries
+
+    def _addresses(self, file: str) -> list[tuple[str, str]]:
+        if file not in self._credentials:
+            self._credentials[file] = credentials_in(unmasked(self.report.sources.get(file, ())))
+        return self._credentials[file]
 
 
-def _rename(about: str, names: Mapping[str, str]) -> str:
+def _files(finding: Finding) -> Iterable[str]:
+    return dict.fromkeys([finding.stable_location[0], finding.file, *(other.file for other in finding.related)])
+
+
+def _rename_in_turn(steps: Iterable[Mapping[str, str]], about: str) -> str:
+    for names in steps:
+        about = _rename(names, about)
+    return about
+
+
+def _rename(names: Mapping[str, str], about: str) -> str:
     """Replace broker names in JSON text, where they start a value or a quoted name, or end a link id."""
+    if not names:
+        return about
     escaped = {
         json.dumps(old, ensure_ascii=False)[1:-1]: json.dumps(new, ensure_ascii=False)[1:-1]
         for old, new in names.items()
@@ -65,10 +129,11 @@ def _rename(about: str, names: Mapping[str, str]) -> str:
     return re.sub(rf'(?:(?<=["`])|(?<=\.to\.))(?:{choices})(?=[`./]|"(?!:))', lambda match: escaped[match[0]], about)
 
 
-def _same(one: str, other: str) -> bool:
-    """Return whether two baseline entries match, ignoring the order of the names in their JSON."""
+def _same(stored: str, current: str, ignored: Sequence[str] = ()) -> bool:
+    """Return whether two keys match, apart from the order of the names in their JSON and the `ignored` values."""
 
     def unordered(data: dict[str, object]) -> dict[str, object]:
-        return {name: sorted(map(str, value)) if isinstance(value, list) else value for name, value in data.items()}
+        lists = {name: sorted(map(str, value)) for name, value in data.items() if isinstance(value, list)}
+        return data | lists | dict.fromkeys(data.keys() & ignored)
 
-    return bool(json.loads(one, object_hook=unordered) == json.loads(other, object_hook=unordered))
+    return bool(json.loads(stored, object_hook=unordered) == json.loads(current, object_hook=unordered))

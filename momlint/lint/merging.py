@@ -16,7 +16,7 @@ from momlint.findings import (
 )
 from momlint.lint.known import apply_baseline
 from momlint.lint.options import Options
-from momlint.lint.results import FileResult, Suppression, add_counts, add_problem, add_proof
+from momlint.lint.results import FileResult, FormerNames, Suppression, add_counts, add_problem, add_proof
 from momlint.lint.selection import Selection, apply_suppressions
 from momlint.report.baseline import NEVER
 from momlint.report.masking import mask_lines, mask_report
@@ -32,14 +32,15 @@ def merge(results: Iterable[FileResult], options: Options) -> Report:
     suppressions: dict[str, list[Suppression]] = {}
     matched_rules: set[str] = set()
     inputs: set[str] = set()
-    renamed: dict[str, dict[str, str]] = {}
+    names: dict[str, FormerNames] = {}
     for result in _without_included(results):
         if result.failure is not None:
             report.failures.append(result.failure)
             continue
         inputs.update(result.inputs)
-        for file in result.inputs if options.baseline.known else ():  # A file may belong to several deployments.
-            renamed[file] = renamed[file] | result.renamed if file in renamed else result.renamed
+        if options.baseline.known and (own := result.former_names):
+            for file in result.inputs:  # A file may belong to several deployments.
+                names[file] = FormerNames(*map(dict.__or__, names[file], own)) if file in names else own
         report.summary.complete &= result.summary.complete
         matched_rules.update(result.matched_rules)
         findings.update(result.findings)
@@ -61,7 +62,7 @@ def merge(results: Iterable[FileResult], options: Options) -> Report:
     report.summary.files += len(inputs)
     report.summary.complete &= not report.failures
     report.sources = {file: mask_lines(lines) for file, lines in report.sources.items()}
-    apply_baseline(report, kept, options.baseline, renamed)
+    apply_baseline(report, kept, options.baseline, names)
     mask_report(report)
     report.proof.gaps = tuple(dict.fromkeys(report.proof.gaps))
     for finding in report.findings:

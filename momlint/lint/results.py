@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import field, fields
-from typing import TYPE_CHECKING, TypeAlias
+from typing import TYPE_CHECKING, NamedTuple, TypeAlias
 
 from momlint.analysers.catalogue import rule_name
 from momlint.base.records import dataclass
@@ -33,6 +33,16 @@ Suppression: TypeAlias = tuple[int, tuple[str, ...], Span]
 Suppressions: TypeAlias = Mapping[str, Sequence[Suppression]]
 
 
+class FormerNames(NamedTuple):
+    """Relates the brokers of a deployment to those in older baselines.
+
+    `renamed` maps former names to current ones. `replicas` maps each broker that shares its file to the first of them.
+    """
+
+    renamed: dict[str, str]
+    replicas: dict[str, str]
+
+
 @dataclass(slots=True)
 class FileResult:
     """The picklable result of checking one deployment or topology. `failure` says why it could not be read."""
@@ -53,8 +63,7 @@ class FileResult:
     file: str | None = None
     #: The files of a deployment. Deployments can share files, so the report counts them.
     inputs: tuple[str, ...] = ()
-    #: Maps the names that older baselines use for brokers to their current names.
-    renamed: dict[str, str] = field(default_factory=dict)
+    former_names: FormerNames | None = None
     #: The codes of the custom rules that match a topic of the unit.
     matched_rules: list[str] = field(default_factory=list)
 
@@ -110,6 +119,8 @@ def make_finding(
         tuple(steps),
         anchor,
         about.repair if isinstance(about, Draft) else None,
+        about.examples if isinstance(about, Draft) else (),
+        about.fix if isinstance(about, Problem) else None,
     )
 
 

@@ -6,7 +6,8 @@ import os
 from collections.abc import Sequence
 from typing import TYPE_CHECKING
 
-from momlint.compat import released_message
+from momlint.base.phrasing import phrase
+from momlint.compat.wording import wordings
 from momlint.findings import (
     OWN_FAULT,
     Draft,
@@ -107,7 +108,7 @@ def apply_ignores(result: FileResult, loaded: LoadedTopology) -> None:
             return False
         is_own = path == loaded.source.file
         lines = result.sources.get(path, ())[span.start.line - 1 : span.end.line]
-        text = "\n".join([finding.message, released_message(finding.code, finding.message), *lines])
+        text = "\n".join([finding.message, *(form for _, form in wordings(finding.code, finding.phrase)), *lines])
         return any(
             covers(code, finding.code)
             and (file is None or os.path.normpath(path) == file)
@@ -126,18 +127,20 @@ def _unused_comment(codes: Sequence[str], span: Span, options: Options) -> Probl
     """Describe a suppression comment that names no rule, an unknown rule or unused `codes`."""
     form = "write `# momlint: ignore[MOM302]`, or several codes separated by commas"
     if not codes:
-        return Problem("MOM109", span, "this suppression comment names no rule", form)
+        return Problem("MOM109", span, phrase("suppression-without-rule"), form)
     known = [code for code, _ in options.names()]
     unknown = [code for code in codes if not any(one.startswith(code) for one in known)]
     if unknown:
         from momlint.topology.nearest import did_you_mean
 
         names = [*known, *(name for _, name in options.names())]
-        return Problem("MOM109", span, f"there is no rule `{unknown[0]}`{did_you_mean(unknown[0], names)}", form)
+        return Problem(
+            "MOM109", span, phrase("unknown-rule", name=unknown[0], hint=did_you_mean(unknown[0], names)), form
+        )
     return Problem(
         "MOM109",
         span,
-        f"unused suppression: nothing here is reported as {', '.join(codes)}",
+        phrase("unused-suppression", codes=", ".join(codes)),
         "remove the comment, or the code that no longer applies",
         data={"codes": tuple(codes)},
     )

@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING
 from momlint.analysers.interface import FleetServices
 from momlint.analysers.registry import complete
 from momlint.base.access import reason
+from momlint.base.phrasing import phrase
 from momlint.findings import (
     Claim,
     Report,
@@ -58,7 +59,7 @@ def lint_units(
             results.append(lint_stdin(read_stdin, options) if unit == "-" else lint_unit(unit, options))
         except MemoryError:
             file = options.stdin_name if unit == "-" else first_file(unit)
-            results.append(undecided_file(file, "it ran out of memory", "use a machine with more memory", options))
+            results.append(undecided_file(file, phrase("out-of-memory"), "use a machine with more memory", options))
     return merge(results, options)
 
 
@@ -76,7 +77,7 @@ def lint_unit(unit: Unit, options: Options, services: FleetServices = _ALONE) ->
                 else workspace.in_time(lambda: open_unit(unit, workspace))
             )
         except OSError as error:
-            return FileResult(failure=f"{first_file(unit)}: {reason(error)}")
+            return FileResult(failure=phrase("input-failed", file=first_file(unit), why=reason(error)))
         opened = open_for(read, first_file(unit), options, services) if isinstance(read, bytes) else read
         return lint_opened(opened, options, services)
 

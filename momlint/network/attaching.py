@@ -10,6 +10,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from typing import Final, TypeAlias
 
+from momlint.base.phrasing import phrase
 from momlint.network.broker import Broker
 from momlint.network.locations import At
 from momlint.network.model import Destination, End, Filter, NodeId, Route
@@ -44,18 +45,18 @@ def attach(
             attached = _route(route, source, target)
             node, name, kind, _ = source.destination
             if kind == "queue" and node.broker and consumers[node, name, kind] > 1:
-                message = f"several links consume the queue `{name}`; momlint does not know which one gets a message"
+                message = phrase("shared-source-queue", name=name)
                 help_ = "give each link a queue of its own if each should get every message"
                 owners[id_] = owner.with_problems(gap(route.at.span, message, help_, file=file, effect=Effect.COUNT))
                 attached = attached.may_block()
             for caveat in dict.fromkeys((*source.caveats, *target.caveats)):
-                message = f"momlint assumes that the link `{route.id}` forwards all that it selects, but {caveat}"
+                message = phrase("selection-assumed", link=route.id, caveat=caveat)
                 doubt = gap(route.at.span, message, _DECLARE, file=file, effect=Effect.FILTER)
                 owners[id_], attached = owners[id_].with_problems(doubt), attached.may_block()
             routes[id_][route.id] = attached
         else:
             reason = next(end.reason for end in (source, target) if isinstance(end, Unattached))
-            message = f"the link `{route.id}` is not checked: {reason}"
+            message = phrase("transfer-not-checked", link=route.id, why=reason)
             owners[id_] = owner.with_problems(gap(route.at.span, message, _DECLARE, file=file))
             routes[id_][route.id] = None
     destinations = (end.destination for pair in ends for end in pair if isinstance(end, Attachment))
@@ -91,15 +92,15 @@ def _answer(request: Request, peers: Peers, answers: Answers) -> Attachment | Un
         name, family = peers.name_of(broker), broker.family
         listeners = [listener for listener in broker.listeners if listener.port == request.port]
         if request.port is not None and broker.ports_known and not listeners:
-            return Unattached(f"`{name}` has no listener on port {request.port}")
+            return Unattached(phrase("no-listener", broker=name, port=request.port))
         if listeners and all(
             listener.protocols and request.protocol not in listener.protocols for listener in listeners
         ):
-            return Unattached(f"`{name}` does not accept `{request.protocol}` on port {request.port}")
+            return Unattached(phrase("protocol-not-accepted", name=name, protocol=request.protocol, port=request.port))
         if request in answers:
             return answers[request]
         if family.protocol != request.protocol or all(node.key != request.key for node in broker.nodes):
-            return Unattached(f"momlint does not know what `{request.name}` means at `{name}`")
+            return Unattached(phrase("attachment-unknown", address=request.name, name=name))
         syntax, pattern = family.syntax, translated(pattern, syntax, family.syntax)
     destination = Destination(NodeId(request.broker, request.key), request.name, "topic", request.at)
     return Attachment(destination, syntax, (Filter(pattern, "", "", request.at),), pattern)

@@ -7,6 +7,7 @@ from dataclasses import replace
 from typing import Literal, TypeAlias
 
 from momlint.base.loading import load
+from momlint.base.phrasing import phrase
 from momlint.network.attaching import attach, requests_of
 from momlint.network.broker import Broker
 from momlint.network.ends import EndNames
@@ -94,7 +95,7 @@ def _with_unchecked_queues(peers: Peers, checked: set[Queue]) -> Peers:
     first = next(iter(peers.brokers.values()))
     help_ = "list only brokers that have a `config` and run the same product: ActiveMQ, Artemis or RabbitMQ"
     gaps = [
-        gap(node.at.span, f"the queue `{queue.name}` is not checked", help_, file=first.file_of(node.at))
+        gap(node.at.span, phrase("queue-not-checked", queue=queue.name), help_, file=first.file_of(node.at))
         for queue in peers.manifest.queues
         if queue not in checked
         for node in first.nodes[:1]

@@ -6,6 +6,7 @@ from collections.abc import Iterator, Mapping
 from types import MappingProxyType
 from typing import Final, Literal, NamedTuple, TypeAlias
 
+from momlint.base.phrasing import phrase
 from momlint.network.addresses import Address
 from momlint.network.locations import At
 from momlint.network.protocols import Protocol, Syntax
@@ -186,7 +187,7 @@ class ClientId(NamedTuple):
     explicit: bool
     address: Address
     at: At
-    effect: str = "and knock each other out"
+    effect: str = phrase("knock-each-other-out")
     advice: str = "give each connection a `remote_clientid` of its own"
     #: Whether the id is a user name. Findings omit it, because it may be a token.
     is_user_name: bool = False

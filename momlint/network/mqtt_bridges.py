@@ -8,6 +8,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 
+from momlint.base.phrasing import phrase
 from momlint.network.broker import Broker
 from momlint.network.model import Route
 from momlint.network.peers import MqttBridge, Peers
@@ -64,7 +65,7 @@ def _gaps(bridge: MqttBridge, name: str) -> Iterator[Gap]:
         at = route.remote.addresses[0].at
         yield gap(
             at.span,
-            f"`{name}` has {len(nodes)} virtual hosts or accounts; momlint assumes the bridge uses `{nodes[0].key}`",
+            phrase("virtual-host-assumed", name=name, count=len(nodes), key=nodes[0].key),
             "if the bridge uses a different virtual host or account, check it in a separate manifest",
             file=owner.file_of(at),
         )
@@ -72,7 +73,7 @@ def _gaps(bridge: MqttBridge, name: str) -> Iterator[Gap]:
         if "." in entry.pattern + entry.strip + entry.add + entry.to:
             yield gap(
                 entry.at.span,
-                f"`{name}` treats the dot in `{entry.pattern}` as a separator, which momlint does not model",
+                phrase("dot-as-separator", name=name, filter=entry.pattern),
                 "avoid dots in topics that cross from MQTT to another protocol",
                 file=owner.file_of(entry.at),
             )

@@ -4,7 +4,8 @@ from __future__ import annotations
 
 from dataclasses import dataclass, field, replace
 
-from momlint.findings import Problem, Related, Severity
+from momlint.base.phrasing import phrase
+from momlint.findings import Fix, Problem, Related, Severity
 from momlint.network.addresses import Address
 from momlint.network.broker import Broker, BrokerView, Settings
 from momlint.network.locations import At
@@ -104,9 +105,9 @@ class BrokerBuilder(BrokerView):
         """Record a gap and return True if `text` contains a placeholder. `what` is a noun: "bridge address"."""
         names = unknown_names(text)
         if names:
-            message = f"the {what} depends on `{names[0]}`, which has no value"
+            message = phrase("setting-depends-on", what=what, name=names[0])
             if f"${{{names[0]}}}" in text:  # Interpreters write their unknown values in this form.
-                message = depends_on(f"the {what}", names[0])
+                message = depends_on(phrase("the-setting", what=what), names[0])
             is_variable = names[0].replace(".", "_").replace("-", "_").isidentifier()
             help_ = (
                 f"set it with `--var {names[0]}=VALUE`"
@@ -127,7 +128,8 @@ class BrokerBuilder(BrokerView):
         related: tuple[Related, ...] = (),
         about: dict[str, str] | None = None,
         severity: Severity | None = None,
+        fix: Fix | None = None,
     ) -> None:
         """Record a fault at a location in this configuration. Use `incomplete` for a gap."""
-        problem = Problem(code, at.span, message, help_, related, self.file_of(at), label, dict(about or {}), severity)
-        self.problems.append(problem)
+        file, data = self.file_of(at), dict(about or {})
+        self.problems.append(Problem(code, at.span, message, help_, related, file, label, data, severity, fix))

@@ -7,6 +7,7 @@ from abc import ABC, abstractmethod
 from dataclasses import dataclass, field
 from typing import ClassVar, Final, TypeAlias
 
+from momlint.base.phrasing import phrase
 from momlint.network.locations import At
 from momlint.products.builder import BrokerBuilder
 from momlint.products.context import Context
@@ -114,10 +115,10 @@ class Parser(ABC):
             into.partial = True
             self.broker.ports_known = False
             if self.is_template or unknown_names(self.text.line(error.at.line)):
-                message = "the rest of this template cannot be read until it is rendered"
+                message = phrase("unrendered-template")
                 self.broker.incomplete(error.at, message, "check the rendered file instead")
             else:
-                message = f"invalid {self.title}: {error.why}"
+                message = phrase("invalid-syntax", title=self.title, why=error.why)
                 self.broker.report("MOM101", error.at, message, "fix the syntax; the rest of the file was not read")
 
     def here(self) -> At:
@@ -138,7 +139,7 @@ class Parser(ABC):
         """Enter a map or list, and enforce the nesting limit."""
         self.depth += 1
         if self.depth > MAX_DEPTH:
-            raise BadSyntax(f"braces and brackets are nested more than {MAX_DEPTH} deep", self.here())
+            raise BadSyntax(phrase("braces-too-deep", limit=MAX_DEPTH), self.here())
 
     def gap(self, into: Map, key: str, at: At) -> None:
         """Report a placeholder in the position of a key."""
@@ -153,7 +154,7 @@ class Parser(ABC):
         path = expand(reveal(path), self.variables)
         if len(self.broker.texts) > MAX_FILES:
             into.partial = True
-            self.broker.incomplete(at, "too many includes; this one is not read", f"include at most {MAX_FILES} files")
+            self.broker.incomplete(at, phrase("too-many-includes"), f"include at most {MAX_FILES} files")
             return
         try:
             file = self.context.files.read(self.file, path)
@@ -170,4 +171,4 @@ class Parser(ABC):
 
     def report_cycle(self, path: str, at: At) -> None:
         """Report a file that includes itself."""
-        refuse(self.broker, at, f"`{path}` includes itself", "remove this include")
+        refuse(self.broker, at, phrase("includes-itself", path=path), "remove this include")

@@ -15,6 +15,7 @@ from pathlib import PurePath
 from typing import TypeVar
 
 from momlint.base.labels import VARIANT_WORDS
+from momlint.base.phrasing import phrase
 from momlint.network.addresses import Address
 from momlint.network.broker import BrokerView, Settings
 from momlint.network.locations import At
@@ -83,7 +84,7 @@ class Discovery:
         if near and len(near) < len(every):
             broker.incomplete(
                 group.at,
-                "brokers in another folder or project use this discovery group; momlint assumes separate networks",
+                phrase("shared-discovery-group"),
                 "give each cluster its own group, or list the brokers statically",
             )
         return sorted(near or every, key=lambda one: _member(one).backup is not None)

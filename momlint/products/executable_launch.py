@@ -10,6 +10,7 @@ import re
 from collections.abc import Iterator, Sequence
 from typing import Final, NamedTuple
 
+from momlint.base.phrasing import phrase
 from momlint.formats.commands import commands_of, is_harmless, program_of
 from momlint.formats.containers import Container
 from momlint.network.locations import TOP, At
@@ -109,17 +110,17 @@ def start(program: Program, container: Container, context: Context) -> Startup |
     wanted = [posixpath.join("/", path) for path in paths] or (list(program.paths) if loads_default else [])
     built_in = file is None and stock and any(path in program.paths for path in wanted)
     if changes:
-        message = "the container's start command may change the broker's configuration"
+        message = phrase("start-command-changes-config")
         broker.incomplete(broker.at(changes[0]), message, "mount the finished file and start the broker directly")
     elif file is None and not report_opaque(broker, container, wanted):
         if error is not None and not (built_in and isinstance(error, FileNotFoundError)):
             report_unread(broker, broker.at(selected or container.service), paths[0], error)
         elif provided:
-            message = f"the container has `{posixpath.basename(provided[0].name)}`, but its command does not load it"
+            message = phrase("config-not-loaded", file=posixpath.basename(provided[0].name))
             help_ = f"pass it with `-{program.flags[0]}`" if program.needs_flag else f"mount it at `{program.paths[0]}`"
             broker.incomplete(at, message, help_)
         elif loads_default and not stock:
-            message = "the broker's configuration is inside a custom image"
+            message = phrase("custom-image")
             broker.incomplete(at, message, f"mount the file at `{program.paths[0]}`")
     _report_unknown_arguments(broker, arguments or ())
     uncertain = len(broker.problems) > reported
@@ -143,7 +144,7 @@ def report_opaque(broker: BrokerBuilder, container: Container, paths: Sequence[s
     """Report a mount with unknown content that holds one of `paths`. Return whether there is one."""
     for mount in container.opaque:
         if any(f"{path}/".startswith(mount.value.rstrip("/") + "/") for path in paths):
-            message = f"the configuration is on the mount `{mount.value}`, whose content is not in the repository"
+            message = phrase("config-on-mount", mount=mount.value)
             broker.incomplete(broker.at(mount), message, "mount the configuration from the repository")
             return True
     return False
@@ -153,7 +154,7 @@ def report_environment(broker: BrokerBuilder, container: Container, pattern: str
     """Report the non-empty environment variables whose names match `pattern` as unread routing settings."""
     for name, value in container.environment.items():
         if value.value and re.match(pattern, name, re.IGNORECASE) and not re.search("PASSWORD|USERNAME", name):
-            message = f"the environment variable `{name}` can affect routing and is not read"
+            message = phrase("variable-not-read", name=name)
             broker.incomplete(broker.at(value), message, "move the setting to the configuration file")
 
 

@@ -10,7 +10,7 @@ from collections import defaultdict, deque
 from collections.abc import Callable, Iterable, Sequence
 from typing import NamedTuple
 
-from momlint.base.phrasing import counted
+from momlint.base.phrasing import counted, phrase
 from momlint.network.broker import BrokerView
 from momlint.network.locations import At
 from momlint.network.model import NodeId
@@ -90,7 +90,7 @@ def check_queues(
         producer, consumer = missing[0]
         owner, at = nodes[producer][0], nodes[producer][1].at
         if {request.consumes for request in linker.requests} == {True, False}:
-            message = f"momlint does not follow the queue `{queue.name}` through brokers of another product"
+            message = phrase("queue-crosses-products", queue=queue.name)
             owner.incomplete(at, message, f"make sure that its messages travel from `{producer}` to `{consumer}`")
             continue
         help_ = "forward this queue along a path between the two brokers, and check the excluded and included queues"
@@ -121,4 +121,4 @@ def _limiting(path: Sequence[QueueRoute], routes: Sequence[QueueRoute]) -> Queue
 def _message(queue: Queue, missing: Sequence[tuple[str, str]]) -> str:
     producer, consumer = missing[0]
     more = f" (and {counted(len(missing) - 1, 'more pair')})" if len(missing) > 1 else ""
-    return f"messages sent to the queue `{queue.name}` at `{producer}` never reach its consumer at `{consumer}`{more}"
+    return phrase("queue-unreachable", queue=queue.name, producer=producer, consumer=consumer, more=more)

@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 
 from momlint.base.hosts import is_loopback
+from momlint.base.phrasing import phrase
 from momlint.findings import Related, Severity
 from momlint.network.addresses import Address
 from momlint.network.broker import BrokerView
@@ -52,7 +53,7 @@ def is_literal(broker: BrokerView, at: At, text: str = "") -> bool:
 def tls_fault(address: Address, *, uses: bool | None, expects: bool | None) -> str | None:
     """Describe how a listener's use of TLS contradicts a link's. None stands for an unknown setting."""
     if expects and uses is False:
-        return "expects TLS on this port, but the link does not use it"
+        return phrase("tls-expected")
     if uses and expects is False and is_internal(address):
-        return "has no TLS on this port, but the link uses it"
+        return phrase("tls-unexpected")
     return None

@@ -10,6 +10,7 @@ import re
 from collections.abc import Iterable
 from typing import Final, NamedTuple
 
+from momlint.base.phrasing import phrase
 from momlint.formats.commands import commands_of
 from momlint.formats.containers import Container
 from momlint.network.model import Node
@@ -74,7 +75,7 @@ class ScriptLaunch:
         self.commands = [words[-1]._replace(value=" ".join(one.value for one in words)) for words in commands]
         for program, *_ in commands:
             if program.value.endswith((".sh", ".bash", "entrypoint")) and not _STOCK_SCRIPT.search(program.value):
-                message = f"the start-up script `{program.value}` is not read and may change the configuration"
+                message = phrase("start-script-not-read", program=program.value)
                 self.gap(program, message, "mount the script from the repository")
         options = [one for key, one in container.environment.items() if re.search("_(?:OPTS|OPTIONS|ARGS)", key)]
         #: The ``-Dname=value`` Java system properties.
@@ -138,7 +139,7 @@ class ScriptLaunch:
             return self._files.read("", path.value)
         except (OSError, ValueError) as error:
             reason = error.strerror if isinstance(error, OSError) and error.strerror else str(error)
-            self.gap(path, f"the configuration `{path.value}` is not read: {reason}")
+            self.gap(path, phrase("config-not-read", path=path.value, why=reason))
             return None
 
     def config(self, named: Sourced | None, standard: Iterable[str] = ()) -> File | None:
@@ -156,7 +157,7 @@ class ScriptLaunch:
             return self.required(self.container.service._replace(value=path))
         found = self.candidates()
         if len(found) > 1:
-            message = f"this container has {len(found)} {self.product.title} files, and it is unclear which one is used"
+            message = phrase("several-config-files", count=len(found), title=self.product.title)
             self.gap(self.container.service, message, "mount only one, or name it in the command or configuration")
         return found[0] if len(found) == 1 else None
 
@@ -179,15 +180,15 @@ class ScriptLaunch:
             folder, name = posixpath.split(path)
             is_many = re.fullmatch(self.signature.folder, folder if "*" in name or folder.endswith(".d") else path)
             if is_many or path in self._required or re.fullmatch(self.signature.config, name):
-                self.gap(writer, "the start-up command writes the broker's configuration")
+                self.gap(writer, phrase("command-writes-config"))
         for mount in self.container.opaque:
             if any(at.value == mount.value for at, _, _ in self._gaps):
                 continue
             is_file = re.fullmatch(self.signature.config, posixpath.basename(mount.value))
             if is_file or (not has_config and re.fullmatch(self.signature.folder, mount.value.rstrip("/"))):
-                self.gap(mount, f"the content of the mount at `{mount.value}` is unknown")
+                self.gap(mount, phrase("mount-unknown", mount=mount.value))
         if not (has_config or has_gap or self._gaps or _STOCK_IMAGE.fullmatch(self.container.repository)):
-            self.gap(self.container.service, "the broker's configuration is inside a custom image")
+            self.gap(self.container.service, phrase("custom-image"))
         for at, message, help_ in self._gaps:
             broker.incomplete(broker.at(at), message, help_)
         return broker

@@ -6,6 +6,7 @@ import re
 from collections.abc import Mapping
 from typing import Final
 
+from momlint.base.phrasing import lower_first, phrase
 from momlint.findings import Problem, Severity
 from momlint.network.addresses import Address, read_address
 from momlint.network.locations import At
@@ -50,7 +51,7 @@ def _check_byte_order_mark(broker: BrokerBuilder, file: File) -> None:
     """Report a byte order mark in the last text. Mosquitto 2.0.11 reads it as part of a setting's name."""
     if broker.kind == "mosquitto" and file.data.startswith(b"\xef\xbb\xbf"):
         at = At(0, 0, 0, 0, len(broker.texts) - 1)
-        refuse(broker, at, "the file starts with a byte order mark", "save it as UTF-8 without a byte order mark")
+        refuse(broker, at, phrase("byte-order-mark"), "save it as UTF-8 without a byte order mark")
 
 
 def peer_address(broker: BrokerBuilder, text: str, at: At, what: str, variables: Mapping[str, str]) -> Address:
@@ -62,7 +63,7 @@ def peer_address(broker: BrokerBuilder, text: str, at: At, what: str, variables:
     elif address.port is None and re.search(r"://[^\[/:,]*:[^:]*$", address.text) and broker.kind != "mosquitto":
         # The URL may have been cut off inside its password, so none of it is kept. Mosquitto refuses such a port.
         help_ = "correct the port, or quote the URL and percent-encode its password"
-        broker.incomplete(at, f"the {what} has no valid port", help_)
+        broker.incomplete(at, phrase("invalid-port", what=what), help_)
         return Address("invalid address", "invalid address", None, at, unknown=True)
     return address
 
@@ -81,20 +82,20 @@ def report_unread(broker: BrokerBuilder, at: At, path: str, error: OSError | Val
     """Report a file or folder that could not be read. It may declare listeners, so the ports become unknown."""
     broker.ports_known = False
     if not broker.is_unknown(path, at, "path"):
-        why = getattr(error, "strerror", None) or "the path is not valid"
+        why = lower_first(getattr(error, "strerror", None) or phrase("invalid-path"))
         help_ = getattr(error, "help", "") or "add it to the repository, mount it, or generate it before the check"
-        broker.incomplete(at, f"`{path}` is not read: {why[:1].lower() + why[1:]}", help_)
+        broker.incomplete(at, phrase("path-not-read", path=path, why=why), help_)
 
 
 def report_unknown_setting(broker: BrokerBuilder, at: At, key: str, where: str = "", help_: str = "") -> None:
     """Report an unknown setting name (MOM814). `where` continues the message: " of a bridge"."""
-    message = f"momlint does not know the setting `{key[:80]}`{where}"
+    message = phrase("unknown-setting", key=key[:80], where=where)
     broker.report("MOM814", at, message, help_ or "check the spelling; momlint ignores this setting")
 
 
 def refuse(broker: BrokerBuilder, at: At, what: str, help_: str) -> None:
     """Report a setting that stops the broker from starting (MOM813)."""
-    broker.report("MOM813", at, f"{what}; the broker refuses this file", help_)
+    broker.report("MOM813", at, phrase("file-refused", what=what), help_)
 
 
 def report_wrong_listener(broker: BrokerBuilder, address: Address, message: str, help_: str) -> None:

@@ -13,6 +13,7 @@ import re
 from collections.abc import Callable, Iterator, Mapping
 from typing import TYPE_CHECKING, Final
 
+from momlint.base.phrasing import phrase
 from momlint.network.locations import At
 from momlint.products.builder import BrokerBuilder
 from momlint.products.template_tags import TAG, code_of, depth_change
@@ -134,7 +135,7 @@ def report_gap(broker: BrokerBuilder, text: str, at: At) -> None:
     if condition := _UNKNOWN_CONDITION.search(text + broker.texts[at.text][1].line(at.line)):
         broker.is_unknown(f"${{{condition[1]}}}", at, "template block")
     elif _BLOCK in text or not broker.is_unknown(text, at, "setting"):
-        broker.incomplete(at, "this template block was not evaluated", "check the rendered file instead")
+        broker.incomplete(at, phrase("template-block"), "check the rendered file instead")
 
 
 def _blocks(text: str, harmless: Callable[[str], object]) -> Iterator[tuple[int, int, str]]:

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import re
 
+from momlint.base.phrasing import phrase
 from momlint.network.locations import At
 from momlint.products.builder import BrokerBuilder
 from momlint.products.template_tags import TAG, code_of, depth_change
@@ -38,7 +39,7 @@ def mask_template(broker: BrokerBuilder, number: int) -> tuple[str, bool]:
         if not depth:
             has_statements = True
             at = At(*text.place(tag.start()), *text.place(tag.end()), number)
-            broker.incomplete(at, "this template statement and its content are not evaluated", RENDER)
+            broker.incomplete(at, phrase("template-statement"), RENDER)
         depth = max(depth + depth_change(code), 0)
         pieces.append(_blank(tag[0]))
     return "".join(pieces) + text.text[done:], has_statements

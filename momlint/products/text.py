@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 from dataclasses import replace
 
+from momlint.base.phrasing import fields_of, phrase, reason_of
 from momlint.findings import Problem
 from momlint.source.decoding import Text, decode
 
@@ -28,5 +29,7 @@ def _from_latin1(match: re.Match[str]) -> str:
 
 def _for_config(problem: Problem, file: str) -> Problem:
     """Reword a decoding problem, which is written for topology files."""
-    message = re.sub(r"(?:a )?YAML(?: file)?", "a configuration file", problem.message)
+    message = problem.message
+    if reason_of(message) == "character-not-allowed":
+        message = phrase("character-not-allowed-in-config", **fields_of(message))
     return replace(problem, message=message, help="save the file as plain text in UTF-8", file=file)

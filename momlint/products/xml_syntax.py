@@ -10,6 +10,7 @@ from collections.abc import Iterator
 from dataclasses import dataclass, field
 from xml.parsers import expat
 
+from momlint.base.phrasing import phrase
 from momlint.network.locations import At, Token
 from momlint.products.builder import BrokerBuilder
 from momlint.products.template_masking import RENDER, mask_template
@@ -106,8 +107,8 @@ class _Reader:
         try:
             self.parser.Parse(self.data, True)
         except expat.ExpatError as error:
-            why = expat.ErrorString(error.code) or "it ends early"
-            self.report(self.index(max(self.parser.ErrorByteIndex, 0)), f"invalid XML: {why}")
+            why = expat.ErrorString(error.code) or phrase("ends-early")
+            self.report(self.index(max(self.parser.ErrorByteIndex, 0)), phrase("invalid-xml", why=why))
         except _Refused as error:
             index = self.index(max(self.parser.CurrentByteIndex, 0))
             self.report(max(self.source.rfind(error.opening, 0, index + 1), 0), error.why)
@@ -122,13 +123,13 @@ class _Reader:
         is_tag = self.source.startswith("<", index) and not in_attribute
         is_open_placeholder = not self.open[-1].attributes and _PLACEHOLDER_NAME.search(self.open[-1].name)
         if self.has_statements or is_open_placeholder or (not is_tag and PLACEHOLDER.match(self.source, index)):
-            self.broker.incomplete(at, "the rest of this XML template cannot be read until it is rendered", RENDER)
+            self.broker.incomplete(at, phrase("unrendered-xml"), RENDER)
         else:
             self.broker.report("MOM101", at, message, "fix this error; the rest of the file is not read")
 
     def start(self, name: str, attributes: dict[str, str]) -> None:
         if len(self.open) > _MAX_DEPTH:
-            raise _Refused(f"elements are nested more than {_MAX_DEPTH} levels deep")
+            raise _Refused(phrase("elements-too-deep", limit=_MAX_DEPTH))
         index = self.index(self.parser.CurrentByteIndex)
         found = _NAME.match(self.source, index)
         end = found.end() if found else index + 1
@@ -178,7 +179,7 @@ class _Reader:
             element.text = Token("".join(pieces).strip(), self.place(begun, begun + len(written)))
 
     def refuse_doctype(self, *_: object) -> None:
-        raise _Refused("this file has a document type definition, which momlint does not read", "<!DOCTYPE")
+        raise _Refused(phrase("document-type"), "<!DOCTYPE")
 
     def index(self, byte: int) -> int:
         """Convert a byte offset to a character index. This is fastest when offsets increase."""

@@ -6,6 +6,7 @@ import re
 from collections.abc import Mapping
 from typing import ClassVar, Final
 
+from momlint.base.phrasing import phrase
 from momlint.network.locations import At, Token
 from momlint.products.builder import BrokerBuilder
 from momlint.products.context import Context
@@ -74,7 +75,7 @@ class XmlConfig:
         if file is None or "xpointer" in element.attributes or any(file.name == name for name, _ in self.broker.texts):
             self.partial = True
             help_ = "put the file next to this one or mount it, and include the whole file only once"
-            self.incomplete(element.at, "the included file is not read", help_)
+            self.incomplete(element.at, phrase("included-file-not-read"), help_)
             return
         for root in self.load(file).children:
             element.name, element.at, element.attributes = root.name, root.at, root.attributes
@@ -91,7 +92,7 @@ class XmlConfig:
                 element.text = Token(fill(element.text.text, variables), element.text.at)
                 if element.name in sections and ("<" in element.text.text or unknown_names(element.text.text)):
                     self.partial = True
-                    self.incomplete(element.text.at, f"a template generates the content of `{element.name}`", RENDER)
+                    self.incomplete(element.text.at, phrase("generated-element", element=element.name), RENDER)
 
     def truth(self, key: str, value: Token | None, *, default: bool, unknown: bool | None = None) -> bool:
         """Convert a boolean. A placeholder gives `unknown` if that is set, else `default`."""
@@ -114,11 +115,11 @@ class XmlConfig:
 
     def invalid(self, key: str, value: Token, expected: str) -> None:
         """Report a value that is not what the broker expects: MOM816 for a placeholder, else MOM813."""
-        if self.broker.is_unknown(value.text, value.at, f"`{key}` setting") or (
+        if self.broker.is_unknown(value.text, value.at, phrase("setting", key=key)) or (
             self.partial and not value.text.strip()
         ):
             return
-        message = f"`{value.text[:80]}` is not {expected}; the broker refuses this file"
+        message = phrase("wrong-value", value=value.text[:80], expected=expected)
         self.broker.report("MOM813", value.at, message, f"`{key}` takes {expected}", label=f"not {expected}")
 
     def uri_of(self, element: Element, what: str, example: str) -> Token | None:
@@ -127,7 +128,7 @@ class XmlConfig:
         if uri is not None and uri.text.strip():
             return uri
         if not self.partial:
-            message = f"this {what} has no `uri`; the broker refuses this file"
+            message = phrase("no-uri", what=what)
             self.broker.report("MOM813", element.at, message, f'add `uri="{example}"`', label="no address")
         return None
 
@@ -136,7 +137,7 @@ class XmlConfig:
         if name not in self._unknown_settings and len(self._unknown_settings) < _MAX_NOTES:
             self._unknown_settings.add(name)
             help_ = "check the spelling; momlint ignores this setting"
-            self.broker.report("MOM814", at, f"unknown attribute or element `{name[:80]}` in {where}", help_)
+            self.broker.report("MOM814", at, phrase("unknown-element", name=name[:80], where=where), help_)
 
     def incomplete(self, at: At, message: str, help_: str = DECLARE_LINKS, *, is_filter: bool = False) -> None:
         """Report MOM816 once for a location, even if several links use it."""

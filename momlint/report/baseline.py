@@ -1,23 +1,23 @@
 """Read and write baselines: lists of existing findings that do not fail a check.
 
-A finding's key is its file, its code and its ``data``. A finding without data uses its message instead, in the released
-wording (see `momlint.compat`) and without line numbers. A key therefore survives moved lines and reworded messages.
-A finding that gets worse, such as a wrong route that gains a destination, has a new key and is reported.
+A finding's key is its file, its code and its ``data``. A finding without data uses the reason and fields of its
+message, which `momlint.compat.wording` renders. A key therefore survives moved lines and reworded messages. A finding
+that gets worse, such as a wrong route that gains a destination, has a new key and is reported.
 """
 
 from __future__ import annotations
 
 import os
 from collections import Counter
-from collections.abc import Iterable, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import field
 from typing import Any, TypeAlias
 
 from momlint.base.access import MAX_MEGABYTES, MEGABYTE, Access, read_regular, reason
 from momlint.base.errors import UsageError
-from momlint.base.phrasing import without_lines
 from momlint.base.records import dataclass
-from momlint.compat import released_code, released_message
+from momlint.compat.addresses import normalise_addresses
+from momlint.compat.wording import without_lines, wordings
 from momlint.findings import Draft, Finding
 
 #: The version of the file format.
@@ -32,24 +32,41 @@ Key: TypeAlias = tuple[str, str, str]
 
 @dataclass(frozen=True, slots=True)
 class Baseline:
-    """Accepted findings. `known` counts them by key. File names are relative to `folder`."""
+    """Accepted findings. `known` counts them by key. File names are relative to `folder`.
+
+    `exact_examples` says that the examples in the keys are those that today's analysis of a large topology chooses.
+    """
 
     folder: str = os.curdir
     known: Mapping[Key, int] = field(default_factory=dict)
+    exact_examples: bool = False
 
-    def key(self, file: str, one: Draft | Finding) -> Key:
+    def key(self, file: str, finding: Draft | Finding) -> Key:
         """Return the key of a draft or finding located in `file`. A finding's anchor overrides `file`."""
-        if isinstance(one, Finding) and one.anchor is not None:
-            file = one.anchor[0]
-        return _relative_path(self.folder, file), released_code(one.code, one.message), _about(one)
+        return next(self.keys(file, finding))
+
+    def keys(self, file: str, finding: Draft | Finding, change: Callable[[str], str] = str) -> Iterator[Key]:
+        """Yield a finding's key, and then its keys in other releases. `change` edits the JSON before it is hashed."""
+        if isinstance(finding, Finding) and finding.anchor is not None:
+            file = finding.anchor[0]
+        for code, message in wordings(
+            finding.code, finding.phrase if isinstance(finding, Finding) else finding.message
+        ):
+            about = change(_text(dict(finding.data) or without_lines(message)))
+            yield _relative_path(self.folder, file), code, _stored(about)
 
     def named(self, files: Iterable[str]) -> set[str]:
         """Return the paths of `files` relative to the baseline's folder."""
         return {_relative_path(self.folder, file) for file in files}
 
-    def knows(self, file: str, one: Draft | Finding) -> bool:
+    def knows(self, file: str, finding: Draft | Finding) -> bool:
         """Return whether the baseline lists a finding with the same key."""
-        return bool(self.known) and one.code not in NEVER and self.key(file, one) in self.known
+        return bool(self.known) and finding.code not in NEVER and any(map(self.known.get, self.keys(file, finding)))
+
+
+def is_digest(key: Key) -> bool:
+    """Return whether a key holds only the digest of a finding's data or message."""
+    return key[2].startswith('{"sha256": ')
 
 
 def read(path: str, access: Access | None = None, where: str = "--baseline") -> Baseline:
@@ -82,13 +99,14 @@ def read(path: str, access: Access | None = None, where: str = "--baseline") -> 
                 known[file, code, _key_text(of)] += number_of if isinstance(number_of, int) else 1
             case _:
                 raise UsageError(f"{where}: {path}: entry {number} is invalid; run `momlint baseline write` again")
-    return Baseline(os.path.dirname(path) or os.curdir, known)
+    return Baseline(os.path.dirname(path) or os.curdir, known, found.get("exact_examples") is True)
 
 
-def of_findings(findings: Iterable[Finding], folder: str) -> Baseline:
+def of_findings(findings: Sequence[Finding], folder: str) -> Baseline:
     """Build a baseline in `folder` that lists `findings`."""
     empty = Baseline(folder)
-    return Baseline(folder, Counter(empty.key(one.file, one) for one in findings if one.code not in NEVER))
+    known = Counter(empty.key(finding.file, finding) for finding in findings if finding.code not in NEVER)
+    return Baseline(folder, known, any(finding.examples for finding in findings))
 
 
 def written(baseline: Baseline) -> str:
@@ -100,22 +118,21 @@ def written(baseline: Baseline) -> str:
         entry: dict[str, Any] = {"file": file, "code": code, "about": json.loads(about)}
         entries.append("    " + json.dumps(entry if count == 1 else {**entry, "count": count}, ensure_ascii=False))
     listed = "\n" + ",\n".join(entries) + "\n  " if entries else ""
-    return f'{{\n  "version": {VERSION},\n  "findings": [{listed}]\n}}\n'
+    exact = '  "exact_examples": true,\n' * baseline.exact_examples
+    return f'{{\n  "version": {VERSION},\n{exact}  "findings": [{listed}]\n}}\n'
 
 
-def _about(one: Draft | Finding) -> str:
-    about = dict(one.data) if one.data else without_lines(released_message(one.code, one.message))
-    text = _text(about)
-    if len(text) <= LONGEST:
-        return _key_text(about)
+def _stored(text: str) -> str:
+    """Return the JSON of a finding's data or message as a key stores it."""
     import hashlib
+    import json
 
+    if len(text) <= LONGEST:
+        return _key_text(json.loads(text))
     return _text({"sha256": hashlib.sha256(text.encode("utf-8", "surrogatepass")).hexdigest()})
 
 
 def _key_text(about: str | Mapping[str, Any]) -> str:
-    from momlint.compat.addresses import normalise_addresses
-
     return _text(normalise_addresses(about))
 
 

@@ -1,7 +1,8 @@
 """Render a GitLab Code Quality report.
 
 GitLab compares the fingerprints of two branches to show the findings that a merge request adds. A fingerprint therefore
-contains no line number and uses the released wording (see `momlint.compat`). A counter separates identical findings.
+contains no line number and uses the released wording (see `momlint.compat.wording`). A counter separates identical
+findings.
 
 Format: https://docs.gitlab.com/ci/testing/code_quality/#code-quality-report-format
 """
@@ -15,8 +16,7 @@ from collections import Counter
 from typing import TYPE_CHECKING, Any
 
 from momlint.base.escaping import json_printable, printable
-from momlint.base.phrasing import without_lines
-from momlint.compat import released_code, released_message
+from momlint.compat.wording import released, without_lines
 from momlint.findings import Severity
 from momlint.report.json import data_object
 from momlint.report.wording import details
@@ -38,16 +38,13 @@ def render(report: Report) -> str:
 
 def _entry(finding: Finding, seen: Counter[str]) -> dict[str, Any]:
     start, end = finding.span
-    about = (
-        data_object(finding.data) if finding.data else without_lines(released_message(finding.code, finding.message))
-    )
+    code, message = released(finding.code, finding.phrase)
+    about = data_object(finding.data) if finding.data else without_lines(message)
     return {
         "description": f"{finding.code} {finding.rule}: {printable(finding.message.removeprefix(f'{finding.rule}: '))}",
         "content": {"body": "\n".join(details(finding))},
         "check_name": finding.code,
-        "fingerprint": _fingerprint(
-            [_path(finding.stable_location[0]), released_code(finding.code, finding.message), about], seen
-        ),
+        "fingerprint": _fingerprint([_path(finding.stable_location[0]), code, about], seen),
         "severity": _SEVERITIES[finding.severity],
         "location": {
             "path": _path(finding.file),
@@ -64,7 +61,7 @@ def _failure(sentence: str, seen: Counter[str]) -> dict[str, Any]:
     return {
         "description": printable(sentence),
         "check_name": "unreadable",
-        "fingerprint": _fingerprint(["unreadable", sentence], seen),
+        "fingerprint": _fingerprint(["unreadable", released("", sentence).message], seen),
         "severity": "blocker",
         "location": {"path": _path(sentence.partition(": ")[0]), "lines": {"begin": 1}},
     }

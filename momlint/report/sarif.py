@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING, Any
 from urllib.parse import quote
 
 from momlint.base.escaping import json_printable, printable
-from momlint.compat import released_code, released_message
+from momlint.compat.wording import released
 from momlint.findings import OWN_FAULT, Severity
 from momlint.report.json import affected_object, data_object, witness_object
 from momlint.report.line_hash import line_hashes
@@ -225,9 +225,8 @@ def _fingerprints(report: Report, findings: Sequence[Finding]) -> dict[int, dict
     result: dict[int, dict[str, str]] = {}
     for finding in report.findings:
         file, span = finding.stable_location
-        about = _covered(unmasked(report.sources.get(file, ())), span)
-        about = about or released_message(finding.code, finding.message)
-        key = (file, released_code(finding.code, finding.message), about)
+        code, message = released(finding.code, finding.phrase)
+        key = (file, code, _covered(unmasked(report.sources.get(file, ())), span) or message)
         number = seen.get(key, 0)
         seen[key] = number + 1
         text = "\0".join((*key, str(number)))

@@ -6,6 +6,7 @@ from collections.abc import Callable
 from functools import partial
 
 from momlint.base.access import reason
+from momlint.base.phrasing import phrase
 from momlint.inputs.discover import STDIN
 from momlint.inputs.model import ReadTimeout, first_file
 from momlint.inputs.opened import Opened, without_included
@@ -31,7 +32,7 @@ def _open_each(run: Run, read_stdin: Callable[[], bytes]) -> list[Opened]:
                 workspace.in_time(partial(open_unit, options.stdin_name if unit == STDIN else unit, workspace))
             )
         except OSError as error:
-            run.failures.append(f"{first_file(unit)}: {reason(error)}")
+            run.failures.append(phrase("input-failed", file=first_file(unit), why=reason(error)))
         except ReadTimeout as error:
             run.failures.append(f"{first_file(unit)}: {error}")
     return opened

@@ -6,6 +6,7 @@ import re
 from collections.abc import Iterator
 from dataclasses import dataclass
 
+from momlint.base.phrasing import phrase
 from momlint.findings import Position, Problem, Span
 
 _LINE = re.compile(r"\r\n?|\n")
@@ -52,7 +53,7 @@ def tokenise(text: str) -> Iterator[list[Word]]:
 def whole(word: Word, what: str, least: int = 0) -> int:
     """Parse a word as an integer of at least `least`. Raises `ScriptError` if it is invalid."""
     if not re.fullmatch("[0-9]{1,10}", word.text) or not least <= int(word.text) <= LARGEST_WHOLE:
-        raise ScriptError(word.error_here(f"{what} takes a whole number, {least} or more, not `{word.text}`"))
+        raise ScriptError(word.error_here(phrase("whole-number-expected", what=what, least=least, word=word.text)))
     return int(word.text)
 
 

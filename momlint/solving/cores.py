@@ -6,6 +6,7 @@ from collections.abc import Sequence
 from typing import Any
 
 from momlint.base.errors import InternalError
+from momlint.base.phrasing import phrase
 from momlint.solving.contexts import OwnContext
 from momlint.solving.limits import GaveUp, SolverLimits
 
@@ -41,7 +42,7 @@ class CoreSolver:
         if answer != z3.unsat:
             if self._limits.is_over():
                 raise self._limits.timed_out()
-            raise GaveUp(f"z3 gave up: {self._solver.reason_unknown()}")
+            raise GaveUp(phrase("z3-gave-up", why=self._solver.reason_unknown()))
         found = {str(literal) for literal in self._solver.unsat_core()}
         return [name for name in names if name in found]
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import time
 
+from momlint.base.phrasing import phrase
 from momlint.base.records import dataclass
 
 #: A fixed random seed makes solver runs reproducible.
@@ -41,8 +42,8 @@ class SolverLimits:
 
     def timed_out(self) -> GaveUp:
         """Return the error for an exceeded time limit."""
-        return GaveUp(f"the solver found no answer within {self.seconds:g} s")
+        return GaveUp(phrase("solver-timeout", seconds=self.seconds))
 
     def exhausted(self) -> GaveUp:
         """Return the error for an exceeded resource limit."""
-        return GaveUp(f"the solver found no answer within {self.rlimit} resource units")
+        return GaveUp(phrase("solver-resource-limit", limit=self.rlimit))

@@ -12,6 +12,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 
 from momlint.base.errors import InternalError, UsageError
+from momlint.base.phrasing import phrase
 from momlint.base.signals import orderly
 from momlint.solving.limits import GaveUp
 
@@ -119,8 +120,8 @@ def run(
 
 def _why_it_died(code: int, memory: int) -> str:
     if code in (-signal.SIGSEGV, -signal.SIGABRT, -signal.SIGKILL, -signal.SIGBUS) or code >= 0:
-        return f"NuSMV ran out of memory ({memory} MiB are allowed)"
-    return f"NuSMV was ended by signal {-code}"
+        return phrase("nusmv-memory", memory=memory)
+    return phrase("nusmv-signal", signal=-code)
 
 
 def _run(
@@ -155,7 +156,7 @@ def _run(
     try:
         output, errors = process.communicate(timeout=timeout)
     except subprocess.TimeoutExpired:
-        raise GaveUp(f"NuSMV did not answer within {timeout:g} s") from None
+        raise GaveUp(phrase("nusmv-timeout", timeout=timeout)) from None
     finally:
         if process.poll() is None:
             # Kill the whole group, because a wrapper may run NuSMV as a child process.

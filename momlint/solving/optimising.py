@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import Any
 
 from momlint.base.errors import InternalError
+from momlint.base.phrasing import phrase
 from momlint.solving.contexts import OwnContext
 from momlint.solving.limits import GaveUp, SolverLimits
 
@@ -35,7 +36,7 @@ def optimum(text: str, names: list[str], limits: SolverLimits) -> list[str] | No
     if answer != z3.sat:
         if limits.is_over():
             raise limits.timed_out()
-        raise GaveUp(f"z3 gave up: {optimiser.reason_unknown()}")
+        raise GaveUp(phrase("z3-gave-up", why=optimiser.reason_unknown()))
     model = optimiser.model()
     true = {str(symbol) for symbol in model.decls() if z3.is_true(model[symbol])}
     return [name for name in names if name in true]

@@ -11,6 +11,7 @@ from collections.abc import Sequence
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from momlint.base.errors import InternalError
+from momlint.base.phrasing import phrase
 from momlint.solving.limits import SEED, GaveUp, SolverLimits
 from momlint.solving.session import Every, No, Some
 
@@ -178,7 +179,7 @@ class Z3Session:
             return None
         reason = self._solver.reason_unknown()
         if not any(word in reason for word in ("cancel", "resource", "timeout")):
-            raise GaveUp(f"z3 gave up: {reason}")
+            raise GaveUp(phrase("z3-gave-up", why=reason))
         # z3 does not report which limit stopped it, and its clock may be slightly ahead of ours.
         left = self._limits.milliseconds_left()
         raise self._limits.exhausted() if left is None or left > _CLOCK_SLACK_MS else self._limits.timed_out()

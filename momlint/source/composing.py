@@ -18,6 +18,7 @@ import re
 from collections.abc import Callable
 from typing import TYPE_CHECKING, Any
 
+from momlint.base.phrasing import phrase
 from momlint.findings import Position, Problem, Related, Span
 from momlint.source.decoding import LINE_BREAK, Text
 from momlint.source.excerpts import excerpt
@@ -369,7 +370,7 @@ class _Composer:
             if fits(resolve_plain(node.text), short):
                 node.style = short
             else:
-                message = f"`{excerpt(node.text)}` is not a value for the tag `{short}`"
+                message = phrase("wrong-tagged-value", value=excerpt(node.text), tag=short)
                 self._region.report(tag_span or node.span, message, "correct the value, or remove the tag")
         else:
             self._unknown_tag(short, tag_span or node.span, collection=None)
@@ -386,9 +387,9 @@ class _Composer:
 
     def _unknown_tag(self, tag: str, span: Span, collection: str | None) -> None:
         if tag in CORE_SCALAR_TAGS or tag in {"!!map", "!!seq"}:
-            message = f"the tag `{tag}` does not fit {collection or 'a single value'}"
+            message = phrase("tag-does-not-fit", tag=tag, collection=collection or "a single value")
         else:
-            message = f"the tag `{excerpt(tag)}` is unknown; momlint reads the tags of YAML's core schema only"
+            message = phrase("unknown-tag", tag=excerpt(tag))
         self._region.report(span, message, "remove the tag; if the value starts with `!`, put it in quotes")
 
     # -- aliases --------------------------------------------------------------------------------------------
@@ -407,13 +408,13 @@ class _Composer:
             if target is None:
                 self._region.report(
                     missing.span,
-                    f"the alias `*{name}` has no anchor: there is no `&{name}` before it in this document",
+                    phrase("alias-without-anchor", name=name),
                     "define the anchor first, or quote the value if it is not an alias",
                 )
             else:
                 self._region.report(
                     missing.span,
-                    f"the alias `*{name}` is recursive: it is inside the value that it refers to",
+                    phrase("recursive-alias", name=name),
                     "replace the alias with an explicit value",
                     Related(self.file, self._anchor_places[name], f"`&{name}` is defined here"),
                 )
@@ -436,8 +437,7 @@ class _Composer:
                 Problem(
                     "MOM101",
                     use.span,
-                    f"at the alias `*{name}`, the aliases in this file expand to more than the limit of "
-                    f"{self.limits.alias_nodes:,} values",
+                    phrase("alias-limit", name=name, limit=self.limits.alias_nodes),
                     "nested aliases multiply: write the lists out, or split the file",
                 )
             )
@@ -450,7 +450,7 @@ class _Composer:
         return Problem(
             "MOM101",
             span,
-            f"lists and mappings are nested more than {self.limits.depth} deep here, deeper than momlint reads",
+            phrase("yaml-depth-limit", depth=self.limits.depth),
             "look for an unclosed bracket; a topology needs fewer than ten levels",
         )
 

@@ -9,6 +9,7 @@ from functools import cached_property
 from itertools import accumulate
 from operator import add
 
+from momlint.base.phrasing import phrase
 from momlint.findings import Position, Problem, Span
 
 #: Matches a line ending. Form feeds, U+0085, U+2028 and U+2029 do not end a line (YAML 1.2, section 5.4).
@@ -146,24 +147,14 @@ def _undecodable(text: Text, body: bytes, error: UnicodeDecodeError, encoding: s
     genuine = body.decode(encoding, "ignore").count(REPLACEMENT)
     more = text.text.count(REPLACEMENT) - genuine - 1
     index = len(body[: error.start].decode(encoding))
-    also = (
-        f"; {more} more byte sequences are also invalid"
-        if more > 1
-        else "; one more byte sequence is also invalid"
-        if more == 1
-        else ""
-    )
+    also = phrase("more-invalid-bytes", more=more) if more > 1 else phrase("one-more-invalid-byte") if more == 1 else ""
     if encoding == "utf-8":
         byte = body[error.start]
         guess = bytes([byte]).decode("cp1252", "replace")
-        meant = (
-            f" (it would be `{guess}` in Windows-1252 or Latin-1)"
-            if guess.isprintable() and guess != REPLACEMENT
-            else ""
-        )
-        message = f"byte 0x{byte:02X} is not valid UTF-8{meant}{also}"
+        meant = phrase("latin1-guess", guess=guess) if guess.isprintable() and guess != REPLACEMENT else ""
+        message = phrase("invalid-utf8", byte=byte, meant=meant, also=also)
     else:
-        message = f"the bytes here are not valid {_shown(encoding)}{also}"
+        message = phrase("invalid-bytes", encoding=_shown(encoding), also=also)
     return Problem("MOM101", text.span(index, index + 1), message, "save the file as UTF-8")
 
 
@@ -177,8 +168,7 @@ def _not_a_text(text: Text, body: bytes, error: UnicodeDecodeError) -> Problem:
     return Problem(
         "MOM101",
         text.span(index, index + 1),
-        f"this is not a text file: byte 0x{body[error.start]:02X} is not valid {_shown(error.encoding)}, "
-        f"and it has zero bytes",
+        phrase("binary-file", byte=body[error.start], encoding=_shown(error.encoding)),
         "give momlint the YAML source, or exclude this file",
     )
 
@@ -200,15 +190,15 @@ def _find_forbidden(decoded: str, body: bytes, encoding: str) -> Callable[[Text]
 
     def build(text: Text) -> Problem:
         name = (
-            f"the {_CONTROL_NAMES[code]} character (U+{code:04X})"
+            phrase("named-character", name=_CONTROL_NAMES[code], code=code)
             if code in _CONTROL_NAMES
-            else f"the control character U+{code:04X}"
+            else phrase("control-character", code=code)
         )
-        also = f", and there are {more} more such characters" if more > 1 else ", and there is one more" if more else ""
+        also = phrase("more-characters", more=more) if more > 1 else phrase("one-more-character") if more else ""
         return Problem(
             "MOM101",
             text.span(index, index + 1),
-            f"{name} is not allowed in a YAML file{also}",
+            phrase("character-not-allowed", name=name, also=also),
             'remove it; in a quoted value write it as an escape ("\\x1b")',
         )
 

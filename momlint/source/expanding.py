@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
+from momlint.base.phrasing import phrase
 from momlint.findings import Problem, Related
 from momlint.source.excerpts import excerpt
 from momlint.source.nodes import AliasUse, MappingEntry, MappingNode, Node, Positioned, ScalarNode, SequenceNode
@@ -64,11 +65,7 @@ class Mappings:
             if not isinstance(key, ScalarNode):
                 kind = key.target if isinstance(key, AliasUse) else key
                 what = "mapping" if isinstance(kind, MappingNode) else "list"
-                self.region.report(
-                    key.span,
-                    f"a key must be a single word or text, not a {what}",
-                    "write the key as text",
-                )
+                self.region.report(key.span, phrase("complex-key", what=what), "write the key as text")
                 continue
             alias, value = (written, written.target) if isinstance(written, AliasUse) else (None, written)
             entry = MappingEntry(key, value, alias)
@@ -95,8 +92,7 @@ class Mappings:
                     Problem(
                         "MOM101",
                         place.span,
-                        f"the merge keys in this file add more than {self._most_merged:,} entries, the limit for a "
-                        "file of this size",
+                        phrase("merge-limit", limit=self._most_merged),
                         "nested merges multiply: merge one small mapping of defaults",
                     )
                 )
@@ -126,11 +122,7 @@ class Mappings:
         return []
 
     def _bad_merge(self, written: Positioned) -> None:
-        self.region.report(
-            written.span,
-            "the merge key `<<` takes a mapping or a list of mappings",
-            "give it an alias of a mapping, as in `<<: *base`",
-        )
+        self.region.report(written.span, phrase("invalid-merge"), "give it an alias of a mapping, as in `<<: *base`")
 
     def _duplicate(self, first: MappingEntry, second: MappingEntry) -> None:
         line = first.key.start_line + 1
@@ -140,7 +132,7 @@ class Mappings:
             Problem(
                 "MOM103",
                 second.key.span,
-                f"the {what} `{excerpt(second.key.text)}` is given twice; the first one, on line {line}, counts",
+                phrase("duplicate-key", what=what, key=excerpt(second.key.text), line=line),
                 "merge both in one key: `<<: [*a, *b]`" if is_merge else "remove or rename one of the two",
                 (Related(self.file, first.key.span, "first given here"),),
             )

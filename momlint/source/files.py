@@ -8,6 +8,7 @@ from collections.abc import Iterator
 from typing import NamedTuple, Protocol
 
 from momlint.base.access import Access, Refused
+from momlint.base.phrasing import phrase
 
 #: The largest number of files that one included folder may hold.
 MAX_INCLUDED = 1_000
@@ -80,7 +81,7 @@ class RepositoryFiles:
         folder = self._locate(parent, path)
         names = [name for name in self.entries(parent, path) if name.endswith(suffix) and not name.startswith(".")]
         if len(names) > MAX_INCLUDED:
-            raise Refused(f"it has more than {MAX_INCLUDED:,} files")
+            raise Refused(phrase("too-many-files", limit=MAX_INCLUDED))
         files = (_join(folder, name) for name in names)
         return [File(file, self._access.read(file)) for file in files if file != _join("", parent)]
 
@@ -100,7 +101,7 @@ class RepositoryFiles:
             name = _join(folder, tail)
             if os.path.lexists(name):
                 return name
-        raise FileNotFoundError(errno.ENOENT, "the path is on the broker's host and has no match next to this file")
+        raise FileNotFoundError(errno.ENOENT, phrase("path-on-broker-host"))
 
 
 def _tails(path: str) -> Iterator[str]:

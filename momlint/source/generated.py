@@ -9,6 +9,7 @@ from collections.abc import Sequence
 from functools import partial
 from typing import NamedTuple
 
+from momlint.base.phrasing import phrase
 from momlint.findings import Span
 from momlint.source.decoding import Text
 from momlint.source.files import File
@@ -77,7 +78,7 @@ class TextBuilder:
 
     def _append(self, text: str, at: Scalar, start: int | None) -> None:
         if self._length + len(text) > MAX_CHARACTERS:
-            raise Invalid(at, f"it expands to more than {MAX_CHARACTERS:,} characters")
+            raise Invalid(at, phrase("expansion-limit", limit=MAX_CHARACTERS))
         if text:
             self._pieces.append(_Piece(self._length, text, at, start))
             self._length += len(text)

@@ -6,6 +6,7 @@ import json
 import re
 from typing import NoReturn
 
+from momlint.base.phrasing import phrase
 from momlint.source.slicing import Slicer
 from momlint.source.values import Invalid, Scalar, Table, Value
 
@@ -33,7 +34,7 @@ def parse_json(text: Scalar, max_values: int = MAX_VALUES) -> Value:
     parser = _Parser(text, max_values)
     value = parser.value(0)
     if parser.token:
-        parser.fail("unexpected text after the value")
+        parser.fail(phrase("text-after-value"))
     return value
 
 
@@ -49,14 +50,14 @@ class _Parser:
         self._read(0)
 
     def fail(self, why: str) -> NoReturn:
-        raise Invalid(self._here(), f"it is not valid JSON ({why})")
+        raise Invalid(self._here(), phrase("not-json", why=why))
 
     def value(self, depth: int) -> Value:
         self._count += 1
         if self._count > self._max_values:
-            raise Invalid(self._here(), f"it has more than {self._max_values:,} values")
+            raise Invalid(self._here(), phrase("too-many-values", limit=self._max_values))
         if depth > MAX_DEPTH:
-            raise Invalid(self._here(), f"it is nested more than {MAX_DEPTH} levels deep")
+            raise Invalid(self._here(), phrase("too-deep", limit=MAX_DEPTH))
         if self.token.startswith('"'):
             return self._string()
         if self.token == "{":
@@ -66,7 +67,7 @@ class _Parser:
         if self._accept("null"):
             return None
         if "${" not in self.token and not _LITERAL.fullmatch(self.token):
-            self.fail("expected a value")
+            self.fail(phrase("value-expected"))
         literal = self._cut(*self._match.span(1), plain=True)
         self._advance()
         return literal
@@ -111,13 +112,13 @@ class _Parser:
     def _string(self) -> Scalar:
         token = self.token
         if len(token) < 2 or token[0] != '"':
-            self.fail("expected a string in double quotes")
+            self.fail(phrase("string-expected"))
         value = token[1:-1]
         if "\\" in value:
             try:
                 value = json.loads(token, strict=False).encode("utf-8", "replace").decode()
             except json.JSONDecodeError:
-                self.fail("invalid escape")
+                self.fail(phrase("invalid-escape"))
         string = self._cut(*self._match.span(1), value)
         self._advance()
         return string

@@ -5,6 +5,7 @@ from __future__ import annotations
 import bisect
 from collections.abc import Sequence
 
+from momlint.base.phrasing import phrase
 from momlint.findings import Position, Problem, Span
 from momlint.source.collector import collector_paused
 from momlint.source.comments import Comments
@@ -119,12 +120,12 @@ def _find_templates(text: Text, comments: Comments, regions: Sequence[Region]) -
         templates.regions.add(max(bisect.bisect_right(first_lines, line) - 1, 0))
     if first is not None:
         written = excerpt(text.text[first[0] : first[1]])
-        more = f" (and {count - 1} more in this file)" if count > 1 else ""
+        more = phrase("more-in-file", count=count - 1) if count > 1 else ""
         templates.problems.append(
             Problem(
                 "MOM107",
                 text.span(*first),
-                f"the placeholder `{written}` of a template is still in the file{more}",
+                phrase("leftover-placeholder", written=written, more=more),
                 "render the template first, then check the result",
             )
         )

@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 from typing import TYPE_CHECKING, Any, NamedTuple
 
+from momlint.base.phrasing import phrase
 from momlint.findings import Position, Problem, Related, Span
 from momlint.source.decoding import Text
 from momlint.source.excerpts import excerpt
@@ -75,7 +76,7 @@ def explain(error: yaml.YAMLError, text: Text, base_line: int, file: str, opener
     """
     case = _case(error, text, base_line, file, opener)
     if case is None:
-        return Problem("MOM101", _Place(base_line, 0).span(0), f"this is not valid YAML: {error}")
+        return Problem("MOM101", _Place(base_line, 0).span(0), phrase("invalid-yaml", why=error))
     found = _strange_indentation(case)
     if found is None:
         handler = _HANDLERS.get(case.problem)
@@ -126,15 +127,13 @@ def _strange_indentation(case: _Case) -> Problem | None:
     if tab >= 0:
         width = len(indentation[tab:]) - len(indentation[tab:].lstrip("\t"))
         return _problem(
-            _Place(case.at.line, tab).span(width),
-            "the indentation contains a tab, but YAML allows only spaces",
-            "replace the tab with spaces",
+            _Place(case.at.line, tab).span(width), phrase("tab-in-indentation"), "replace the tab with spaces"
         )
     mark = indentation.find("\ufeff")
     if mark >= 0:
         return _problem(
             _Place(case.at.line, mark).span(),
-            "unexpected byte order mark (U+FEFF) inside the file",
+            phrase("inner-byte-order-mark"),
             "remove it; a byte order mark is allowed only at the start of a file",
         )
     space = _STRANGE_SPACE.search(indentation)
@@ -142,7 +141,7 @@ def _strange_indentation(case: _Case) -> Problem | None:
         code = ord(space[0][0])
         return _problem(
             _Place(case.at.line, space.start()).span(len(space[0])),
-            f"the indentation contains a special space (U+{code:04X}), which YAML reads as text",
+            phrase("special-space", code=code),
             "replace it with an ordinary space",
         )
     return None
@@ -151,11 +150,9 @@ def _strange_indentation(case: _Case) -> Problem | None:
 def _cannot_start(case: _Case) -> Problem:
     character = case.line[case.at.column : case.at.column + 1]
     if character == "\t":
-        return _problem(case.at.span(), "a tab is not allowed here; YAML indents with spaces only")
+        return _problem(case.at.span(), phrase("tab-not-allowed"))
     return _problem(
-        case.at.span(len(character)),
-        f"a plain value cannot start with `{character}`",
-        "put the value in quotes",
+        case.at.span(len(character)), phrase("reserved-first-character", character=character), "put the value in quotes"
     )
 
 
@@ -164,16 +161,16 @@ def _second_colon(case: _Case) -> Problem:
     if re.search(r":\s", before):
         return _problem(
             case.at.span(),
-            "a second `:` on one line: the value before it looks like a key",
+            phrase("second-colon"),
             "put the value in quotes if the colon belongs to it, or start a new line for the inner mapping",
         )
     indent = len(before) - len(before.lstrip())
     key = before.strip()
     if not key:
-        return _problem(case.at.span(), "this `:` has no key before it")
+        return _problem(case.at.span(), phrase("colon-without-key"))
     return _problem(
         _Place(case.at.line, indent).span(len(before) - indent),
-        f"`{excerpt(key)}:` cannot be a key here: it continues the value of the line before",
+        phrase("key-continues-value", key=excerpt(key)),
         "check that the previous line has its `:`, and that both lines have the same indentation",
     )
 
@@ -181,9 +178,7 @@ def _second_colon(case: _Case) -> Problem:
 def _no_colon(case: _Case) -> Problem:
     rest, span = case.rest(case.since)
     return _problem(
-        span,
-        f"expected a key, but `{excerpt(rest)}` is not followed by `:`",
-        "write `key: value`; a list item starts with `- `",
+        span, phrase("key-without-colon", rest=excerpt(rest)), "write `key: value`; a list item starts with `- `"
     )
 
 
@@ -191,21 +186,19 @@ def _no_space(case: _Case) -> Problem:
     # libyaml stops at the colon.
     return _problem(
         case.at.span(),
-        "a space is missing after this `:`",
+        phrase("colon-without-space"),
         "write `key: value`; if the colon belongs to the value, put it in quotes",
     )
 
 
 def _dash(case: _Case) -> Problem:
     return _problem(
-        case.at.span(),
-        "a list item `-` cannot start here, on the line of its key",
-        "start the list on the next line, or write it as `[a, b]`",
+        case.at.span(), phrase("item-on-key-line"), "start the list on the next line, or write it as `[a, b]`"
     )
 
 
 def _question_mark(case: _Case) -> Problem:
-    return _problem(case.at.span(), "a key that starts with `?` is not allowed here", "put the value in quotes")
+    return _problem(case.at.span(), phrase("explicit-key"), "put the value in quotes")
 
 
 def _misaligned(what: str, start: str) -> Any:
@@ -217,13 +210,12 @@ def _misaligned(what: str, start: str) -> Any:
         if same_line:
             return _problem(
                 span,
-                f"`{excerpt(word)}` cannot follow here: the value before it has already ended",
+                phrase("text-after-yaml-value", word=excerpt(word)),
                 "put the whole value in quotes, or start a new line",
             )
         return _problem(
             span,
-            f"`{excerpt(word)}` does not fit the {what} of line {case.since.line + 1}: "
-            f"{start} is expected here, in column {column}",
+            phrase("misaligned", word=excerpt(word), what=what, line=case.since.line + 1, start=start, column=column),
             "check the indentation",
             related,
         )
@@ -237,16 +229,14 @@ def _no_node(case: _Case) -> Problem:
         place = _Place(case.opener.start_line, case.opener.start_column)
         return _never_closed(place, case.text.line(place.line)[place.column : place.column + 1])
     if case.at_end or not word:
-        return _problem(span, "a value is missing here, at the end")
-    return _problem(span, f"a value is missing before `{excerpt(word)}`", "remove it, or put the value in quotes")
+        return _problem(span, phrase("value-missing-at-end"))
+    return _problem(span, phrase("value-missing-before", word=excerpt(word)), "remove it, or put the value in quotes")
 
 
 def _never_closed(place: _Place, opener: str) -> Problem:
     closer, what = ("}", "mapping") if opener == "{" else ("]", "list")
     return _problem(
-        place.span(),
-        f"the `{opener}` is never closed: its `{closer}` is missing",
-        f"close the {what} with `{closer}`",
+        place.span(), phrase("never-closed", opener=opener, closer=closer), f"close the {what} with `{closer}`"
     )
 
 
@@ -260,13 +250,13 @@ def _unclosed_bracket(opener: str, closer: str, what: str) -> Any:
             rest, line_span = case.rest(_Place(case.at.line, len(case.line) - len(case.line.lstrip())))
             return _problem(
                 case.since.span(),
-                f"the `{opener}` is not closed before `{excerpt(rest)}` on line {case.at.line + 1}",
+                phrase("not-closed-before", opener=opener, rest=excerpt(rest), line=case.at.line + 1),
                 f"close the {what} with `{closer}`",
                 Related(case.file, line_span, f"this was read as part of the {what}"),
             )
         return _problem(
             span,
-            f"a `,` or `{closer}` is missing before `{excerpt(word)}`",
+            phrase("comma-missing", closer=closer, word=excerpt(word)),
             f"check that the {what} is closed, and that its items are separated by commas",
             Related(case.file, case.since.span(), f"the {what} starts here"),
         )
@@ -278,7 +268,7 @@ def _unclosed_quote(case: _Case) -> Problem:
     quote = case.text.line(case.since.line)[case.since.column : case.since.column + 1] or '"'
     return _problem(
         case.since.span(),
-        f"the quote {quote} is never closed",
+        phrase("quote-never-closed", quote=quote),
         f"close it with {quote}; inside single quotes a single quote is written twice",
     )
 
@@ -291,7 +281,7 @@ def _bad_escape(case: _Case) -> Problem:
     place = case.at if start < 0 else _Place(case.at.line, start)
     return _problem(
         place.span(len(written)),
-        f"`{excerpt(written)}` is not an escape sequence in YAML",
+        phrase("unknown-escape", written=excerpt(written)),
         "use single quotes, or write the backslash twice",
     )
 
@@ -300,11 +290,7 @@ def _bad_name(case: _Case) -> Problem:
     rest, span = case.word(case.since)
     sign = rest[:1]
     kind = "an alias" if sign == "*" else "an anchor"
-    return _problem(
-        span,
-        f"`{sign}` starts {kind} in YAML, but `{excerpt(rest)}` is not one",
-        "put the value in quotes",
-    )
+    return _problem(span, phrase("invalid-anchor", sign=sign, kind=kind, rest=excerpt(rest)), "put the value in quotes")
 
 
 def _bad_tag(case: _Case) -> Problem:
@@ -313,20 +299,14 @@ def _bad_tag(case: _Case) -> Problem:
     match = _NO_SPACE.match(case.text.line(case.since.line), case.since.column)
     written = "!" if match is None else match[0]
     span = case.since.span(len(written))
-    return _problem(
-        span,
-        f"`{excerpt(written)}` is not a valid tag, and `!` starts a tag in YAML",
-        "put the value in quotes",
-    )
+    return _problem(span, phrase("invalid-tag", written=excerpt(written)), "put the value in quotes")
 
 
 def _directive(case: _Case) -> Problem:
     place = _Place(case.since.line, 0)
     rest, span = case.rest(place)
     return _problem(
-        span,
-        f"`{excerpt(rest)}` is not a directive that YAML 1.2 allows here, but a line starting with `%` is read as one",
-        "remove the line, or put it in quotes if it is a value",
+        span, phrase("invalid-directive", rest=excerpt(rest)), "remove the line, or put it in quotes if it is a value"
     )
 
 
@@ -336,7 +316,7 @@ def _block_header(case: _Case) -> Problem:
     rest, span = case.rest(case.since)
     return _problem(
         span,
-        f"`{excerpt(rest)}` is not a valid start of a block of text",
+        phrase("invalid-block-header", rest=excerpt(rest)),
         "end the line after `|` or `>`; the text follows, indented, on the next lines",
     )
 
@@ -358,30 +338,26 @@ def _no_document(case: _Case) -> Problem:
         rest, span = case.rest(_Place(directive, 0))
         return _problem(
             span,
-            f"the directive `{excerpt(rest)}` is not followed by a document",
+            phrase("directive-without-document", rest=excerpt(rest)),
             "write `---` on the line after it, or remove it",
         )
     word, span = case.word(case.at)
     if case.line[: case.at.column].strip():
-        message = f"unexpected `{excerpt(word)}` after the end of the document"
+        message = phrase("text-after-document", word=excerpt(word))
         return _problem(span, message, "remove it, or check the brackets and quotes before it")
-    message = (
-        f"`{excerpt(word)}` is outside the document: it is indented less than the first key, or a `---` is missing"
-    )
+    message = phrase("outside-document", word=excerpt(word))
     return _problem(span, message, "align it with the first key, or start a new document with `---`")
 
 
 def _nesting(case: _Case) -> Problem:
     return _problem(
-        case.at.span(),
-        "lists and mappings are nested deeper here than momlint reads",
-        "look for an unclosed bracket; a topology needs fewer than ten levels",
+        case.at.span(), phrase("yaml-too-deep"), "look for an unclosed bracket; a topology needs fewer than ten levels"
     )
 
 
 def _unknown(case: _Case) -> Problem:
     _, span = case.word(case.at)
-    return _problem(span, f"this is not valid YAML: {case.problem}")
+    return _problem(span, phrase("invalid-yaml", why=case.problem))
 
 
 _HANDLERS: dict[str, Any] = {

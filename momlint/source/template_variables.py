@@ -5,6 +5,8 @@ from __future__ import annotations
 import re
 from collections.abc import Mapping
 
+from momlint.base.phrasing import phrase
+
 #: ``${NAME}``, ``${NAME:-default}``, ``{{ name }}``, ``<%= name %>``, ``$NAME``, ``__NAME__``, ``%NAME%``,
 #: ``@NAME@``, ``$(NAME)``, ``<NAME>``, ``#{Name}#``, ``%(name)s`` and ``[[ name ]]``. The brokers' own syntax, such as
 #: ``$SYS`` and ``{{wildcard(1)}}``, is not a placeholder.
@@ -42,10 +44,10 @@ def depends_on(what: str, name: str) -> str:
     `name` is a variable, or an interpreter's description of a value, such as ``md5()`` or ``a vault value``.
     """
     if re.fullmatch(r"\w+\(\)", name):
-        return f"{what} depends on `{name}`, which momlint cannot evaluate"
+        return phrase("depends-on-expression", what=what, name=name)
     if re.fullmatch(r"[a-z]+ [\w .()-]+", name):
-        return f"{what} depends on {name}, which momlint cannot evaluate"
-    return f"{what} depends on `{name}`, which has no value"
+        return phrase("depends-on-unknown", what=what, name=name)
+    return phrase("depends-on", what=what, name=name)
 
 
 def _name(match: re.Match[str]) -> str:

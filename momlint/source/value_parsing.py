@@ -8,6 +8,7 @@ from typing import Any, NamedTuple
 
 import yaml
 
+from momlint.base.phrasing import phrase
 from momlint.source.values import Invalid, Scalar, Source, Table, Value
 
 #: Limits of one file, measured after aliases are expanded.
@@ -55,7 +56,7 @@ def _documents(parser: _Parser, source: Source, start: int, *, only_mappings: bo
         mark = getattr(error, "problem_mark", None)
         at = parser.offset(mark) if mark else start
         why = getattr(error, "problem", "invalid character")
-        raise Invalid(Scalar("", source, at, at), f"it is not valid YAML ({why})") from error
+        raise Invalid(Scalar("", source, at, at), phrase("not-yaml", why=why)) from error
 
 
 class _Parser:
@@ -77,7 +78,7 @@ class _Parser:
                 if isinstance(value, Table) or (value is not None and not only_mappings):
                     documents.append(value)
                 elif value is not None:
-                    raise Invalid(self._scalar(event), "the top level must be a mapping")
+                    raise Invalid(self._scalar(event), phrase("top-level-not-mapping"))
         return documents
 
     def offset(self, mark: Any) -> int:
@@ -99,15 +100,15 @@ class _Parser:
     def _count(self, event: Any, size: int, depth: int) -> None:
         self._size += size
         if self._size > self._max_values:
-            raise Invalid(self._scalar(event), f"it expands to more than {self._max_values:,} values")
+            raise Invalid(self._scalar(event), phrase("too-many-expanded-values", limit=self._max_values))
         if depth > MAX_DEPTH:
-            raise Invalid(self._scalar(event), f"it is nested more than {MAX_DEPTH} levels deep")
+            raise Invalid(self._scalar(event), phrase("too-deep", limit=MAX_DEPTH))
 
     def _node(self, event: Any, depth: int) -> _Node:
         if isinstance(event, yaml.AliasEvent):
             node = self._anchors.get(event.anchor or "")
             if node is None:
-                raise Invalid(self._scalar(event), "this alias has no complete anchor before it")
+                raise Invalid(self._scalar(event), phrase("incomplete-anchor"))
             self._count(event, node.size, depth + node.height)
             return node
         before = self._size
@@ -140,19 +141,19 @@ class _Parser:
         inherited: list[Value] = []
         for (key, *_), node in zip(children[::2], children[1::2], strict=True):
             if not isinstance(key, Scalar):
-                raise Invalid(self._scalar(event), "a key of this mapping is not a string")
+                raise Invalid(self._scalar(event), phrase("key-not-string"))
             if key.value == "<<":
                 inherited += node.value if isinstance(node.value, list) else [node.value]
                 continue
             if self._unique_keys and key.value in table:
-                raise Invalid(key, f"the key `{key.value}` appears twice")
+                raise Invalid(key, phrase("key-twice", key=key.value))
             if node.tag in ("!reset", "!override"):
                 table.replaced.add(key.value)
             if node.tag != "!reset":
                 table.put(key, node.value)
         for base in inherited:
             if not isinstance(base, Table):
-                raise Invalid(self._scalar(event), "`<<` must refer to a mapping")
+                raise Invalid(self._scalar(event), phrase("merge-not-mapping"))
             table.replaced |= base.replaced
             for name, value in base.items():
                 if name not in table:

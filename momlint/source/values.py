@@ -7,6 +7,7 @@ import re
 from collections.abc import Iterator
 from typing import NamedTuple, TypeAlias
 
+from momlint.base.phrasing import phrase
 from momlint.findings import Problem, Span
 from momlint.source.decoding import Text
 from momlint.source.gaps import gap
@@ -88,7 +89,7 @@ class Scalar(NamedTuple):
     def unknown(self, what: str) -> Problem:
         """Return the problem that `what` depends on the unset variable in this string."""
         return self.problem(
-            f"{what} depends on `${{{self.unset}}}`, which has no value",
+            phrase("depends-on-variable", what=what, name=self.unset),
             f"set it in `.env`, or pass `--var {self.unset}=VALUE`",
         )
 
@@ -135,7 +136,7 @@ class Invalid(Exception):
     def __init__(self, at: Scalar, why: str) -> None:
         super().__init__(why)
         self.problem = at.problem(
-            f"this file was not read: {why}", "correct the file, or exclude it if it does not start a broker"
+            phrase("file-not-read", why=why), "correct the file, or exclude it if it does not start a broker"
         )
 
 
@@ -160,7 +161,7 @@ class Table(dict[str, "Value"]):
         value = self.get(key)
         if value is None or isinstance(value, Scalar):
             return value
-        raise Invalid(self.at[key], f"`{key}` must be a string")
+        raise Invalid(self.at[key], phrase("must-be-string", key=key))
 
     def string(self, key: str) -> str:
         """Return the text under `key`, or an empty string."""
@@ -174,21 +175,21 @@ class Table(dict[str, "Value"]):
             return value
         if not value:
             return Table()
-        raise Invalid(self.at[key], f"`{key}` must be a mapping")
+        raise Invalid(self.at[key], phrase("must-be-mapping", key=key))
 
     def entries(self, key: str) -> list[Scalar | Table]:
         """Return the list under `key`. A single value counts as a list of one."""
         value = self.get(key)
         items = value if isinstance(value, list) else [value]
         if any(isinstance(item, list) for item in items):
-            raise Invalid(self.at[key], f"`{key}` must not contain a nested list")
+            raise Invalid(self.at[key], phrase("nested-list", key=key))
         return [item for item in items if item and not isinstance(item, list)]
 
     def scalars(self, key: str) -> list[Scalar]:
         """Return the list of scalars under `key`."""
         items = self.entries(key)
         if any(isinstance(item, Table) for item in items):
-            raise Invalid(self.at[key], f"`{key}` must be a list of strings")
+            raise Invalid(self.at[key], phrase("must-be-strings", key=key))
         return [item for item in items if isinstance(item, Scalar)]
 
 

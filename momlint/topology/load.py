@@ -7,7 +7,9 @@ from dataclasses import field, replace
 from typing import TYPE_CHECKING, Protocol, TypeAlias
 
 from momlint.base.access import Access, Refused
+from momlint.base.phrasing import phrase
 from momlint.base.records import dataclass
+from momlint.compat.wording import rewritten
 from momlint.findings import Draft, Place, Position, Problem, Related, RelatedDraft, Span
 from momlint.source import Document, ScalarNode, Source, inside
 from momlint.source.collector import collector_paused
@@ -82,7 +84,7 @@ class LoadedTopology:
         return Problem(
             draft.code,
             span,
-            _printable(draft.message),
+            rewritten(draft.message, _printable),
             _printable(draft.help),
             tuple(related),
             file,
@@ -152,7 +154,7 @@ def load_source(
             Problem(
                 "MOM102",
                 _START,
-                "the file is empty: it contains no topology",
+                phrase("empty-file"),
                 "begin it with `momlint: 1`; `momlint init` writes a starter file",
                 file=source.file,
             )
@@ -224,7 +226,9 @@ class _Alike:
         place, message, help_ = self.first
         others = list(dict.fromkeys(other for other in self.others if other != place))
         if others:
-            message += f" (and the same in {len(others)} more place{'' if len(others) == 1 else 's'})"
+            message = phrase(
+                "same-include-error", message=message, count=len(others), s="" if len(others) == 1 else "s"
+            )
         related = tuple(RelatedDraft(other, "the same here") for other in others[:_MAX_RELATED])
         return [Draft("MOM102", place, message, help_, related=related)]
 
@@ -302,29 +306,29 @@ class _Load:
         relative = "paths are relative to the file that includes them"
         name = join(directory(source.file), entry)
         if is_address(name):
-            self.refuse(place, f"`{entry}` is a URL; only files can be included", relative)
+            self.refuse(place, phrase("include-is-url", entry=entry), relative)
             return
         try:
             files = self.files.find(name) if is_pattern(name) else [name]
             keys = [self.files.access.identity(file) for file in files]
         except Refused as error:
-            self.refuse(place, f"`{entry}` cannot be read: {error.strerror}", error.help)
+            self.refuse(place, phrase("unreadable-file", file=entry, why=error.strerror), error.help)
             return
         except (OSError, ValueError):
             # A null character, or a surrogate: no file can be called that.
-            self.refuse(place, f"`{entry}` is not a path", relative)
+            self.refuse(place, phrase("not-a-path", path=entry), relative)
             return
         if not files:
-            self.refuse(place, f"no file matches `{entry}`", relative)
+            self.refuse(place, phrase("no-file-matches", entry=entry), relative)
         for file, key in zip(files, keys, strict=True):
             self.include_file(file, key, entry, place)
 
     def include_file(self, file: str, key: str, entry: str, place: Place) -> None:
         if key in self.chain:
             if len(self.chain) == 1:
-                message = f"`{entry}` includes the file itself"
+                message = phrase("self-include", entry=entry)
             else:
-                message = f"`{entry}` includes `{file}`, which this file is included from"
+                message = phrase("circular-include", entry=entry, file=file)
             self.circles.add(place, message, "a file may not include itself, nor a file that includes it")
             return
         if key in self.done:
@@ -338,13 +342,13 @@ class _Load:
         try:
             included = self.files.read(file)
         except Refused as error:
-            self.refuse(place, f"`{file}` cannot be read: {error.strerror}", error.help)
+            self.refuse(place, phrase("unreadable-file", file=file, why=error.strerror), error.help)
             return
         except OSError as error:
             reason = (error.strerror or type(error).__name__).lower()
             self.refuse(
                 place,
-                f"`{file}` cannot be read: {reason}",
+                phrase("unreadable-file", file=file, why=reason),
                 "paths are relative to the file that includes them",
             )
             return

@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Sequence
 from typing import TYPE_CHECKING, Any, TypeAlias
 
-from momlint.base.phrasing import listed
+from momlint.base.phrasing import listed, phrase
 from momlint.findings import Draft, Place, RelatedDraft
 from momlint.source import MappingEntry, MappingNode, Node, ScalarNode, SequenceNode
 from momlint.topology.forms import LARGEST_COUNT, MAX_DIGITS
@@ -31,12 +31,12 @@ _VERY_ALIKE = 0.8
 #: The reason and help text for each kind of number that cannot be represented.
 _NUMBERS = {
     "momlint_digits": (
-        f"momlint keeps at most {MAX_DIGITS} digits exactly",
+        phrase("too-many-digits", limit=MAX_DIGITS),
         f"round it to {MAX_DIGITS} digits, or use another unit",
     ),
-    "momlint_huge": ("the number is too large", "the limit is 1e15 (for counts: 2,147,483,647)"),
-    "momlint_tiny": ("that is so small that it would be read as 0", "use another unit"),
-    "finite_number": ("that is not a finite number", ""),
+    "momlint_huge": (phrase("number-too-large"), "the limit is 1e15 (for counts: 2,147,483,647)"),
+    "momlint_tiny": (phrase("number-too-small"), "use another unit"),
+    "finite_number": (phrase("number-not-finite"), ""),
 }
 
 
@@ -109,14 +109,20 @@ class Mistakes:
                 continue
             place, message, help_ = alike[0]
             related = [RelatedDraft(other, "the same error occurs here") for other, _, _ in alike[1 : 1 + _MAX_RELATED]]
-            self.draft(place, f"{message} (and the same in {len(alike) - 1} more places)", help_, related)
+            self.draft(place, phrase("same-error", message=message, count=len(alike) - 1), help_, related)
         return self.drafts
 
     def wrong_word(self, path: Path, words: Sequence[str]) -> Draft:
         """Return the finding for a scalar that is not one of `words`."""
         node = self.node_at(path)
         assert isinstance(node, ScalarNode)
-        message = f"{self.label(path)} takes {' or '.join(words)}, not {shape(node)}{did_you_mean(node.text, words)}"
+        message = phrase(
+            "wrong-type",
+            label=self.label(path),
+            takes=" or ".join(words),
+            found=shape(node),
+            hint=did_you_mean(node.text, words),
+        )
         return Draft("MOM102", Place(self.document, self.as_written(path), "value"), message, slot(path).description)
 
     def is_misspelt(self, missing: tuple[str | int, ...], extras: Iterable[str]) -> bool:
@@ -127,7 +133,11 @@ class Mistakes:
     def explain_missing(self, location: Path, path: Path, missing: Sequence[str]) -> tuple[Place, str, str]:
         place = Place(self.document, self.as_written(path), "key")
         names = listed(missing, len(missing))
-        return place, f"{self.label(path)} lacks {names}", slot((*location[:-1], missing[0])).description
+        return (
+            place,
+            phrase("missing-fields", label=self.label(path), names=names),
+            slot((*location[:-1], missing[0])).description,
+        )
 
     def explain(self, detail: ErrorDetails, path: Path, at_key: bool) -> tuple[Place, str, str]:
         """Return the location, message and help text for a validation error."""
@@ -139,43 +149,47 @@ class Mistakes:
         if kind == "momlint_ends":
             return (
                 Place(self.document, (*place_path, detail["msg"]), "key"),
-                f"{self.label(path)} has `between` and `{detail['msg']}`: a link goes both ways or one way",
+                phrase("link-both-forms", label=self.label(path), key=detail["msg"]),
                 "keep `between`, or keep `from` and `to`",
             )
         if kind == "momlint_no_ends":
             lacks = "endpoints" if detail["msg"] == "between" else f"`{detail['msg']}`"
             return (
                 Place(self.document, place_path, "key"),
-                f"{self.label(path)} lacks {lacks}",
+                phrase("missing-fields", label=self.label(path), names=lacks),
                 "write `between: [a, b]` for a two-way link, or `from: a` and `to: b` for a one-way link",
             )
         if kind == "momlint_logic":
             if detail["msg"] == "ltl":
                 return (
                     Place(self.document, (*place_path, "ltl"), "key"),
-                    f"{self.label(path)} has both `ctl` and `ltl`",
+                    phrase("ctl-and-ltl", label=self.label(path)),
                     "write two specifications",
                 )
-            return Place(self.document, place_path, "key"), f"{self.label(path)} lacks `ctl` or `ltl`", ""
+            return Place(self.document, place_path, "key"), phrase("no-formula", label=self.label(path)), ""
         if kind == "momlint_set":
             if detail["msg"] == "except":
                 return (
                     Place(self.document, (*place_path, "except"), "key"),
-                    f"{self.label(path)} has both `colours` and `except`",
+                    phrase("row-both-forms", label=self.label(path)),
                     "keep either `colours` (where the route applies) or `except` (where it does not)",
                 )
             place = Place(self.document, place_path, "key")
-            return place, f"{self.label(path)} lacks `colours`", "list the colours in which the route applies"
+            return (
+                place,
+                phrase("row-without-colours", label=self.label(path)),
+                "list the colours in which the route applies",
+            )
         if at_key:
             if path and path[-1] == NULL_SEGMENT:
                 return (
                     Place(self.document, place_path, "key"),
-                    f"an id is missing: a key of {self.label(path[:-1])} is null",
+                    phrase("null-key", label=self.label(path[:-1])),
                     "to use this word as an id, put it in quotes",
                 )
             return (
                 Place(self.document, place_path, "key"),
-                f"a key of {self.label(path[:-1])} is empty",
+                phrase("empty-key", label=self.label(path[:-1])),
                 "",
             )
         here = slot(detail["loc"])
@@ -187,24 +201,24 @@ class Mistakes:
         if kind == "literal_error" and isinstance(node, ScalarNode):
             words = [word.strip("'") for word in str(detail["ctx"]["expected"]).replace(" or ", ", ").split(", ")]
             hint = did_you_mean(node.text, words)
-        takes = here.takes or "another kind of value"
+        takes = here.takes or phrase("another-kind")
         if kind in _NUMBERS:
             why, help_ = _NUMBERS[kind]
             return (
                 Place(self.document, place_path, "value"),
-                f"{self.label(path)} takes {takes}, not {found}: {why}",
+                phrase("unusable-number", label=self.label(path), takes=takes, found=found, why=why),
                 help_,
             )
         if kind == "less_than_equal" and detail["ctx"]["le"] > 1:  # a probability already states its range
             limit = detail["ctx"]["le"]
             most = f"{limit:,.0f}" if limit <= LARGEST_COUNT else f"{limit:g}".replace("e+", "e")
-            takes += f", and no more than {most}"
+            takes = phrase("at-most", takes=takes, most=most)
         help_ = here.description
         if is_null(node) and takes == "an id":
             help_ = "to use the word null as an id, put it in quotes"
         return (
             Place(self.document, place_path, "value"),
-            f"{self.label(path)} takes {takes}, not {found}{hint}",
+            phrase("wrong-type", label=self.label(path), takes=takes, found=found, hint=hint),
             help_,
         )
 
@@ -212,12 +226,12 @@ class Mistakes:
         key = str(place_path[-1])
         known = known_fields(location[:-1])
         home = home_of(key)
-        parent = f"in {self.label(path[:-1])}" if len(path) > 1 else "at the top level of the topology"
+        parent = f"in {self.label(path[:-1])}" if len(path) > 1 else phrase("at-top-level")
         # Take `broker` for a misspelt `brokers`, but do not take a misplaced `recovery` for `delivery`.
         near = nearest(key, known, _VERY_ALIKE) if home else nearest(key, known)
-        message = f"unknown field `{key}` {parent}"
+        message = phrase("unknown-field", key=key, parent=parent)
         if near is not None:
-            message += f"; did you mean `{near}`?"
+            message = phrase("with-suggestion", message=message, near=near)
         elif home is not None and home != path[0]:
             where = f"under `{home}`" if home else "at the top level"
             return Place(self.document, place_path, "key"), message, f"`{key}` belongs {where}"

@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Collection
 
+from momlint.base.phrasing import phrase
+
 #: Comparing with more names than this takes longer than the hint is worth.
 _MAX_NAMES = 20_000
 _ALIKE = 0.6
@@ -36,7 +38,7 @@ def nearest(name: str, names: Collection[str], alike: float = _ALIKE) -> str | N
 def did_you_mean(name: str, names: Collection[str]) -> str:
     """Return a "did you mean" suffix for a message, or an empty string if no name is similar."""
     near = nearest(name, names)
-    return f"; did you mean `{near}`?" if near is not None else ""
+    return phrase("did-you-mean", near=near) if near is not None else ""
 
 
 def looks_like(name: str, names: Collection[str]) -> float:

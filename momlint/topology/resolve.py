@@ -9,6 +9,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Sequence
 
 from momlint.base import resources
+from momlint.base.phrasing import phrase
 from momlint.findings import Draft, Place
 from momlint.topology.resolve_bridged import resolve_bridged
 from momlint.topology.resolve_brokers import Brokers
@@ -123,5 +124,10 @@ def _report_imported_findings(context: Context) -> None:
             draft = Draft(entry.code, place, f"{entry.at}: {entry.message}", help_, label="recorded during import")
         else:
             code_place = Place(place.document, (*place.path, "code"), "value")
-            draft = Draft("MOM102", code_place, f"there is no rule {entry.code}", "`momlint rules` lists the codes")
+            draft = Draft(
+                "MOM102",
+                code_place,
+                phrase("unknown-recorded-rule", code=entry.code),
+                "`momlint rules` lists the codes",
+            )
         context.drafts.append(draft)

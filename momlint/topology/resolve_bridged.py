@@ -6,6 +6,7 @@ from collections.abc import Sequence
 from dataclasses import replace
 from typing import TYPE_CHECKING, TypeVar
 
+from momlint.base.phrasing import phrase
 from momlint.base.regex import expression_in
 from momlint.findings import Draft, Place
 from momlint.topology.resolve_brokers import Brokers, guard_of
@@ -64,7 +65,7 @@ def _valid(context: Context, topology: Topology, filters: Sequence[Filter]) -> l
             try:
                 automaton_of(expression)
             except (Malformed, Unsupported) as error:
-                message = f"this regular expression cannot be used: {error}"
+                message = phrase("unusable-regex", why=error)
                 context.drafts.append(Draft("MOM102", entry.place, message, "correct or simplify the expression"))
                 continue
         if isinstance(entry, LinkFilter) and (mistake := _fixed_topic_mistake(entry, topology.syntax)) is not None:
@@ -83,12 +84,12 @@ def _fixed_topic_mistake(entry: LinkFilter, default: Syntax) -> Draft | None:
     if entry.to is None:
         if entry.to_syntax is None:
             return None
-        return mistake("to_syntax", "this filter has `to_syntax`, but no `to`", "add `to`, or remove `to_syntax`")
+        return mistake("to_syntax", phrase("to-syntax-without-to"), "add `to`, or remove `to_syntax`")
     for key, value in (("strip", entry.strip), ("add", entry.add), ("deny", entry.deny)):
         if value:
-            return mistake(key, f"this filter has both `to` and `{key}`", f"keep either `to` or `{key}`")
+            return mistake(key, phrase("to-with-prefix", key=key), f"keep either `to` or `{key}`")
     if has_wildcards(entry.to, entry.to_syntax or entry.syntax or default):
-        message = f"`to` takes one topic, but `{entry.to}` has a wildcard"
+        message = phrase("wildcard-in-to", to=entry.to)
         return mistake("to", message, "name one topic, or use `strip` and `add` to keep a part of the topic")
     return None
 

@@ -6,6 +6,7 @@ from collections.abc import Sequence
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
+from momlint.base.phrasing import phrase
 from momlint.findings import Draft, Part, Place
 from momlint.topology.resolve_context import Context
 from momlint.topology.resolved import Broker, Guard
@@ -106,6 +107,6 @@ class Brokers:
             first = next(iter(self._context.documents[0].order), None) if self._context.documents else None
             place = Place(0, (first,), "key") if first is not None else Place(0, ())
         self._context.drafts.append(
-            Draft("MOM102", place, "the topology declares no brokers", "list them under `brokers:`, one key for each")
+            Draft("MOM102", place, phrase("no-brokers"), "list them under `brokers:`, one key for each")
         )
         self._context.incomplete.update(SECTIONS)

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Sequence
 from typing import TYPE_CHECKING
 
+from momlint.base.phrasing import phrase
 from momlint.findings import Draft, Place, RelatedDraft
 from momlint.topology.validate import SECTIONS, WITHOUT_BROKERS, Checked, Path
 
@@ -42,7 +43,7 @@ class Context:
             Draft(
                 "MOM103",
                 place,
-                f"{what} is declared twice; the first declaration counts",
+                phrase("declared-twice", what=what),
                 "remove one of the two",
                 related=(RelatedDraft(first, "first declared here"),),
             )

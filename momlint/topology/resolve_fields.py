@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
+from momlint.base.phrasing import phrase
 from momlint.findings import Draft, Place, RelatedDraft
 from momlint.topology.resolve_context import MAX_RELATED, Context
 from momlint.topology.validate import Path
@@ -53,7 +54,7 @@ def reject_routed_fields(context: Context) -> None:
                     place = Place(number, ("topics", name, key), "key")
                     found.setdefault(f"{key} of topics", []).append(place)
     for called, places in found.items():
-        what = "applies only to routed topologies, but this topology is bridged"
+        what = phrase("routed-only")
         _reject_field(context, called, what, "remove the field, or set `routing: {protocol: shortest-path}`", places)
 
 
@@ -84,7 +85,7 @@ def reject_bridged_fields(context: Context, *, has_routers: bool) -> None:
         # The other fields were generated from the config files, so the user cannot remove them.
         found = {"config of brokers": found["config of brokers"]}
     for called, places in found.items():
-        what = "applies only to bridged topologies, but this topology is routed"
+        what = phrase("bridged-only")
         instead = (
             "and declare the routers' clients under `topics`" if has_routers else "or set `routing: {protocol: relay}`"
         )
@@ -98,7 +99,7 @@ def _reject_field(context: Context, called: str, what: str, help_: str, places: 
         Draft(
             "MOM102",
             places[0],
-            f"`{key}`{' ' + of if of else ''} {what}",
+            phrase("misplaced-field", key=key, of=" " + of if of else "", what=what),
             help_,
             related=[RelatedDraft(place, "also used here") for place in places[1 : MAX_RELATED + 1]],
         )

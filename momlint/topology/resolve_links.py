@@ -6,6 +6,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import field
 from typing import TYPE_CHECKING
 
+from momlint.base.phrasing import phrase
 from momlint.base.records import dataclass
 from momlint.findings import Draft, Place, RelatedDraft
 from momlint.topology.resolve_brokers import Brokers
@@ -122,7 +123,7 @@ class Links:
                 Draft(
                     "MOM106",
                     Place(number, (*path, "to" if one_way else "between"), "value"),
-                    f"{called} joins broker `{ends[0]}` to itself",
+                    phrase("self-link", link=called, end=ends[0]),
                     "name two different brokers, or remove the link",
                 )
             )
@@ -180,7 +181,7 @@ class Links:
             if end not in ends:
                 help_ = f"write {' or '.join(f'`{one}`' for one in ends)}"
                 place = Place(number, path, "key")
-                self._context.drafts.append(Draft("MOM102", place, f"`{end}` is not an endpoint of this link", help_))
+                self._context.drafts.append(Draft("MOM102", place, phrase("not-an-endpoint", end=end), help_))
                 continue
             brokers = [
                 self._brokers.look_up(name, number, (*path, self._context.source_index(number, path, position)))
@@ -220,7 +221,7 @@ class Links:
                     Draft(
                         "MOM102",
                         Place(place.document, (*place.path, name), "key"),
-                        f"`{name}` is not a direction of this link",
+                        phrase("not-a-direction", name=name),
                         f"write {' or '.join(f'`{one}`' for one in known)}",
                     )
                 )
@@ -243,26 +244,23 @@ class Links:
                 self._context.incomplete.add("links")
                 return False
             if same_id in names.given:
-                message = f"another link already has the id `{link.id}`"
+                message = phrase("duplicate-link-id", link=link.id)
                 if {self.declared[same_id].tail, self.declared[same_id].head} == {link.tail, link.head}:
                     self._report_duplicate(id_place, message, first)
                 else:
                     self._report_duplicate(id_place, message, first, "give each link a unique `id`")
             else:
-                self._report_name_collision(id_place, link.id, "this one by its id, another by its brokers", first)
+                self._report_name_collision(id_place, link.id, phrase("id-then-brokers"), first)
         elif parallel is not None:
             names.reported.update((dense, parallel))
             self._report_duplicate(
                 self._endpoints_place(link),
-                f"parallel links between brokers `{ends[0]}` and `{ends[1]}` each need an `id`",
+                phrase("parallel-links", end=ends[0], other_end=ends[1]),
                 self._endpoints_place(self.declared[parallel]),
             )
         elif same_id is not None:
             self._report_name_collision(
-                self._endpoints_place(link),
-                link.id,
-                "this one by its brokers, another by its id",
-                self.name_place(same_id),
+                self._endpoints_place(link), link.id, phrase("brokers-then-id"), self.name_place(same_id)
             )
         return True
 
@@ -283,7 +281,7 @@ class Links:
     def _report_name_collision(self, place: Place, name: str, how: str, first: Place) -> None:
         """Report an explicit link id that collides with the generated name of another link."""
         advice = "rename the id: avoid ids that look like `a--b`"
-        self._report_duplicate(place, f"`{name}` can mean two links: {how}", first, advice)
+        self._report_duplicate(place, phrase("ambiguous-link-name", name=name, how=how), first, advice)
 
     def _report_duplicate(
         self,

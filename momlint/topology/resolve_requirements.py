@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from momlint.base.phrasing import phrase
 from momlint.findings import Draft, Place
 from momlint.topology.resolve_context import Context
 from momlint.topology.resolved import Spec, Tolerate, Topology
@@ -48,18 +49,18 @@ def report_unchecked_requirements(context: Context, topology: Topology) -> None:
 
     if topology.specs:
         help_ = "state the deliveries under `publications` and `subscriptions`, and remove `specs`"
-        report("specs", "momlint does not check `specs` in a bridged topology", help_)
+        report("specs", phrase("specs-not-checked"), help_)
     if topology.colours_declared:
         help_ = "state the failures under `failures.tolerate`, and remove `colours`"
-        report("failures.colours", "momlint does not check `failures.colours` in a bridged topology", help_)
+        report("failures.colours", phrase("colours-not-checked"), help_)
     tolerate = topology.tolerate
     if tolerate is not None and tolerate.groups:
-        message = "momlint does not check failures of `groups` in a bridged topology"
+        message = phrase("groups-not-checked")
         report("failures.tolerate", message, "tolerate `links` or `brokers` instead")
     # The sites analyser checks `tolerate` against its own clients.
     if tolerate is not None and (tolerate.links or tolerate.brokers) and "sites" not in context.section_places:
         is_published = topology.publications or any(topic.publishers for topic in topology.topics)
         is_subscribed = topology.subscriptions or any(topic.subscribers for topic in topology.topics)
         if not (is_published and is_subscribed):
-            message = "momlint checks `failures.tolerate` only between declared publications and subscriptions"
+            message = phrase("tolerate-not-checked")
             report("failures.tolerate", message, "declare `publications` and `subscriptions`, or `topics`")

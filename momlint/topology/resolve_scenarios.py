@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import TypeAlias
 
+from momlint.base.phrasing import phrase
 from momlint.findings import Draft, Place, RelatedDraft
 from momlint.topology.nearest import looks_like
 from momlint.topology.resolve_brokers import Brokers
@@ -99,7 +100,7 @@ class Scenarios:
             Draft(
                 "MOM102",
                 place._replace(part="key"),
-                f"group `{name}` has the name of {what}; a colour that fails `{name}` means the {what[2:]}",
+                phrase("group-name-taken", name=name, what=what, kind=what[2:]),
                 "give the group another name",
                 related=[RelatedDraft(first, f"the {what[2:]} is declared here")],
             )
@@ -136,7 +137,7 @@ class Scenarios:
                 Draft(
                     "MOM102",
                     place,
-                    f"`{item}` is both a link and a broker, so it is unclear which of them fails",
+                    phrase("link-or-broker", item=item),
                     "give the link another id",
                     related=[
                         RelatedDraft(link.place, f"the link `{link.id}`"),
@@ -159,7 +160,7 @@ class Scenarios:
                 Draft(
                     "MOM108",
                     place,
-                    f"`{item}` can mean {len(found)} links ({called}); all of them are taken to fail",
+                    phrase("several-links", item=item, count=len(found), links=called),
                     "name the links by their ids",
                     related=[
                         RelatedDraft(self._links.declared[link].place, f"link `{self._links.declared[link].id}`")

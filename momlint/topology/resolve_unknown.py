@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Mapping
 from itertools import islice
 
+from momlint.base.phrasing import phrase
 from momlint.findings import Draft, Place, RelatedDraft
 from momlint.topology.nearest import did_you_mean
 from momlint.topology.resolve_brokers import Brokers
@@ -40,19 +41,21 @@ class UnknownNames:
                 )
                 hint = did_you_mean(name, known) if number < _MAX_HINTS else ""
                 self._report_name(
-                    "MOM104", f"broker `{name}` is not declared{hint}", places, "declare it under `brokers:`"
+                    "MOM104", phrase("undeclared-broker", name=name, hint=hint), places, "declare it under `brokers:`"
                 )
         if not {"brokers", "links"} & self._context.lost:
             for number, (item, places) in enumerate(self._limited("MOM108", "link", self._links.unknown)):
                 self._report_name(
                     "MOM108",
-                    f"there is no link `{item}`{self._link_hint(item, number)}",
+                    phrase("unknown-link", item=item, hint=self._link_hint(item, number)),
                     places,
                     "refer to a link by its `id`, or by its brokers as `a--b` (`a->b` for a one-way link)",
                 )
         for number, (name, places) in enumerate(self._limited("MOM102", "topic", self._topics.unknown)):
             hint = did_you_mean(name, self._topics.names) if number < _MAX_HINTS else ""
-            self._report_name("MOM102", f"topic `{name}` is not declared{hint}", places, "declare it under `topics:`")
+            self._report_name(
+                "MOM102", phrase("undeclared-topic", name=name, hint=hint), places, "declare it under `topics:`"
+            )
         if "failures.colours" in self._context.lost or not (self._scenarios.unknown_colours or rows_without_colours):
             return
         if not self._scenarios.colour_index:
@@ -60,7 +63,7 @@ class UnknownNames:
                 Draft(
                     "MOM102",
                     self._context.section_places["failures.recovery"],
-                    "`recovery` refers to colours, but the topology declares none",
+                    phrase("recovery-without-colours"),
                     "declare each colour and its failed elements under `failures.colours`",
                 )
             )
@@ -69,7 +72,7 @@ class UnknownNames:
             hint = did_you_mean(name, self._scenarios.colour_index) if number < _MAX_HINTS else ""
             self._report_name(
                 "MOM102",
-                f"colour `{name}` is not declared{hint}",
+                phrase("undeclared-colour", name=name, hint=hint),
                 places,
                 "declare it under `failures.colours`",
             )
@@ -84,7 +87,7 @@ class UnknownNames:
                 Draft(
                     code,
                     rest[0][1][0],
-                    f"{what} `{rest[0][0]}` {more} not declared, besides the {_MAX_UNKNOWN} reported one by one",
+                    phrase("more-undeclared", what=what, name=rest[0][0], more=more, limit=_MAX_UNKNOWN),
                     "check for a missing section, or a file missing from `include`",
                 )
             )
@@ -102,14 +105,14 @@ class UnknownNames:
             both = self._links.names.both_ways.get((min(ends), max(ends)))
             if both:
                 name = self._links.declared[both[0]].id
-                return f"; the link between `{left}` and `{right}` goes both ways: write `{name}`"
+                return phrase("two-way-link-hint", left=left, right=right, name=name)
         return did_you_mean(item, self._links.names.by_id)
 
     def _report_name(self, code: str, message: str, places: list[Place], help_: str) -> None:
         """Report an unknown name at its first use, with the other uses as related locations."""
         ordered = sorted(places, key=self._source_order)
         if len(ordered) > 1:
-            message += f" (used in {len(ordered)} places)"
+            message = phrase("used-in-places", message=message, count=len(ordered))
         related = [RelatedDraft(place, "used here too") for place in ordered[1 : 1 + MAX_RELATED]]
         self._context.drafts.append(Draft(code, ordered[0], message, help_, related=related))
 

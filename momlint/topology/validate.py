@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING, Any, Final, NamedTuple, TypeAlias
 from pydantic_core import ValidationError
 
 from momlint.base.errors import InternalError
+from momlint.base.phrasing import phrase
 from momlint.base.records import dataclass
 from momlint.findings import Draft, Place
 from momlint.source import MappingNode, Node, ScalarNode, SequenceNode
@@ -111,9 +112,7 @@ def check_document(root: Node, document: int, *, included: bool) -> Checked:
     if not isinstance(root, MappingNode):
         takes = "`momlint: 1`, `brokers:` and so on"
         checked.drafts.append(
-            Draft(
-                "MOM102", Place(document, ()), f"a topology must be a mapping with {takes}, but this is {shape(root)}"
-            )
+            Draft("MOM102", Place(document, ()), phrase("topology-not-mapping", takes=takes, shape=shape(root)))
         )
         checked.incomplete.update(SECTIONS)
         checked.lost.update(SECTIONS)
@@ -193,32 +192,24 @@ class _Check:
             if any(nearest(key, known) == "momlint" for key in unknown):
                 return True  # a misspelt `momlint` is reported as an unknown field
             place = Place(self.document, (keys[0],), "key") if keys else Place(self.document, ())
-            self.draft(
-                place,
-                "the `momlint` key, which gives the file format version, is missing",
-                "begin the document with `momlint: 1`",
-            )
+            self.draft(place, phrase("no-format-version"), "begin the document with `momlint: 1`")
             return any(key in known and key not in {"name", "include"} for key in keys)
         place = Place(self.document, ("momlint",), "value")
         written = shape(entry.value).strip("`")
         value = entry.value.value if isinstance(entry.value, ScalarNode) else None
         if isinstance(value, bool) or not isinstance(value, int | float) or value != value // 1:
-            self.draft(
-                place,
-                f"`momlint` takes the format version 1, not {shape(entry.value)}",
-                "write `momlint: 1`",
-            )
+            self.draft(place, phrase("invalid-format-version", shape=shape(entry.value)), "write `momlint: 1`")
             return True
         if value == LANGUAGE_VERSION:
             return True
         if value > LANGUAGE_VERSION:
             self.draft(
                 place,
-                f"this file uses format version {written}, but this momlint supports only version {LANGUAGE_VERSION}",
+                phrase("newer-format-version", written=written, supported=LANGUAGE_VERSION),
                 "upgrade momlint, or write the file in version 1",
             )
         else:
-            self.draft(place, f"there is no format version {written}", "write `momlint: 1`")
+            self.draft(place, phrase("unknown-format-version", written=written), "write `momlint: 1`")
         return False
 
     # -- validation ------------------------------------------------------------------------------------------

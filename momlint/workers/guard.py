@@ -21,6 +21,7 @@ from types import TracebackType
 from typing import IO, Any, Self, TypeVar
 
 from momlint.base.errors import InternalError
+from momlint.base.phrasing import phrase
 from momlint.workers import child
 from momlint.workers.frames import read_frame, write_frame
 from momlint.workers.work import Fault, Runner, Work
@@ -55,16 +56,14 @@ class ShardLimits:
     def deadline_passed(self) -> Fault:
         """Return the fault for a work unit that timed out."""
         return Fault(
-            "deadline",
-            f"it was stopped after {self.seconds:g} s",
-            "raise the time limit with `--shard-seconds`",
+            "deadline", phrase("stopped-after", seconds=self.seconds), "raise the time limit with `--shard-seconds`"
         )
 
     def memory_short(self) -> Fault:
         """Return the fault for a work unit that ran out of memory."""
         return Fault(
             "memory",
-            f"it needs more than {self.memory // 2**20:,} MiB of memory" if self.memory else "it ran out of memory",
+            phrase("memory-limit", memory=self.memory // 2**20) if self.memory else phrase("out-of-memory"),
             "raise the limit with `--shard-memory`, or use a machine with more memory",
         )
 
@@ -150,7 +149,7 @@ class Guard:
             case ("failed", text):
                 return Fault(
                     "crash",
-                    f"momlint failed on it ({text})",
+                    phrase("worker-failed", why=text),
                     "this is a bug in momlint; please report it with the input",
                 )
         return None  # the end of the shard
@@ -161,7 +160,7 @@ class Guard:
                 raise InternalError("the shard was cancelled")
         return Fault(
             "crash",
-            f"its process died ({one.cause_of_death()})",
+            phrase("process-died", why=one.cause_of_death()),
             "this is a bug in momlint or one of its libraries; please report it with the input",
         )
 

@@ -37,7 +37,7 @@ def write_archive(folder: str) -> str:
             name = f"momlint/{source.relative_to(root).as_posix()}"
             _add(archive, name, source.read_bytes())
             _add(archive, importlib.util.cache_from_source(name), _compiled(source, name, scratch))
-        for table in sorted(root.rglob("*.toml")):
+        for table in sorted([*root.rglob("*.toml"), *root.glob("messages/*.json"), *root.glob("compat/*/*.json")]):
             _add(archive, f"momlint/{table.relative_to(root).as_posix()}", table.read_bytes())
         _add(archive, "momlint/py.typed", b"")
         if os.path.isfile(KEPT):

@@ -26,6 +26,7 @@ from momlint.analysers.routed.questions.failures import Cut, Survey
 from momlint.analysers.routed.questions.question import Kind, Proved, Question, Refuted, Undecided, Verdict
 from momlint.analysers.routed.recovery.parquet import Piece, PieceRows, lost_piece, read_piece
 from momlint.analysers.routed.smt import SmtEngine
+from momlint.base.phrasing import phrase
 from momlint.workers.work import Common, Fault, Work
 
 T = TypeVar("T")
@@ -310,7 +311,7 @@ class SweepParts(Work[SweepResult]):
 
     def undecided(self, unit: int, fault: Fault) -> SweepResult:
         """Return an undecided result with the fault's reason."""
-        return undecided_sweep(f"part {unit + 1} of {self.units}: {fault.reason}")
+        return undecided_sweep(phrase("part-failed", unit=unit + 1, units=self.units, why=fault.reason))
 
 
 # -- latencies ------------------------------------------------------------------------------------------------------

@@ -18,6 +18,7 @@ import pyarrow as pa
 from momlint.analysers.routed.recovery.parquet import Fetched
 from momlint.analysers.routed.recovery.parts import COLUMNS, EXCEPT
 from momlint.base.errors import UsageError
+from momlint.base.phrasing import phrase
 from momlint.workers import columns
 from momlint.workers.guard import ShardLimits
 from momlint.workers.package import write_archive
@@ -141,7 +142,7 @@ class OnSpark:
         from pyspark.errors import PySparkException
 
         if not address.lower().endswith((".parquet", ".pq")):
-            return Fetched(b"", "its name does not end in .parquet")
+            return Fetched(b"", phrase("not-parquet-name"))
         try:
             frame = self.session.spark.read.parquet(address)
             wanted = [f"`{name}`" for name in frame.columns if name in (*COLUMNS, EXCEPT)]

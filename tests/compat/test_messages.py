@@ -1,10 +1,10 @@
-"""Check that today's findings, translated by `momlint.compat`, equal the findings of release bb19cf7.
+"""Check that today's findings, rendered by `momlint.compat.wording`, equal the findings of release bb19cf7.
 
 ``releases/bb19cf7/messages.jsonl`` holds one small input for each message shape, and the findings that the release
 reported for it. Select cases by code or file type: ``-k MOM3``, ``-k xml``.
 
-A failure means that a table in ``momlint/compat/messages/`` lacks an entry. If momlint deliberately no longer reports a
-finding, add ``'<test id>' = '<reason>'`` to a TOML file in ``withdrawn/``. Never edit the recording.
+A failure means that the reason, a field or the location of a finding changed. If momlint deliberately no longer reports
+a finding, add ``'<test id>' = '<reason>'`` to a TOML file in ``withdrawn/``. Never edit the recording.
 """
 
 from __future__ import annotations
@@ -18,7 +18,7 @@ from typing import Any
 import pytest
 
 import momlint
-from momlint.compat import released_code, released_message
+from momlint.compat.wording import released
 
 HERE = Path(__file__).parent
 
@@ -43,11 +43,11 @@ def test_finding_matches_the_release(name: str, tmp_path: Path, monkeypatch: pyt
     report = momlint.check(case["check"], engine="graph", jobs=1, protocol=case.get("protocol", False))
     translated = [
         {
-            "code": released_code(one.code, one.message),
+            "code": released(one.code, one.phrase).code,
             "file": one.file,
             "line": one.span.start.line,
             "column": one.span.start.column,
-            "message": released_message(one.code, one.message),
+            "message": released(one.code, one.phrase).message,
             "data": json.loads(json.dumps(dict(one.data))),
         }
         for one in report.findings

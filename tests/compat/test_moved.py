@@ -18,6 +18,8 @@ OLD_MODULES = Path(__file__).with_name("modules_491d104.txt").read_text(encoding
 #: The old modules that no longer exist under any name.
 REMOVED = frozenset(
     {
+        "momlint.compat.tables",
+        "momlint.compat.templates",
         "momlint.fixing.writers.settings",
         "momlint.fixing.writers.trees",
         "momlint.native.documents",

@@ -7,7 +7,8 @@ from itertools import combinations
 import pytest
 
 from momlint.analysers.sites.reporting import describe_causes
-from momlint.compat import released_message
+from momlint.base.phrasing import phrase
+from momlint.compat.wording import released
 
 RELEASED_CAUSES = {
     "counters": "without `counters` in `replicate`",
@@ -19,26 +20,31 @@ RELEASED_CAUSES = {
 
 
 @pytest.mark.parametrize(
-    ("code", "summary", "released"),
+    ("code", "summary", "wording"),
     [
         (
             "MOM826",
-            "events `A1` and `A2` can get the same sequence number",
+            phrase("same-sequence-number", names="`A1` and `A2`"),
             "two events can have one number, `A1` and `A2`,",
         ),
-        ("MOM826", "subscriber `q` can lose an event", None),
-        ("MOM827", "subscriber `q` can lose an event", None),
-        ("MOM828", "subscriber `q` can get an event twice", None),
-        ("MOM829", "subscribers `p` and `q` can get two events in different orders", None),
+        ("MOM826", phrase("event-lost", who="`q`"), "subscriber `q` can lose an event"),
+        ("MOM827", phrase("event-lost", who="`q`"), "subscriber `q` can lose an event"),
+        ("MOM828", phrase("event-repeated", who="`q`"), "subscriber `q` can get an event twice"),
         (
             "MOM829",
-            "subscriber `q` can get a publisher's events in the wrong order",
+            phrase("orders-differ", who="`p` and `q`"),
+            "subscribers `p` and `q` can get two events in different orders",
+        ),
+        (
+            "MOM829",
+            phrase("events-reordered", who="`q`"),
             "subscriber `q` can get a publisher's events out of their order",
         ),
     ],
 )
-def test_every_combination_of_causes(code: str, summary: str, released: str | None) -> None:
+def test_every_combination_of_causes(code: str, summary: str, wording: str) -> None:
     for size in range(len(RELEASED_CAUSES) + 1):
         for causes in combinations(RELEASED_CAUSES, size):
-            expected = (released or summary) + " and".join(f" {RELEASED_CAUSES[cause]}" for cause in causes)
-            assert released_message(code, summary + describe_causes(causes)) == expected
+            expected = wording + " and".join(f" {RELEASED_CAUSES[cause]}" for cause in causes)
+            message = phrase("failover-fault", summary=summary, causes=describe_causes(causes))
+            assert released(code, message).message == expected

@@ -3,11 +3,13 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Collection, Iterator
+from dataclasses import replace
 from typing import TYPE_CHECKING, Literal, TypeVar
 
 from momlint.analysers.interface import Analysis, FleetServices, Outcome, Request
 from momlint.base.clock import limited
 from momlint.base.errors import ReplayError
+from momlint.base.phrasing import phrase
 from momlint.findings import Draft, Proof, Summary
 
 if TYPE_CHECKING:
@@ -64,7 +66,7 @@ class _BridgedAnalysis:
         outcomes = Outcomes(relay_of(self.topology), request.engine, request.solver, request.timeout, request.spread)
         outcomes.queries.undecided = self.undecided
         agreed = len(self.disagreements)
-        self.ask("message propagation", lambda: self._worked_out(outcomes))
+        self.ask(phrase("propagation-check"), lambda: self._worked_out(outcomes))
         if len(self.disagreements) > agreed:
             return
         self.outcomes = outcomes
@@ -78,21 +80,21 @@ class _BridgedAnalysis:
             return self.loaded.locate(place)[:2]
 
         parts: list[tuple[str, Callable[[], list[Draft]]]] = [
-            ("the topic rewrite check", lambda: list(filters.misdirected(outcomes, where))),
-            ("the wildcard syntax check", lambda: list(filters.other_syntax(outcomes.relay))),
+            (phrase("rewrite-check"), lambda: list(filters.misdirected(outcomes, where))),
+            (phrase("wildcard-check"), lambda: list(filters.other_syntax(outcomes.relay))),
         ]
         if outcomes.whole:
             parts = [
                 (
-                    "the loop prevention check",
+                    phrase("loop-prevention-check"),
                     lambda: list(diagnosis.guarded_loops(outcomes, adviser, looping | several)),
                 ),
-                ("the unused filter check", lambda: list(filters.dead_filters(outcomes, where))),
+                (phrase("unused-filter-check"), lambda: list(filters.dead_filters(outcomes, where))),
                 *parts,
-                ("the delivery check", lambda: list(reach.out_of_reach(outcomes))),
+                (phrase("delivery-check"), lambda: list(reach.out_of_reach(outcomes))),
             ]
             if request.selects("MOM501") or self.topology.tolerate is not None:
-                parts.append(("the single failure check", lambda: list(resilience.cuts(outcomes))))
+                parts.append((phrase("single-failure-check"), lambda: list(resilience.cuts(outcomes))))
         for subject, part in parts:
             yield from self.selected(self.ask(subject, part) or [])
         for policy in self.request.policies:
@@ -103,18 +105,18 @@ class _BridgedAnalysis:
         """Return the violations of a custom rule. Record the rule as undecided if it cannot be checked."""
         from momlint.analysers.bridged import policies
 
-        subject = f"whether {policy.code} ({policy.rule.id}) holds"
+        subject = phrase("whether-rule-holds", code=policy.code, rule=policy.rule.id)
         if policy.check != "stays-within":
-            self.undecided.append((subject, f"momlint checks {policy.check} only in routed topologies"))
+            self.undecided.append((subject, phrase("routed-only-check", check=policy.check)))
             return []
         unreduced = self.ask(subject, lambda: outcomes.unreduced)
         if unreduced is None:
             return []
         outcomes = unreduced
         if not outcomes.whole:
-            self.undecided.append((subject, "some published topics were not analysed"))
+            self.undecided.append((subject, phrase("topics-not-analysed")))
         elif policies.is_unsure(policy, outcomes):
-            self.undecided.append((subject, "a matching topic grows without limit in a loop"))
+            self.undecided.append((subject, phrase("topic-grows")))
         return self.ask(subject, lambda: list(policies.stays_within(policy, outcomes))) or []
 
     def _worked_out(self, outcomes: Outcomes) -> Literal[True]:
@@ -124,7 +126,9 @@ class _BridgedAnalysis:
     def selected(self, drafts: list[Draft]) -> Iterator[Draft]:
         """Yield the findings of selected rules. Record all codes, so that the summary claims no refuted property."""
         self.codes.update(draft.code for draft in drafts)
-        yield from (draft for draft in drafts if self.request.selects(draft.code))
+        for draft in drafts:
+            if self.request.selects(draft.code):
+                yield _with_examples(draft) if self.outcomes and self.outcomes.reduction else draft
 
     def ask(self, subject: str, question: Callable[[], T]) -> T | None:
         """Run a query and return its result, or None if it exceeds a limit or the engines disagree."""
@@ -134,18 +138,18 @@ class _BridgedAnalysis:
         try:
             found = limited(seconds, question)
         except TooLarge:
-            self.undecided.append((subject, "the search space is too large"))
+            self.undecided.append((subject, phrase("search-too-large")))
             return None
         except ReplayError as error:
             self.disagreements.append((subject, str(error)))
             return None
         if found is None:
-            self.undecided.append((subject, f"it takes longer than {seconds:g} s"))
+            self.undecided.append((subject, phrase("search-timeout", seconds=seconds)))
         return found
 
     def disagreed(self, code: str, error: ReplayError) -> None:
         """Record an engine disagreement for `outcome` to report."""
-        self.disagreements.append((f"what {code} found", str(error)))
+        self.disagreements.append((phrase("rule-result", code=code), str(error)))
 
     def outcome(self, found: Collection[str]) -> Outcome:
         """Return the summary counts, MOM901 for undecided queries and MOM902 for engine disagreements."""
@@ -169,19 +173,25 @@ class _BridgedAnalysis:
                 codes=frozenset(self.codes),
             ),
             [
-                Draft("MOM901", topology.place, f"undecided: {subject}: {why}", help=_help(why))
+                Draft("MOM901", topology.place, phrase("undecided", subject=subject, why=why), help=_help(why))
                 for subject, why in self.undecided
             ]
             + [
                 Draft(
                     "MOM902",
                     topology.place,
-                    f"the engines disagree on {subject}: {details}",
+                    phrase("engines-disagree", subject=subject, details=details),
                     help="this is a bug in momlint; please report it with the topology and this message",
                 )
                 for subject, details in self.disagreements
             ],
         )
+
+
+def _with_examples(draft: Draft) -> Draft:
+    """Mark the data that the witness chose. The unreduced search of earlier releases may have chosen other values."""
+    chosen = [key for key in ("topic", "source") if key in draft.data and getattr(draft.witness, key, None) is not None]
+    return replace(draft, examples=tuple(chosen))
 
 
 def _help(why: str) -> str:

@@ -14,6 +14,7 @@ from momlint.analysers.bridged.graph import ClassOutcome
 from momlint.analysers.bridged.ports import Family
 from momlint.analysers.bridged.smt_flow import Claims, Flow, Place, named, trees_script, unroll
 from momlint.base.errors import ReplayError
+from momlint.base.phrasing import phrase
 from momlint.solving.choose import open_session
 from momlint.solving.limits import GaveUp, SolverLimits
 from momlint.solving.session import Session
@@ -63,12 +64,15 @@ class CrossCheck:
 
     def trees(self, relay: Relay, families: Sequence[Family]) -> None:
         """Confirm that no loop or duplicate depends on the pruned trees."""
-        self._ask("over links outside cycles", lambda: self._open(trees_script(relay, families)).find() is None)
+        self._ask(phrase("outside-cycles"), lambda: self._open(trees_script(relay, families)).find() is None)
 
     def outcome(self, relay: Relay, found: TopicClass, claim: ClassOutcome, topic: Rewritten = _UNCHANGED) -> None:
         """Confirm the loops, growth, deliveries and duplicates of a class that its origin calls `topic`."""
         subject = f"on `{relay.language.text(found.example)}` " * bool(found.example)
-        self._ask(f"{subject}from `{relay.names[found.origin]}`", lambda: self._agrees(relay, found, claim, topic))
+        self._ask(
+            phrase("from-broker", subject=subject, name=relay.names[found.origin]),
+            lambda: self._agrees(relay, found, claim, topic),
+        )
 
     def deliveries(
         self,
@@ -92,7 +96,7 @@ class CrossCheck:
                 self._delivering[flow, numbered] = self._open(flow.delivery_script(numbered)).find() is None
             return self._delivering[flow, numbered]
 
-        self._ask(f"on `{relay.language.text(found.example)}`", agrees)
+        self._ask(phrase("on-topic", example=relay.language.text(found.example)), agrees)
 
     def _ask(self, subject: str, agrees: Callable[[], bool]) -> None:
         self.queries.asked += 1
@@ -104,7 +108,7 @@ class CrossCheck:
             self.queries.confirmed += 1
         except GaveUp as reason:
             if self._engines.engine == "smt":
-                self.queries.undecided.append((f"where messages {subject} are delivered", str(reason)))
+                self.queries.undecided.append((phrase("where-delivered", subject=subject), str(reason)))
 
     def _agrees(self, relay: Relay, found: TopicClass, claim: ClassOutcome, topic: Rewritten) -> bool:
         flow, places, grows = unroll(relay, found, [(found.origin, topic)])

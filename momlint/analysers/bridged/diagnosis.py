@@ -20,7 +20,7 @@ from momlint.analysers.bridged.classes import Passed
 from momlint.analysers.bridged.form import Relay
 from momlint.analysers.bridged.graph import Guards
 from momlint.analysers.bridged.outcomes import AnalysedClass, Outcomes
-from momlint.base.phrasing import arrow, counted, listed
+from momlint.base.phrasing import arrow, counted, listed, phrase
 from momlint.findings import Draft, Place, RelatedDraft, Witness
 
 #: RabbitMQ's default exchange, which routes directly to queues.
@@ -29,7 +29,7 @@ _DEFAULT_EXCHANGE = "amq.default"
 MOST = 100
 #: The values of `data["guard"]` in MOM802. Baselines depend on them, so they must not change.
 _HOP_LIMIT, _VISITED_SET = "a hop limit", "the memory of where a message has been"
-_GUARD_NAMES: Final = {_HOP_LIMIT: "a hop limit", _VISITED_SET: "loop detection"}
+_GUARD_NAMES: Final = {_HOP_LIMIT: phrase("hop-limit"), _VISITED_SET: phrase("loop-detection")}
 
 
 class _Groups:
@@ -146,7 +146,7 @@ def _loop(outcomes: Outcomes, adviser: Adviser, group: Sequence[_Cycle]) -> Draf
     draft = Draft(
         "MOM801",
         place_of(cycle.relay, last),
-        f"messages on topics such as `{cycle.topic}` loop forever between {cycle.between}",
+        phrase("loop", topic=cycle.topic, brokers=cycle.between),
         help="remap the topics so that no filter matches them twice",
         witness=Witness(walk=tuple(cycle.names), topic=cycle.topic),
         related=cycle.related(last),
@@ -170,7 +170,7 @@ def _growth(cycle: _Cycle) -> Draft:
     return Draft(
         "MOM807",
         place_of(cycle.relay, last),
-        f"messages loop back to `{cycle.names[0]}` with a {how} topic each time",
+        phrase("growing-loop", broker=cycle.names[0], how=how),
         help=_growth_help(cycle),
         witness=Witness(walk=tuple(cycle.names), topic=cycle.topic if len(cycle.topic) < 80 else None),
         related=cycle.related(last),
@@ -216,8 +216,7 @@ def guarded_loops(outcomes: Outcomes, adviser: Adviser, reported: set[str]) -> I
             draft = Draft(
                 "MOM802",
                 place_of(cycle.relay, last),
-                f"messages on topics such as `{cycle.topic}` would loop between {cycle.between}; only "
-                f"{_GUARD_NAMES[why[id(cycle)]]} stops them",
+                phrase("guarded-loop", topic=cycle.topic, brokers=cycle.between, guard=_GUARD_NAMES[why[id(cycle)]]),
                 help="keep the cycle and suppress this finding",
                 witness=Witness(walk=tuple(cycle.names), topic=cycle.topic),
                 related=cycle.related(last),
@@ -321,8 +320,13 @@ def _duplicate(outcomes: Outcomes, trials: Trials, group: Sequence[tuple[Duplica
     draft = Draft(
         "MOM804",
         place_of(relay, last),
-        f"`{where}` receives {counted(copies, 'copy', 'copies')} of each message on topics such as `{topic}` from "
-        + ("its own publishers" if duplicate.returns_to_origin else f"`{source}`"),
+        phrase(
+            "duplicate",
+            broker=where,
+            copies=counted(copies, "copy", "copies"),
+            topic=topic,
+            source=phrase("own-publishers") if duplicate.returns_to_origin else f"`{source}`",
+        ),
         help=_CONDUIT_HELP if _is_same_path(ways) else "narrow a filter so that only one path matches",
         witness=Witness(source=source, destination=where, topic=topic, paths=paths),
         related=tuple(related),

@@ -9,7 +9,7 @@ from momlint.analysers.bridged.form import Entry, Relay
 from momlint.analysers.bridged.outcomes import Outcomes
 from momlint.analysers.bridged.patterns import Constrained, begins, exactly, whole
 from momlint.analysers.bridged.usage import Usage
-from momlint.base.phrasing import listed
+from momlint.base.phrasing import listed, phrase
 from momlint.findings import Draft, Place, RelatedDraft
 from momlint.topology.syntaxes import SEPARATORS, Syntax
 
@@ -50,7 +50,7 @@ def dead_filters(outcomes: Outcomes, locate: Callable[[Place], object] = lambda 
                 yield Draft(
                     "MOM805",
                     entry.place,
-                    f"filter `{entry.given.filter}` is never used: an earlier entry for {takes} matches first",
+                    phrase("shadowed-filter", filter=entry.given.filter, earlier=takes),
                     help=f"move this filter above the earlier entry, or {remedy}",
                     related=(RelatedDraft(first.place, "this entry matches first"),),
                     label="used only in the other direction" if is_two_way else "never used",
@@ -67,7 +67,7 @@ def dead_filters(outcomes: Outcomes, locate: Callable[[Place], object] = lambda 
                 yield Draft(
                     "MOM805",
                     entry.place,
-                    f"filter `{entry.given.filter}` matches no published topic that reaches `{tail}`",
+                    phrase("unmatched-filter", filter=entry.given.filter, broker=tail),
                     help="correct the filter, or remove it",
                     label="never used",
                     data={"filter": entry.given.filter},
@@ -133,7 +133,13 @@ def other_syntax(relay: Relay) -> Iterator[Draft]:
         yield Draft(
             "MOM806",
             place,
-            f"{signs} in `{text}` {'is' if len(wrong) == 1 else 'are'} matched literally in {_NAMES[syntax]}",
+            phrase(
+                "foreign-wildcard",
+                signs=signs,
+                filter=text,
+                verb="is" if len(wrong) == 1 else "are",
+                syntax=_NAMES[syntax],
+            ),
             help=f"rewrite the filter in {_NAMES[syntax]} syntax, or correct `{declared}`",
             label="uses another protocol's syntax",
             data={"filter": text},
@@ -183,8 +189,7 @@ def misdirected(outcomes: Outcomes, locate: Callable[[Place], object] = lambda p
                     yield Draft(
                         "MOM812",
                         entry.place,
-                        f"`{topic}` matches the filter but does not start with `{given.strip}`, so the prefix is not "
-                        "removed",
+                        phrase("prefix-not-removed", topic=topic, prefix=given.strip),
                         help="narrow the filter to topics that start with the prefix",
                         label="also matches topics without the prefix",
                         data={"prefix": given.strip, "topic": topic},
@@ -228,8 +233,7 @@ class _Parents:
         return Draft(
             "MOM812",
             entry.place,
-            f"`{given.filter}` also matches the parent topic `{name}`, which keeps its prefix and arrives as "
-            f"`{becomes}`",
+            phrase("parent-topic", filter=given.filter, parent=name, becomes=becomes),
             help=f"narrow the filter to `{narrower}`"
             + ("" if declared else f", or ignore this note if no client publishes to `{name}`"),
             related=tuple(RelatedDraft(need.place, "the parent topic is published here") for need in declared[:1]),
@@ -243,7 +247,7 @@ def _missing_separator(place: Place, prefix: str, separator: str) -> Draft:
     return Draft(
         "MOM812",
         place,
-        f"prefix `{prefix}` does not end with `{separator}`, so it merges with the first level of the topic",
+        phrase("prefix-without-separator", prefix=prefix, separator=separator),
         help=f"end the prefix with `{separator}`",
         label="no separator after the prefix",
         data={"prefix": prefix},

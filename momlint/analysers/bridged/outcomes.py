@@ -17,7 +17,7 @@ from momlint.analysers.bridged.patterns import TooLarge
 from momlint.analysers.bridged.probing import Probe
 from momlint.analysers.bridged.reduction import Reduction, Region
 from momlint.analysers.bridged.shards import AnalysedClass, Searcher, Shard, ShardResult, Spread
-from momlint.base.phrasing import joined
+from momlint.base.phrasing import joined, phrase
 
 if TYPE_CHECKING:
     from momlint.analysers.interface import EngineChoice
@@ -117,7 +117,7 @@ class Outcomes:
                 unfinished.setdefault(result.unfinished, {})[f"`{self.relay.names[shard.origin]}`"] = None
         for reason, names in unfinished.items():
             more = [f"{len(names) - _MAX_NAMED:,} more"] if len(names) > _MAX_NAMED else []
-            what = f"where messages published at {joined([*names][:_MAX_NAMED] + more)} are delivered"
+            what = phrase("where-published-delivered", brokers=joined([*names][:_MAX_NAMED] + more))
             self.queries.undecided.append((what, reason))
         self.whole = not unfinished
 

@@ -10,6 +10,7 @@ from momlint.analysers.bridged.classes import Passed, Rewritten
 from momlint.analysers.bridged.form import texts
 from momlint.analysers.bridged.graph import Copy, Guards, sends
 from momlint.base.errors import ReplayError
+from momlint.base.phrasing import phrase
 from momlint.findings import Affected, Draft, Place, RelatedDraft, Witness
 
 if TYPE_CHECKING:
@@ -97,7 +98,9 @@ def _of_client(policy: Policy, outcomes: Outcomes, client: _Client, topics: list
     return Draft(
         policy.code,
         client.place,
-        f"topic `{topic.name}` {client.does} at `{name}`, outside the {policy.brokers.words('brokers')}",
+        phrase(
+            "client-outside", topic=topic.name, does=client.does, name=name, allowed=policy.brokers.words("brokers")
+        ),
         label="outside",
         help=policy.rule.remedy or "move the client, or allow this broker in the rule",
         data={"topic": topic.name, "broker": name},
@@ -116,11 +119,15 @@ def _of_copies(policy: Policy, outcomes: Outcomes, broker: int, copies: list[_Co
     related.append(RelatedDraft(arcs[-1].place, f"`{tail}` forwards it to `{name}` here"))
     topics = dict.fromkeys(one.topic.name for one in copies if one.topic is not None)
     example = outcomes.name(first.result.found)
-    what = f"topic `{first.topic.name}` reaches" if first.topic is not None else f"messages such as `{example}` reach"
+    what = (
+        phrase("topic-reaches", topic=first.topic.name)
+        if first.topic is not None
+        else phrase("example-reaches", example=example)
+    )
     return Draft(
         policy.code,
         first.topic.place.key if first.topic is not None else relay.topology.place,
-        f"{what} `{name}`, outside the {policy.brokers.words('brokers')}",
+        phrase("reaches-outside", what=what, name=name, allowed=policy.brokers.words("brokers")),
         label="reaches a broker that the rule does not allow",
         help=policy.rule.remedy or "narrow a filter on the path, or allow this broker in the rule",
         data={**({"topic": first.topic.name} if first.topic is not None else {}), "broker": name},

@@ -10,7 +10,7 @@ from momlint.analysers.bridged.outcomes import Outcomes
 from momlint.analysers.bridged.patterns import Tokens
 from momlint.analysers.bridged.repairs import Change
 from momlint.analysers.bridged.undelivered import Missing, missing
-from momlint.base.phrasing import counted, joined
+from momlint.base.phrasing import counted, joined, phrase
 from momlint.findings import Affected, Draft, Place, RelatedDraft, Witness
 
 #: Limits on the number of findings, and on the related locations of one finding.
@@ -70,11 +70,11 @@ def _draft(outcomes: Outcomes, kind: str, cause: _Cause) -> Draft:
     )
     if kind == "nobody":
         anything = not first.need.local and all(need.pattern is None for need in relay.published)
-        senders = "any other broker" if anything else "any publisher"
+        senders = phrase("any-other-broker") if anything else phrase("any-publisher")
         return Draft(
             "MOM803",
             cause.place,
-            f"subscription `{first.need.name}` at `{where}` receives no messages from {senders}",
+            phrase("idle-subscription", filter=first.need.name, broker=where, senders=senders),
             help="correct the subscription's filter, widen a filter on the path, or add a link",
             witness=Witness(destination=where),
             affected=affected,
@@ -87,7 +87,7 @@ def _draft(outcomes: Outcomes, kind: str, cause: _Cause) -> Draft:
     return Draft(
         "MOM803",
         cause.place,
-        f"`{where}` does not receive `{name}` from `{source}`: {why}",
+        phrase("undelivered", broker=where, topic=name, source=source, why=why),
         help=help_,
         witness=Witness(source=source, destination=where, topic=name),
         affected=affected,
@@ -114,7 +114,7 @@ def _all_changes(cause: _Cause) -> tuple[Change, ...]:
 def _describe(relay: Relay, kind: str, cause: _Cause, changes: Sequence[Change]) -> tuple[str, str, str]:
     """Return the reason, help text and label for a cause of missed delivery."""
     if not changes:
-        return "there is no path between them", "add a link, or remove the subscription", "subscribed here"
+        return phrase("no-path-between"), "add a link, or remove the subscription", "subscribed here"
     first = changes[0]
     tail, head = relay.names[first.tail], relay.names[first.head]
     topic = relay.language.text(first.topic)
@@ -123,12 +123,12 @@ def _describe(relay: Relay, kind: str, cause: _Cause, changes: Sequence[Change])
         case "hops":
             hop = max(one.changes[0].hop for one in cause.missing if one.changes)
             limit = counted(first.arc.max_hops or 0, "hop", "hops")
-            why = f"the link from `{tail}` to `{head}` would be hop {first.hop}, but its limit is {limit}"
+            why = phrase("hop-limit-reached", tail=tail, head=head, hop=first.hop, limit=limit)
             return why, f"raise the hop limit of this link to {hop}{also}", f"at most {limit}"
         case "demand":
             near = counted(first.arc.demand_hops or 0, "link", "links")
             away = max(one.changes[0].away for one in cause.missing if one.changes)
-            why = f"the link from `{tail}` to `{head}` forwards only to subscribers within {near}, and there are none"
+            why = phrase("no-nearby-subscriber", tail=tail, head=head, near=near)
             return (
                 why,
                 (
@@ -138,28 +138,28 @@ def _describe(relay: Relay, kind: str, cause: _Cause, changes: Sequence[Change])
                 f"sees only subscribers within {near}",
             )
         case "filter":
-            why = f"no filter on the link from `{tail}` to `{head}` matches `{topic}`"
+            why = phrase("no-filter-matches", tail=tail, head=head, topic=topic)
             return why, f"widen the filter, or add one that matches `{topic}`{also}", "does not forward the topic"
         case "denied":
-            why = f"the link from `{tail}` to `{head}` denies the topic"
+            why = phrase("topic-denied", tail=tail, head=head)
             return why, f"remove or narrow the entry that denies the topic{also}", "denied here"
         case "renamed":
-            why = f"the topic is remapped and arrives as `{relay.language.text(_as_it_arrives(changes))}`"
+            why = phrase("topic-remapped", topic=relay.language.text(_as_it_arrives(changes)))
             return why, "subscribe to the remapped topic, or remove the remapping", "subscribed here"
         case "transit":
             return (
-                f"`{tail}` does not forward messages from other brokers",
+                phrase("no-transit", tail=tail),
                 f"enable transit on `{tail}`, or add a link that bypasses it{also}",
                 "messages stop here",
             )
         case "split":
-            why = f"`{tail}` does not forward messages to `{head}` over the connection on which they arrived"
+            why = phrase("same-connection", tail=tail, head=head)
             return why, f"add a link to `{head}` that bypasses `{tail}`{also}", "blocked by split horizon"
         case "visited":
-            why = f"loop detection treats `{head}` as a broker that the message has already visited"
+            why = phrase("already-visited", head=head)
             return why, f"give `{head}` a unique name for loop detection{also}", "blocked by loop detection"
     return (
-        f"the link forwards only in the opposite direction, from `{head}` to `{tail}`",
+        phrase("opposite-direction", head=head, tail=tail),
         f"also forward messages from `{tail}` to `{head}`{also}",
         "one-way link",
     )

@@ -15,7 +15,7 @@ from momlint.analysers.bridged.form import Relay
 from momlint.analysers.bridged.outages import Outages
 from momlint.analysers.bridged.outcomes import Outcomes
 from momlint.analysers.bridged.patterns import TooLarge
-from momlint.base.phrasing import joined
+from momlint.base.phrasing import joined, phrase
 from momlint.findings import Affected, Draft, Place, Witness
 
 #: The maximum number of failure scenarios to enumerate.
@@ -239,7 +239,14 @@ def _draft(code: str, outcomes: Outcomes, failed: Sequence[Element], lost: Loss)
     return Draft(
         code,
         place,
-        f"if {words} {fail}, `{where}` no longer gets `{need.name}` from `{relay.names[source]}`",
+        phrase(
+            "failure-stops-delivery",
+            failed=words,
+            verb=fail,
+            broker=where,
+            filter=need.name,
+            source=relay.names[source],
+        ),
         label="single point of failure" if code == "MOM501" else "",
         help="add a redundant path, or lower `failures.tolerate`"
         if code == "MOM502"

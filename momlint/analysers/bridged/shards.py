@@ -18,9 +18,10 @@ from momlint.analysers.bridged.patterns import Sets, TooLarge
 from momlint.analysers.bridged.ports import Family, renames
 from momlint.analysers.bridged.scope import Scope
 from momlint.base.clock import with_timer_paused
+from momlint.base.phrasing import phrase
 
 #: The reason given when a broker has too many topic classes.
-TOO_MANY = "the filters and prefixes produce too many distinct topic patterns"
+TOO_MANY = phrase("too-many-patterns")
 #: The remaining time is estimated again after this many classes.
 _ESTIMATE_EVERY = 16
 

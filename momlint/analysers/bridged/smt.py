@@ -14,6 +14,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from momlint.analysers.bridged.classes import Passed, Rewritten, TopicClass
 from momlint.analysers.bridged.form import Arc, Relay
+from momlint.base.phrasing import phrase
 from momlint.base.rendering import template
 from momlint.solving.choose import open_session
 from momlint.solving.limits import GaveUp, SolverLimits
@@ -83,7 +84,7 @@ class _Walks:
                 return Answer(True, {})
             length *= 2
             if length > _MAX_LAYERS:
-                raise GaveUp(f"paths of more than {_MAX_LAYERS:,} hops would have to be checked")
+                raise GaveUp(phrase("paths-too-long", limit=_MAX_LAYERS))
 
     def _layers(self, length: int) -> dict[int, list[int]]:
         """Return the forwarding steps that a message could take as its first hop, second hop and so on.

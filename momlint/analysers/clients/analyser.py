@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Final
 from momlint.analysers.catalogue import rule_names
 from momlint.analysers.interface import Analysis, FleetServices, Outcome, Request
 from momlint.base.errors import ReplayError
+from momlint.base.phrasing import phrase
 from momlint.findings import Claim, Draft, Proof, Section, Summary
 
 if TYPE_CHECKING:
@@ -72,7 +73,7 @@ class PubsubAnalysis:
         """Record a failed replay, which `outcome` reports as MOM902."""
         if self.queries is None:
             raise error
-        self.queries.disagreements.append((f"what {code} found", str(error)))
+        self.queries.disagreements.append((phrase("rule-result", code=code), str(error)))
 
     def outcome(self, found: Collection[str]) -> Outcome:
         """Return the proved claims, the undecided queries and any requested certificate."""
@@ -129,14 +130,14 @@ class PubsubAnalysis:
             yield Draft(
                 "MOM901",
                 self.place,
-                f"undecided: {subject}: {why}",
+                phrase("undecided", subject=subject, why=why),
                 help="increase `--timeout`, or use fewer messages, workers or history predicates such as `received`",
             )
         for subject, details in queries.disagreements:
             yield Draft(
                 "MOM902",
                 self.place,
-                f"the engines disagree on {subject}: {details}",
+                phrase("engines-disagree", subject=subject, details=details),
                 help="this is a bug in momlint: please report it with the topology file and this message",
             )
 

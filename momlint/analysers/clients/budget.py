@@ -5,6 +5,8 @@ from __future__ import annotations
 import time
 from dataclasses import dataclass
 
+from momlint.base.phrasing import phrase
+
 
 class OutOfBudget(Exception):
     """The search reached a limit without a result. The message is a clause shown to the user."""
@@ -21,6 +23,6 @@ class Budget:
     def check(self, used: int) -> None:
         """Raise `OutOfBudget` if a limit is exceeded."""
         if used > self.most:
-            raise OutOfBudget(f"the search stops after {self.most:,} configurations")
+            raise OutOfBudget(phrase("configuration-limit", most=self.most))
         if self.deadline is not None and time.monotonic() > self.deadline:
-            raise OutOfBudget(f"it takes more than {self.seconds:g} s")
+            raise OutOfBudget(phrase("time-limit", seconds=self.seconds))

@@ -44,6 +44,7 @@ from momlint.analysers.clients.states import (
     World,
     holds,
 )
+from momlint.base.phrasing import phrase
 
 #: The size limits of a compiled model.
 MAX_LOCAL = 40_000
@@ -350,7 +351,7 @@ class _Compiler:
         form = self.form
         workers = form.broker.workers
         if workers > MAX_WORKERS:
-            raise TooLarge(f"{workers:,} workers are too many")
+            raise TooLarge(phrase("too-many-workers", workers=workers))
         rules = self.rules()
         first = World((NONE,) * workers, (NONE,) * len(form.topics))
         worlds = reachable_states([first], [rule.world for rule in rules], MAX_GLOBAL, "states of the broker")

@@ -13,6 +13,7 @@ from momlint.analysers.clients.compiled import Compiled, Question, TooLarge, com
 from momlint.analysers.clients.form import Clients
 from momlint.analysers.clients.forward import Trace
 from momlint.analysers.clients.forward import search as search_forward
+from momlint.base.phrasing import phrase
 
 #: The default time limit per query. `--timeout` overrides it.
 QUESTION_SECONDS: Final = 60.0
@@ -85,7 +86,7 @@ def _decide(model: Compiled, deadline: float, seconds: float) -> Answer:
     if reached.fewest is None:
         return Answer(model, reached=reached)
     if too_many:
-        raise OutOfBudget(f"a violation exists, but {fixed:,} clients are too many for a trace; lower `count`")
+        raise OutOfBudget(phrase("trace-too-large", count=fixed))
     budget = Budget(_MAX_CONFIGURATIONS, deadline, seconds)
     trace = search_forward(model, reached.fewest, budget, Distance(reached))
     return Answer(model, trace, reached)

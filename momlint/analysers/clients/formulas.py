@@ -11,6 +11,7 @@ from collections.abc import Callable, Sequence
 from typing import NamedTuple, NoReturn
 
 from momlint.analysers.clients.form import All, Any, Atom, Constant, Formula, Kind, Negation
+from momlint.base.phrasing import phrase
 from momlint.topology.nearest import did_you_mean
 
 #: The nesting limit, far above that of any realistic formula.
@@ -90,7 +91,7 @@ class _Reader:
     def whole(self) -> Formula:
         formula = self.any()
         if self.token.kind != "end":
-            self.refuse(self.token, "`and`, `or` or the end")
+            self.refuse(self.token, phrase("operator-or-end"))
         return formula
 
     def any(self) -> Formula:
@@ -123,7 +124,7 @@ class _Reader:
     def nested(self, inner: Callable[[], Formula], start: _Token) -> Formula:
         self.depth += 1
         if self.depth > MAX_DEPTH:
-            raise FormulaError(f"the formula is nested deeper than {MAX_DEPTH} levels", start.start, start.end)
+            raise FormulaError(phrase("formula-too-deep", limit=MAX_DEPTH), start.start, start.end)
         found = inner()
         self.depth -= 1
         return found
@@ -162,9 +163,9 @@ class _Reader:
         role = next(
             name for name, states in zip(self.names.roles, self.names.states, strict=True) if token.text in states
         )
-        other = f", or `{token.text}{argument}`" if argument else "; to use the predicate, rename the state"
+        other = f", or `{token.text}{argument}`" if argument else phrase("rename-state")
         raise FormulaError(
-            f"`{token.text}` is a predicate and a state; write `{role}.{token.text}`{other}", token.start, token.end
+            phrase("predicate-or-state", name=token.text, role=role, other=other), token.start, token.end
         )
 
     def call(self, word: _Token) -> Atom:
@@ -172,15 +173,19 @@ class _Reader:
         found = CALLS.get(word.text)
         if found is None:
             hint = did_you_mean(word.text, tuple(CALLS))
-            raise FormulaError(f"there is no predicate `{word.text}(…)`{hint}", word.start, word.end)
+            raise FormulaError(phrase("unknown-predicate", name=word.text, hint=hint), word.start, word.end)
         kind, what = found
         known = self.names.topics if what == "topic" else self.names.messages
         if self.token.text != "(":
-            raise FormulaError(f"`{word.text}` needs a {what}: `{word.text}({what.upper()})`", word.start, word.end)
+            raise FormulaError(
+                phrase("predicate-needs-argument", name=word.text, what=what, example=what.upper()),
+                word.start,
+                word.end,
+            )
         opening = self.token
         close = self.text.find(")", opening.end)
         if close < 0:
-            raise FormulaError("this bracket is not closed", opening.start, opening.end)
+            raise FormulaError(phrase("unclosed-formula-bracket"), opening.start, opening.end)
         written = self.text[opening.end : close]
         start = opening.end + len(written) - len(written.lstrip())
         argument = written.strip()
@@ -188,9 +193,11 @@ class _Reader:
             argument = argument[1:-1]
         if argument not in known:
             if not argument:
-                raise FormulaError(f"`{word.text}` needs a {what}", word.start, close + 1)
+                raise FormulaError(phrase("missing-argument", name=word.text, what=what), word.start, close + 1)
             hint = did_you_mean(argument, known)
-            raise FormulaError(f"there is no {what} `{argument}`{hint}", start, start + len(written.strip()))
+            raise FormulaError(
+                phrase("unknown-name", what=what, name=argument, hint=hint), start, start + len(written.strip())
+            )
         while self.token.start <= close and self.token.kind != "end":
             self.at += 1
         return Atom(kind, known.index(argument), start=word.start, end=close + 1)
@@ -207,9 +214,7 @@ class _Reader:
         is_role = name in self.names.roles
         if states and is_role:
             raise FormulaError(
-                f"`{name}` is a role and a state; write `{self.names.roles[min(states)[0]]}.{name}` for the state",
-                token.start,
-                token.end,
+                phrase("role-or-state", name=name, role=self.names.roles[min(states)[0]]), token.start, token.end
             )
         if is_role:
             return Atom("role", self.names.roles.index(name), start=token.start, end=token.end)
@@ -226,23 +231,23 @@ class _Reader:
                 if state in self.names.states[number]:
                     return frozenset({(number, self.names.states[number].index(state))})
                 hint = did_you_mean(state, self.names.states[number])
-                raise FormulaError(f"role `{role}` has no state `{state}`{hint}", token.start, token.end)
+                raise FormulaError(phrase("unknown-state", role=role, state=state, hint=hint), token.start, token.end)
         if name in _FOREIGN:
-            raise FormulaError(f"`{name}` is written `{_FOREIGN[name]}` here", token.start, token.end)
+            raise FormulaError(phrase("foreign-operator", name=name, instead=_FOREIGN[name]), token.start, token.end)
         known = dict.fromkeys(state for states in self.names.states for state in states)
         words = (*known, *self.names.roles, "connected", *CALLS)
         raise FormulaError(
-            f"there is no state, role or predicate `{name}`{did_you_mean(name, words)}", token.start, token.end
+            phrase("unknown-formula-name", name=name, hint=did_you_mean(name, words)), token.start, token.end
         )
 
     def refuse(self, token: _Token, expected: str) -> NoReturn:
         if token.kind == "end":
             at = max(token.start - 1, 0)
-            raise FormulaError(f"the formula ends too soon; expected {expected}", at, at + 1)
+            raise FormulaError(phrase("formula-ends-early", expected=expected), at, at + 1)
         end = token.end
         while token.kind == "other" and self.text[end : end + 1] == token.text:
             end += 1
         whole = self.text[token.start : end]
         if whole in _FOREIGN:
-            raise FormulaError(f"`{whole}` is written `{_FOREIGN[whole]}` here", token.start, end)
-        raise FormulaError(f"`{whole}` is not allowed here; expected {expected}", token.start, end)
+            raise FormulaError(phrase("foreign-operator", name=whole, instead=_FOREIGN[whole]), token.start, end)
+        raise FormulaError(phrase("unexpected-formula-word", word=whole, expected=expected), token.start, end)

@@ -14,6 +14,7 @@ from momlint.analysers.clients.states import (
     TooLarge,
     Transition,
 )
+from momlint.base.phrasing import phrase
 
 T = TypeVar("T")
 
@@ -68,5 +69,5 @@ def reachable_states(first: Sequence[T], maps: Sequence[Callable[[T], T | None]]
                 found[after] = None
                 queue.append(after)
         if len(found) > most:
-            raise TooLarge(f"there are more than {most:,} {what}")
+            raise TooLarge(phrase("too-many-states", most=most, what=what))
     return queue

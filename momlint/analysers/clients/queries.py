@@ -14,6 +14,7 @@ from momlint.analysers.clients.form import Clients, Formula, Property, atoms
 from momlint.analysers.clients.replay import Run
 from momlint.base.clock import limited
 from momlint.base.errors import ReplayError
+from momlint.base.phrasing import phrase
 
 if TYPE_CHECKING:
     from momlint.analysers.clients.certificate.invariant import Invariant
@@ -124,10 +125,10 @@ class ClientQueries:
 
     def _decide(self, question: Question, seconds: float) -> Answer:
         answer = limited(seconds, lambda: decide(self.form, question, seconds))
-        return answer or Answer(None, reason=f"it takes more than {seconds:g} s")
+        return answer or Answer(None, reason=phrase("time-limit", seconds=seconds))
 
     def _decide_property(self, asked: Property) -> tuple[Answer, ReplayedTrace | None]:
-        subject = f"whether {asked.title} holds"
+        subject = phrase("whether-holds", title=asked.title)
         self.checked += 1
         answer = self._decide(Question(asked.never), self.seconds)
         self.engines.add(SEARCH)
@@ -157,7 +158,7 @@ class ClientQueries:
             if not run.violates(asked.never):
                 raise ReplayError("the trace ends without the violation")
         except ReplayError as error:
-            self.disagreements.append((subject, f"the trace does not replay: {error}"))
+            self.disagreements.append((subject, phrase("trace-not-replayed", why=error)))
             return None
         return ReplayedTrace(run.names, tuple(lines), taken)
 
@@ -178,7 +179,7 @@ class ClientQueries:
             fault = None
             why = str(error)
         else:
-            why = f"checking the proof takes more than {self.seconds:g} s"
+            why = phrase("proof-timeout", seconds=self.seconds)
         if fault is None:
             if self.request.engine == "smt":
                 self.undecided.append((subject, why))
@@ -186,7 +187,7 @@ class ClientQueries:
         self.engines.add(SOLVER)
         self.decided_twice += 1
         if fault[0] is not None:
-            self.disagreements.append((subject, f"the proof does not hold: {fault[0]}"))
+            self.disagreements.append((subject, phrase("proof-fails", fault=fault[0])))
 
 
 def invariant_of(answer: Answer) -> Invariant | None:

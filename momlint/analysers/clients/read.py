@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, NamedTuple, TypeVar
 
 from momlint.analysers.clients.form import Broker, Clients, Constant, Formula, Message, Property, Role, Step, Verb
 from momlint.analysers.clients.formulas import FormulaError, Names, parse
+from momlint.base.phrasing import phrase
 from momlint.findings import Draft, Place, RelatedDraft
 from momlint.topology import pubsub_places as places
 from momlint.topology.nearest import did_you_mean
@@ -79,7 +80,7 @@ class _Read:
                     roles[name] = role, place
             if model.broker is not None:
                 place = places.broker(number)
-                if self.is_new("the broker of the clients", place, broker[1] if broker else None):
+                if self.is_new(phrase("clients-broker"), place, broker[1] if broker else None):
                     broker = model.broker, place
         topics = tuple(dict.fromkeys(topic for topic, _, _ in messages.values()))
         self.topics = topics
@@ -109,7 +110,7 @@ class _Read:
             Draft(
                 "MOM103",
                 place.key,
-                f"{what} is declared twice; the first declaration counts",
+                phrase("declared-twice", what=what),
                 "remove one of the two",
                 related=(RelatedDraft(first.key, "declared here first"),),
             )
@@ -159,26 +160,26 @@ class _Read:
         found = _VERBS.get(word)
         if found is None:
             hint = did_you_mean(word, tuple(_VERBS))
-            self.report_error(place, f"there is no action `{word}`{hint}", _ACTIONS)
+            self.report_error(place, phrase("unknown-action", word=word, hint=hint), _ACTIONS)
             return None
         verb, what = found
         if not what:
             if rest:
-                self.report_error(place, f"`{word}` takes nothing after it, not `{rest}`", _ACTIONS)
+                self.report_error(place, phrase("action-takes-nothing", word=word, rest=rest), _ACTIONS)
                 return None
             return verb, 0
         known = self.topics if what == "topic" else self.messages
         if not rest:
             if what == "topic" and len(known) == 1:
                 return verb, 0
-            self.report_error(place, f"`{word}` needs a {what}", _ACTIONS)
+            self.report_error(place, phrase("missing-argument", name=word, what=what), _ACTIONS)
             return None
         if rest not in known:
             start = text.index(rest, text.index(word) + len(word))
             declared = "use a topic declared under `messages`" if what == "topic" else "declare it under `messages`"
             self.report_error(
                 places.part(place, start, start + len(rest)),
-                f"there is no {what} `{rest}`{did_you_mean(rest, known)}",
+                phrase("unknown-name", what=what, name=rest, hint=did_you_mean(rest, known)),
                 declared,
             )
             return None

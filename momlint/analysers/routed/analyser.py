@@ -11,6 +11,7 @@ from momlint.analysers.interface import Analysis, FleetServices, Outcome, Reques
 from momlint.analysers.routed.query_runner import QUESTION_SECONDS, Disagreement, QueryRunner
 from momlint.base.clock import limited
 from momlint.base.errors import ReplayError
+from momlint.base.phrasing import phrase
 from momlint.findings import Draft, Place, Proof, Summary
 from momlint.topology.files import is_address
 from momlint.topology.load import LoadedTopology
@@ -76,14 +77,7 @@ class _Unbuilt:
         outcome = Outcome(
             Summary(brokers=len(topology.brokers), links=len(topology.links), topics=len(topology.topics), undecided=1),
             Proof(),
-            [
-                _undecided(
-                    topology.place,
-                    "whether anything is wrong with this topology",
-                    _too_long(self._request),
-                    self._request,
-                )
-            ],
+            [_undecided(topology.place, phrase("whether-topology-correct"), _too_long(self._request), self._request)],
         )
         if self._request.certificate_folder is not None:
             outcome.uncertified.append(f"{self._loaded.source.file}: the check was undecided")
@@ -112,8 +106,8 @@ class RoutedAnalysis:
         overlay, entries = build(topology, needs, implied)
         ask = QueryRunner(request.engine, request.timeout, request.nusmv, request.solver, spread=request.spread)
         if beyond:
-            subject = f"whether the topology survives the {beyond:,} failures that `tolerate` covers"
-            ask.undecided.append((subject, "there are too many to check individually; lower `tolerate`"))
+            subject = phrase("whether-survives-failures", count=beyond)
+            ask.undecided.append((subject, phrase("too-many-to-check")))
         self.context = Context(topology, overlay, ask, entries, needs)
         if request.protocol and request.selects(SETTLES):
             from momlint.analysers.routed.flooding.queries import ConvergenceCheck, setting_of
@@ -140,7 +134,9 @@ class RoutedAnalysis:
                 self.disagreed(name.code, error)
             else:
                 if not done:
-                    self.context.ask.undecided.append((f"whether {name.code} applies", _too_long(self.request)))
+                    self.context.ask.undecided.append(
+                        (phrase("whether-rule-applies", code=name.code), _too_long(self.request))
+                    )
             yield from drafts
         for policy in self.request.policies:
             if selects(policy.code):
@@ -161,12 +157,14 @@ class RoutedAnalysis:
             self.disagreed(policy.code, error)
         else:
             if not done:
-                self.context.ask.undecided.append((f"whether {policy.code} applies", _too_long(self.request)))
+                self.context.ask.undecided.append(
+                    (phrase("whether-rule-applies", code=policy.code), _too_long(self.request))
+                )
         return drafts
 
     def disagreed(self, code: str, error: ReplayError) -> None:
         """Record a failed replay, so that `outcome` reports it as MOM902."""
-        self.context.ask.disagreements.append(Disagreement(f"what {code} found", str(error)))
+        self.context.ask.disagreements.append(Disagreement(phrase("rule-result", code=code), str(error)))
 
     def outcome(self, found: Collection[str]) -> Outcome:
         """Return the counts, proof results, report sections and any MOM901 or MOM902 findings."""
@@ -180,7 +178,7 @@ class RoutedAnalysis:
         for name in (name for name in request.sections if name in MODULES):
             made = limited(seconds, partial(section, name, context, file))
             if made is None:
-                ask.undecided.append((f"the section {name}", _too_long(request)))
+                ask.undecided.append((phrase("section", name=name), _too_long(request)))
             else:
                 sections.append(made)
         if "coverage" in request.sections:
@@ -188,7 +186,7 @@ class RoutedAnalysis:
 
             coverage_section = limited(seconds, lambda: coverage(self.loaded))
             if coverage_section is None:
-                ask.undecided.append(("which lines the proofs depend on", _too_long(request)))
+                ask.undecided.append((phrase("proof-lines"), _too_long(request)))
             else:
                 sections.append(coverage_section)
         # Do this before reading the counters, because it may run more queries.
@@ -266,7 +264,7 @@ class RoutedAnalysis:
             yield Draft(
                 "MOM902",
                 where,
-                f"the engines disagree on {difference.subject}: {difference.details}",
+                phrase("engines-disagree", subject=difference.subject, details=difference.details),
                 help="this is a bug in momlint: please report it with this topology and this text",
             )
 
@@ -282,13 +280,13 @@ def _undecided(where: Place, subject: str, why: str, request: Request) -> Draft:
     return Draft(
         "MOM901",
         where,
-        f"undecided: {subject}: {why}",
+        phrase("undecided", subject=subject, why=why),
         help="increase `--timeout`" if by_graph else "increase `--timeout`, or use `--engine graph`",
     )
 
 
 def _too_long(request: Request) -> str:
-    return f"it takes more than {request.timeout or QUESTION_SECONDS:g} s"
+    return phrase("time-limit", seconds=request.timeout or QUESTION_SECONDS)
 
 
 ROUTED: Final = Routed()

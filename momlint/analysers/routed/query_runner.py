@@ -22,6 +22,7 @@ from momlint.analysers.routed.requests import (
     joined,
 )
 from momlint.base.clock import limited
+from momlint.base.phrasing import phrase
 from momlint.base.records import dataclass
 
 if TYPE_CHECKING:
@@ -251,4 +252,4 @@ def in_time(engine: str, seconds: float, ask: Callable[[], T | Undecided], limit
     `limit` is the time allowed for the whole query, of which `seconds` remain. `ask` is skipped if no time remains.
     """
     found = limited(seconds if engine == "graph" else _GRACE * seconds, ask) if seconds else None
-    return Undecided(f"{engine} found no answer within {limit or seconds:g} s") if found is None else found
+    return Undecided(phrase("engine-timeout", engine=engine, limit=limit or seconds)) if found is None else found

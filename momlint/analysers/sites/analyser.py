@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Final
 from momlint.analysers.catalogue import rule_names
 from momlint.analysers.interface import Analysis, FleetServices, Outcome, Request
 from momlint.base.errors import ReplayError
-from momlint.base.phrasing import listed
+from momlint.base.phrasing import listed, phrase
 from momlint.findings import Claim, Draft, Proof, Summary
 
 if TYPE_CHECKING:
@@ -123,14 +123,14 @@ class DeliveryAnalysis:
             yield Draft(
                 "MOM901",
                 settings.place.key,
-                f"undecided: {subject}: {why}",
+                phrase("undecided", subject=subject, why=why),
                 help="increase `--timeout`, or lower the bound, for example with `--bound events=2`",
             )
         for subject, details in self.case.disagreements:
             yield Draft(
                 "MOM902",
                 settings.place.key,
-                f"the engines disagree on {subject}: {details}",
+                phrase("engines-disagree", subject=subject, details=details),
                 help="this is a bug in momlint: please report it with the topology file and this message",
             )
 

@@ -18,6 +18,7 @@ from momlint.analysers.sites.paths import Case
 from momlint.analysers.sites.replay import ReplayedStep, replay
 from momlint.analysers.sites.world import FAULTS, Bound, Counterexample, Fault, Member, World
 from momlint.base.errors import ReplayError
+from momlint.base.phrasing import phrase
 from momlint.solving.limits import GaveUp, SolverLimits
 
 if TYPE_CHECKING:
@@ -138,7 +139,7 @@ class FailoverCheck(Case):
             try:
                 self._ask(self._violations)
             except OutOfTime:
-                self.undecided.append((self.subject(), f"it takes more than {seconds:g} s"))
+                self.undecided.append((self.subject(), phrase("time-limit", seconds=seconds)))
             except GaveUp as error:
                 self.undecided.append((self.subject(), str(error)))
         return self._violations
@@ -149,14 +150,16 @@ class FailoverCheck(Case):
 
     def subject(self) -> str:
         """Describe the query and its bound for MOM901 and MOM902."""
-        return f"whether events are lost, duplicated or out of order {self.within()}"
+        return phrase("whether-events-arrive", within=self.within())
 
     def within(self) -> str:
         """Describe the search bound."""
         events, publishers, crashes = self.bound
         failing = f"{crashes:,} crash{'es' * (crashes != 1)} or false suspicion{'s' * (crashes != 1)}"
         of = f" of {publishers:,} publisher{'s' * (publishers != 1)}"
-        return f"with up to {events:,} event{'s' * (events != 1)}{of} and {failing if crashes else 'no crash'}"
+        return phrase(
+            "failover-bound", events=events, s="s" * (events != 1), of=of, crashes=failing if crashes else "no crash"
+        )
 
     def _ask(self, violations: list[Violation]) -> None:
         world = self.world()
@@ -253,11 +256,15 @@ class FailoverCheck(Case):
             try:
                 replay(world, trace)
             except ReplayError as error:
-                self.disagreements.append((self.subject(), f"the trace of {SOLVER} does not replay: {error}"))
+                self.disagreements.append(
+                    (self.subject(), phrase("solver-trace-not-replayed", solver=SOLVER, why=error))
+                )
 
     def _differ(self, found: dict[Fault, Counterexample], solved: dict[Fault, Counterexample]) -> None:
         here, there = (" and ".join(sorted(one)) or "nothing" for one in (found, solved))
-        self.disagreements.append((self.subject(), f"{EXPLORER} finds {here}, {SOLVER} {there}"))
+        self.disagreements.append(
+            (self.subject(), phrase("engines-find", explorer=EXPLORER, here=here, solver=SOLVER, there=there))
+        )
 
     def _replay_all(self, causes: tuple[str, ...], world: World, found: dict[Fault, Counterexample]) -> list[Violation]:
         """Replay one counterexample per rule and return the violations. A failed replay becomes a MOM902."""
@@ -269,7 +276,7 @@ class FailoverCheck(Case):
             try:
                 replayed = replay(world, found[fault])
             except ReplayError as error:
-                self.disagreements.append((self.subject(), f"the trace does not replay: {error}"))
+                self.disagreements.append((self.subject(), phrase("trace-not-replayed", why=error)))
                 continue
             violations[code] = Violation(code, causes, world, found[fault], tuple(replayed))
         return list(violations.values())

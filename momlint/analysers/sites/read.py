@@ -6,6 +6,7 @@ from collections.abc import Iterable
 from typing import TYPE_CHECKING, NamedTuple
 
 from momlint.analysers.sites.form import Client, DeliverySettings, Design, Numbering, Safeguards, Site, Tolerance
+from momlint.base.phrasing import phrase
 from momlint.findings import Draft, Place, RelatedDraft
 from momlint.topology import delivery_places
 from momlint.topology.nearest import did_you_mean
@@ -66,7 +67,7 @@ class _Read:
             places = self.topology.section_places
             place = next(places[one] for one in ("sites", "delivery", "clients") if one in places)
             self.drafts.append(
-                Draft("MOM102", place, "there are no sites", "declare them, as `sites: {s1: {brokers: [b1]}}`")
+                Draft("MOM102", place, phrase("no-sites"), "declare them, as `sites: {s1: {brokers: [b1]}}`")
             )
             self.lost.add("sites")
         self.index = {name: number for number, name in enumerate(entries)}
@@ -100,7 +101,7 @@ class _Read:
                 Draft(
                     "MOM102",
                     delivery_places.value(place, "numbering"),
-                    f"`numbering` takes {' or '.join(fitting)} with `order: {entry.order}`, not `{numbering}`",
+                    phrase("numbering-mismatch", fitting=" or ".join(fitting), order=entry.order, numbering=numbering),
                     "use `publisher` or `link` with `order: fifo`, and `sequencer` or `subscriber` with `order: total`",
                 )
             )
@@ -152,7 +153,7 @@ class _Read:
     def site(self, name: str, place: Place) -> int | None:
         found = self.index.get(name)
         if found is None and "sites" not in self.lost:
-            message = f"there is no site `{name}`{did_you_mean(name, self.index)}"
+            message = phrase("unknown-site", name=name, hint=did_you_mean(name, self.index))
             self.drafts.append(Draft("MOM102", place, message, "declare it under `sites`"))
         return found
 
@@ -161,7 +162,7 @@ class _Read:
         if first is None:
             return True
         related = (RelatedDraft(first.key, "declared here first"),)
-        message = f"{what} is declared twice; the first declaration counts"
+        message = phrase("declared-twice", what=what)
         self.drafts.append(Draft("MOM103", place.key, message, "remove one of the two", related=related))
         return False
 

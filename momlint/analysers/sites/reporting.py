@@ -6,7 +6,7 @@ from collections.abc import Iterator
 from typing import TYPE_CHECKING
 
 from momlint.analysers.sites.world import CLIENT
-from momlint.base.phrasing import listed
+from momlint.base.phrasing import listed, phrase
 from momlint.findings import Draft, Place, RelatedDraft, Witness
 from momlint.topology import delivery_places
 
@@ -38,9 +38,17 @@ def drafts(case: FailoverCheck, code: str) -> Iterator[Draft]:
 def describe_causes(causes: tuple[str, ...]) -> str:
     """Describe the settings that cause a fault, with a leading space. Return an empty string if there are none."""
     unreplicated = [cause for cause in causes if cause in _ENTRY]
-    clauses = [f" with {listed(unreplicated)} missing from `replicate`"] if unreplicated else []
-    clauses += [f" {_UNSAFE_SETTINGS[cause]}" for cause in causes if cause in _UNSAFE_SETTINGS]
-    return " and".join(clauses)
+    clauses = [f" {_UNSAFE_SETTINGS[cause]}" for cause in causes if cause in _UNSAFE_SETTINGS]
+    if not unreplicated:
+        return " and".join(clauses)
+    others = "".join(" and" + clause for clause in clauses)
+    return phrase(
+        "not-replicated",
+        names=listed(unreplicated),
+        others=others,
+        count=len(unreplicated),
+        entries=tuple(unreplicated),
+    )
 
 
 class _FindingBuilder:
@@ -64,7 +72,7 @@ class _FindingBuilder:
         return Draft(
             violation.code,
             place,
-            f"{self._summary()}{describe_causes(causes)}",
+            phrase("failover-fault", summary=self._summary(), causes=describe_causes(causes)),
             help=", and ".join(_HELP[one] for one in causes),
             witness=Witness(trace=(*self._lines(), self._end())),
             label=self.case.within(),
@@ -109,14 +117,14 @@ class _FindingBuilder:
         names = listed([self.event(event) for event in self.trace.events])
         who = listed([self.clients[one].name for one in self.trace.subscribers])
         if self.trace.fault == "number":
-            return f"events {names} can get the same sequence number"
+            return phrase("same-sequence-number", names=names)
         if self.trace.fault == "lost":
-            return f"subscriber {who} can lose an event"
+            return phrase("event-lost", who=who)
         if self.trace.fault == "twice":
-            return f"subscriber {who} can get an event twice"
+            return phrase("event-repeated", who=who)
         if self.settings.order == "fifo":
-            return f"subscriber {who} can get a publisher's events in the wrong order"
-        return f"subscribers {who} can get two events in different orders"
+            return phrase("events-reordered", who=who)
+        return phrase("orders-differ", who=who)
 
     def _end(self) -> str:
         """Return the last trace line, which states the violation."""

@@ -7,6 +7,7 @@ from collections.abc import Iterable
 from functools import lru_cache
 from typing import NamedTuple
 
+from momlint.base.phrasing import phrase
 from momlint.base.regex import ALPHABET
 from momlint.base.regex.syntax import ANY, Choice, Letters, Lookahead, Node, Repeat, Unsupported, parse
 
@@ -51,7 +52,7 @@ def automaton_of(expression: str) -> tuple[State, ...]:
                     pending.append(following)
                 moves[numbers[following]] += letters
         if len(numbers) > MAX_STATES:
-            raise Unsupported(f"it needs more than {MAX_STATES:,} states")
+            raise Unsupported(phrase("regex-state-limit", limit=MAX_STATES))
         states.append(State(_accepts(threads), tuple((letters, target) for target, letters in moves.items())))
     return tuple(states)
 
@@ -125,4 +126,4 @@ class _Program:
     def _count(self, steps: int) -> None:
         self._steps += steps
         if self._steps > MAX_STEPS:
-            raise Unsupported("it is too complex")
+            raise Unsupported(phrase("regex-too-complex"))

@@ -7,6 +7,7 @@ import string
 from dataclasses import dataclass
 from typing import TypeAlias
 
+from momlint.base.phrasing import phrase
 from momlint.base.regex import ALPHABET
 
 MAX_LENGTH, MAX_DEPTH = 10_000, 20
@@ -72,7 +73,7 @@ END = Lookahead(ANY, positive=False)
 def parse(expression: str) -> Choice:
     """Parse an expression. Raise `Malformed` or `Unsupported`."""
     if len(expression) > MAX_LENGTH:
-        raise Unsupported(f"it is longer than {MAX_LENGTH:,} characters")
+        raise Unsupported(phrase("regex-too-long", limit=MAX_LENGTH))
     parser = _Parser(expression)
     node = parser.choice(0, at_start=True)
     if parser.take(r"\)"):
@@ -94,7 +95,7 @@ class _Parser:
 
     def choice(self, depth: int, *, at_start: bool) -> Choice:
         if depth > MAX_DEPTH:
-            raise Unsupported(f"its groups are nested more than {MAX_DEPTH} deep")
+            raise Unsupported(phrase("regex-too-deep", limit=MAX_DEPTH))
         outer = self._ignores_case
         options = [self._sequence(depth, at_start)]
         while self.take(r"\|"):
@@ -123,16 +124,16 @@ class _Parser:
         if group := self.take(r"\((?:\?([:=!]|<[A-Za-z][A-Za-z0-9]*>)|(?!\?))"):
             node = self.choice(depth + 1, at_start=at_start)
             if not self.take(r"\)"):
-                raise Malformed("unclosed group")
+                raise Malformed(phrase("unclosed-group"))
             return Lookahead(node, group[1] == "=") if group[1] in ("=", "!") else node
         if self.take(r"[*+?]"):
-            raise Malformed("nothing to repeat")
+            raise Malformed(phrase("nothing-to-repeat"))
         if self.take(r"\["):
             return self._class()
         if sign := self.take(r"[.$]|\\[zZ]"):
             return ANY if sign[0] == "." else END
         if other := self.take(r"\(\?.?|[{^]"):
-            raise Unsupported(f"it uses `{other[0]}` here")
+            raise Unsupported(phrase("regex-feature-here", feature=other[0]))
         named = self._named_class()
         return self._letters(self._character() if named is None else named)
 
@@ -142,13 +143,13 @@ class _Parser:
         elif counts := self.take(r"\{([0-9]{1,10})(,?)([0-9]{0,10})\}"):
             least, most = int(counts[1]), (int(counts[3]) if counts[3] else None) if counts[2] else int(counts[1])
         elif self.take(r"\{"):
-            raise Malformed("invalid repetition")
+            raise Malformed(phrase("invalid-repetition"))
         else:
             return node
         if most is not None and most < least:
-            raise Malformed("invalid repetition")
+            raise Malformed(phrase("invalid-repetition"))
         if max(least, most or 0) > MAX_REPEAT or self.take(r"\+"):
-            raise Unsupported("it has a possessive or very large repetition")
+            raise Unsupported(phrase("unsupported-repetition"))
         self.take(r"\?")  # A reluctant quantifier matches the same whole names.
         return Repeat(node, least, most)
 
@@ -157,13 +158,13 @@ class _Parser:
         parts: list[str] = []
         while not (parts and self.take(r"\]")):
             if self.take(r"\[|&&"):
-                raise Unsupported("it combines character classes")
+                raise Unsupported(phrase("combined-classes"))
             part = self._named_class()
             if part is None:
                 part = first = self._character()
                 if self.take(r"-(?![\[\]])"):
                     if (last := self._character()) < first:
-                        raise Malformed("invalid character range")
+                        raise Malformed(phrase("invalid-range"))
                     part = "".join(sorted(one for one in ALPHABET if first <= one <= last))
             parts.append(part)
         letters = self._letters("".join(parts))
@@ -179,9 +180,9 @@ class _Parser:
 
     def _character(self) -> str:
         if escape := self.take(r"\\[A-Za-z0-9]"):
-            raise Unsupported(f"it uses `{escape[0]}`")
+            raise Unsupported(phrase("regex-feature", feature=escape[0]))
         if not (match := self.take(r"\\?+(.)")):
-            raise Malformed("unexpected end")
+            raise Malformed(phrase("unexpected-end"))
         return match[1]
 
     def _letters(self, letters: str) -> Letters:

@@ -7,6 +7,7 @@ import os
 import posixpath
 import re
 
+from momlint.base.phrasing import phrase
 from momlint.formats.ansible.model import Host, Installed, Task, undecided
 from momlint.formats.ansible.repository import VAULT
 from momlint.formats.filesystem import container_path
@@ -58,7 +59,7 @@ def apply(task: Task, host: Host) -> bool:
         product_of(path, "", task.repository.products) or (unknown_name(destination) and _is_broker_folder(task, path))
     ):
         unknown = unknown_name(name.value)
-        missing = name.problem("the source of this broker config is not in the repository", "correct `src`")
+        missing = name.problem(phrase("config-source-missing"), "correct `src`")
         task.repository.report(undecided(name.with_value(unknown)) if unknown else missing)
     task.repository.copied.update(sources.values())
     for target, file in sources.items():
@@ -102,7 +103,7 @@ def _content(task: Task, file: str) -> list[Piece]:
     text = whole_file(repository.source(file))
     repository.installed.add(file)
     if text.value.startswith(VAULT):
-        raise Invalid(text._replace(end=0), "it is encrypted")
+        raise Invalid(text._replace(end=0), phrase("encrypted"))
     if task.module == "copy":
         return [Piece(text.value, text, 0, len(text.value), literal=True)]
 
@@ -149,7 +150,7 @@ def _edit(task: Task, host: Host, path: str) -> bool:
             pieces = [*before.pieces, Piece("\n", task.at, 0, 0), *added.pieces]
             _install(task, host, path, before._replace(pieces=pieces))
     elif task.module in ("assemble", "replace") or _LINKS.search(f"{position}\n{added.text}"):
-        message = f"this `{task.module}` task may change a broker's links and is not evaluated"
+        message = phrase("task-not-evaluated", module=task.module)
         task.repository.report(task.at.problem(message, "write the whole file with `template`"))
     elif path in host.files:
         host.files[path] = before._replace(appended=True)

@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 from collections.abc import Sequence
 
+from momlint.base.phrasing import phrase
 from momlint.formats.ansible.model import Task
 from momlint.formats.ansible.repository import holds_secrets, tables
 from momlint.formats.ansible.task_syntax import FREE_FORM
@@ -34,7 +35,7 @@ def load_variables(task: Task, names: Sequence[Scalar]) -> Layer:
 def report_missing(task: Task, names: Sequence[Scalar]) -> None:
     """Report a variable file if none of its alternatives exists, unless it holds only secrets."""
     if names and not any(holds_secrets(one.value) or candidates(task, "vars", one.value) for one in names):
-        message = "this variable file is not in the repository and may affect routing"
+        message = phrase("variable-file-missing")
         task.repository.report(names[0].problem(message, "add the file, or correct its path"))
 
 
@@ -44,5 +45,5 @@ def report_missing_include(task: Task) -> None:
     if not folder.value:
         report_missing(task, [task.argument("file", FREE_FORM)])
     elif not holds_secrets(folder.value) and not any(map(task.repository.children, task.paths("vars", folder.value))):
-        message = "this variable folder is not in the repository and may affect routing"
+        message = phrase("variable-folder-missing")
         task.repository.report(folder.problem(message, "add the folder, or correct its path"))

@@ -10,6 +10,7 @@ from fnmatch import fnmatchcase
 from functools import cached_property
 from graphlib import CycleError, TopologicalSorter
 
+from momlint.base.phrasing import phrase
 from momlint.formats.ansible.repository import Repository
 from momlint.source.values import Invalid, Scalar, Source, Table, folder_of, join
 
@@ -113,7 +114,7 @@ class Inventory:
         try:
             self._order = list(TopologicalSorter(self._children).static_order())
         except CycleError as error:
-            raise Invalid(Scalar("", source), "a group contains itself") from error
+            raise Invalid(Scalar("", source), phrase("group-cycle")) from error
 
     def _read_groups(self, groups: Table) -> None:
         for name in groups:
@@ -145,13 +146,13 @@ class Inventory:
     def _add(self, group: str, pattern: Scalar, variables: Table) -> None:
         name = re.sub(r"^((?:[^:\[]|\[[^\]]*\])+):[0-9]+$", r"\1", pattern.value)
         if len(name) > 253:
-            raise Invalid(pattern, "a host name has more than 253 characters")
+            raise Invalid(pattern, phrase("host-name-too-long"))
         for host in _expand(name):
             self._listed += 1
             if (host not in self.hosts and len(self.hosts) >= MAX_HOSTS) or self._listed > 100 * MAX_HOSTS:
                 self.hosts.clear()
                 self._members.clear()
-                raise Invalid(pattern, f"it lists more than {MAX_HOSTS:,} hosts")
+                raise Invalid(pattern, phrase("too-many-hosts", limit=MAX_HOSTS))
             self.hosts.setdefault(host, []).append(variables)
             self._members[group][host] = None
 
@@ -164,7 +165,7 @@ def assignments(words: Sequence[Scalar], *, literals: bool = False) -> Table:
         if key.startswith("#"):
             break
         if not equals:
-            raise Invalid(word, "`key=value` is expected here")
+            raise Invalid(word, phrase("assignment-expected"))
         if literals and (quoted := re.fullmatch(r"""(["'])(.*)\1(?:\s+#.*)?""", value)):
             value = quoted[2]
         elif literals and re.fullmatch(r"True|False|0|-?[1-9][0-9]*|[\[{][^{%].*[\]}]|\[\{[^{].*\]|\[\]", value):

@@ -8,6 +8,7 @@ from dataclasses import dataclass, field
 from fnmatch import fnmatchcase
 from typing import NamedTuple
 
+from momlint.base.phrasing import phrase
 from momlint.findings import Problem
 from momlint.formats.ansible.repository import Repository
 from momlint.formats.ansible.variables import Variables
@@ -83,4 +84,4 @@ def undecided(doubt: Scalar) -> Problem:
     """Return the problem that a task with broker links depends on the unknown value `doubt`."""
     name = doubt.value.partition(".")[0]
     help_ = f"set it in the inventory, or pass `--var {name}=VALUE`" if name.isidentifier() else "use a plain variable"
-    return doubt.problem(f"a task that configures a broker depends on `{doubt.value}`, which has no value", help_)
+    return doubt.problem(phrase("task-depends-on", name=doubt.value), help_)

@@ -8,6 +8,7 @@ from collections.abc import Iterator, Mapping
 from typing import NamedTuple
 
 from momlint.base.loading import load
+from momlint.base.phrasing import phrase
 from momlint.formats.ansible import file_modules
 from momlint.formats.ansible.includes import candidates, load_variables, report_missing, report_missing_include
 from momlint.formats.ansible.inventory import Inventory
@@ -83,7 +84,7 @@ class Run:
     def _enter(self, depth: int) -> None:
         self._sandbox.budget.spend(10)
         if depth > MAX_DEPTH:
-            raise TooLarge(f"its includes are nested more than {MAX_DEPTH} levels deep")
+            raise TooLarge(phrase("includes-too-deep", limit=MAX_DEPTH))
 
     def _variables(self, frame: _Frame, prefix: str = "") -> Variables:
         key = frame.host, frame.folders[-1]
@@ -262,7 +263,7 @@ class Run:
             files = [one for one in files if os.path.basename(one) not in name.source.text.text + name.source.file]
             files = [one for one in files if not os.path.basename(one).startswith("main.") and not task.doubt]
         elif not files and self._repository.broker_word.search(name.source.file + name.value):
-            self._repository.report(name.problem("this task file is not in the repository", "correct its path"))
+            self._repository.report(name.problem(phrase("task-file-missing"), "correct its path"))
         for file in files:
             self._tasks(self._repository.document(file), frame._replace(parameters=(*frame.parameters, task.arguments)))
 

@@ -8,6 +8,7 @@ from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence
 
 from momlint.base.access import Access
+from momlint.base.phrasing import fields_of
 from momlint.formats import unread
 from momlint.formats.ansible import is_playbook, is_role_entry
 from momlint.formats.ansible.file_modules import product_of
@@ -62,7 +63,7 @@ def _run(
                 else:
                     run.playbook(file)
             except TooLarge as error:
-                if not any(str(error) in one.message for one in repository.problems[reported:]):
+                if not any(str(error) in fields_of(seen.message).values() for seen in repository.problems[reported:]):
                     raise Invalid(Scalar("", repository.source(file)), str(error)) from error
     return runs
 

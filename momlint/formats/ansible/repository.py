@@ -8,6 +8,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from contextlib import contextmanager
 
 from momlint.base.access import Access, reason
+from momlint.base.phrasing import phrase
 from momlint.findings import Problem
 from momlint.formats.filesystem import exists
 from momlint.formats.known_products import Products
@@ -77,7 +78,7 @@ class Repository:
                     self._documents[file] = next(iter(parse_values(source)), None)
                 elif not holds_secrets(file):
                     help_ = "move the secrets to a file named `vault.yml`, and keep the other variables unencrypted"
-                    self.report(Scalar("", source).problem("this file is encrypted and may affect routing", help_))
+                    self.report(Scalar("", source).problem(phrase("encrypted-file"), help_))
         return self._documents[file]
 
     def variables(self, stem: str) -> list[Table]:
@@ -125,7 +126,7 @@ class Repository:
                 return join(folders[-1], os.path.relpath(path, folders[-1])) if os.path.isabs(path) else path
         if self.broker_word.search(name.value) and not re.search("exporter|client|2mqtt", name.value):
             help_ = "install it in the `roles` folder next to the playbook"
-            self.report(name.problem(f"the role `{name.value}` is not in the repository", help_))
+            self.report(name.problem(phrase("role-missing", name=name.value), help_))
         return None
 
     def setting(self, folder: str, key: str) -> list[str]:

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from momlint.base.access import Access
+from momlint.base.phrasing import phrase
 from momlint.formats.cloudformation.intrinsics import MAX_DEPTH, Result, Stack
 from momlint.formats.ecs.resources import AwsResource, property_name, scalar_of
 from momlint.formats.ecs.tasks import add_tasks, is_evaluated
@@ -61,7 +62,7 @@ def _table(written: Table, stack: Stack, project: Project, depth: int) -> Table:
         at = written.at[key]
         stack.spend(1, at)
         if depth > MAX_DEPTH:
-            raise Invalid(at, f"it is nested more than {MAX_DEPTH} levels deep")
+            raise Invalid(at, phrase("too-deep", limit=MAX_DEPTH))
         table.put(
             at.with_value(property_name(key)), _value(stack.evaluate(written[key]), at, stack, project, depth + 1)
         )

@@ -7,6 +7,7 @@ from collections.abc import Mapping, Sequence
 from typing import TypeAlias
 
 from momlint.base.loading import load
+from momlint.base.phrasing import phrase
 from momlint.formats.known_products import Products
 from momlint.formats.resources import Attribute, Attributes, Resource
 from momlint.formats.strings import Located, concatenate, inserted, placeholder, separated
@@ -49,7 +50,7 @@ class Stack:
             return value
         at, argument = value.at[name], value[name]
         if self._depth >= MAX_DEPTH:
-            raise Invalid(at, f"its functions are nested more than {MAX_DEPTH} levels deep")
+            raise Invalid(at, phrase("functions-too-deep", limit=MAX_DEPTH))
         self._depth += 1
         result = self._function(at, argument if isinstance(argument, list) else [argument])
         self._depth -= 1
@@ -74,7 +75,7 @@ class Stack:
         """Count evaluation steps. Raise `Invalid` beyond the limit."""
         self._steps += steps
         if self._steps > MAX_STEPS:
-            raise Invalid(at, f"its evaluation takes more than {MAX_STEPS:,} steps")
+            raise Invalid(at, phrase("evaluation-step-limit", limit=MAX_STEPS))
 
     def _attributes(self, table: Table) -> Attributes:
         return Attributes(table.at, lambda name: self._attribute(self.evaluate(table[name])))
@@ -124,7 +125,7 @@ class Stack:
             return separated(first, (_string(one, at) for one in second))
         if isinstance(second, list) and re.fullmatch("[0-9]{1,9}", first) and int(first) < len(second):
             return second[int(first)]
-        raise Invalid(at, f"the arguments of `{at.value}` are not valid")
+        raise Invalid(at, phrase("invalid-intrinsic", name=at.value))
 
     def _find_in_map(self, at: Scalar, arguments: Sequence[Value]) -> Result:
         found: Value = self._template.table("Mappings")
@@ -184,7 +185,7 @@ class Stack:
 
 def _string(value: Result, at: Scalar) -> Located:
     if isinstance(value, list | Table):
-        raise Invalid(at, "this value must be a string")
+        raise Invalid(at, phrase("not-a-string"))
     return Located(()) if value is None else value
 
 

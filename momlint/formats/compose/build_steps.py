@@ -7,6 +7,7 @@ import re
 from collections.abc import Iterator, Mapping, Sequence
 from fnmatch import fnmatchcase
 
+from momlint.base.phrasing import phrase
 from momlint.findings import Problem
 from momlint.formats.compose.build_commands import substitute
 from momlint.formats.compose.dockerfile import Instruction, exec_form
@@ -70,7 +71,7 @@ def unread_edit(
         name = os.path.basename(generator.config)
     if name is None:
         return ()
-    message = f"this `RUN` instruction may change or move `{name}`, and momlint does not run it"
+    message = phrase("run-changes-config", name=name)
     return (instruction.arguments.problem(message, "copy or mount the finished file at its final path"),)
 
 

@@ -8,6 +8,7 @@ import re
 from collections.abc import Iterator
 from typing import NamedTuple
 
+from momlint.base.phrasing import phrase
 from momlint.source.values import Invalid, Scalar, join
 
 _HEREDOC = re.compile(r"""(?<!\S)<<-?(["']?)([A-Za-z_][\w.-]*)\1""")
@@ -66,7 +67,7 @@ def instructions(content: Scalar) -> Iterator[Instruction]:
         for quote, name in _HEREDOC.findall(match[3]) if keyword in ("RUN", "COPY", "ADD") else ():
             last = next((candidate for candidate in lines if candidate[0].strip() == name), None)
             if last is None:
-                raise Invalid(arguments, f"the here-document `{name}` has no end")
+                raise Invalid(arguments, phrase("unclosed-here-document", name=name))
             body = _slice(content, content.value.find("\n", position) + 1, last.start())
             heredocs.append(Heredoc(name, body, bool(quote)))
             position = last.end()

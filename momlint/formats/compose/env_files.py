@@ -9,6 +9,7 @@ from collections.abc import Mapping
 
 from dotenv.parser import parse_stream
 
+from momlint.base.phrasing import phrase
 from momlint.findings import Problem
 from momlint.formats.compose.interpolation import interpolate
 from momlint.source.values import Scalar, Source
@@ -37,7 +38,7 @@ def read_env(
         written, changed = re.subn(r"^(\s*(?:export +)?[\w.-]+ *):", r"\1=", written)
         key, value, _, error = next(parse_stream(io.StringIO(written))) if changed else binding
         if error:
-            problems.append(at.problem("this line is not a valid variable assignment", "write it as `NAME=value`"))
+            problems.append(at.problem(phrase("invalid-assignment"), "write it as `NAME=value`"))
         if key is None:
             continue
         quote = written.partition("=")[2].lstrip()[:1]

@@ -8,6 +8,7 @@ import re
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field, replace
 
+from momlint.base.phrasing import phrase
 from momlint.findings import Problem
 from momlint.formats.compose.build_index import has_product_word
 from momlint.formats.compose.build_steps import (
@@ -117,12 +118,12 @@ class _Builder:
         for instruction in instructions(self._content):
             self._apply(instruction)
         if not self._stages:
-            raise Invalid(self._content, "the Dockerfile has no `FROM`")
+            raise Invalid(self._content, phrase("no-from"))
         target = self._build.scalar("target")
         if target is None or not target.value:
             return self._image
         if target.value.lower() not in self._stages:
-            problem = target.problem(f"the Dockerfile has no stage `{target.value}`", "correct `target`")
+            problem = target.problem(phrase("unknown-stage", target=target.value), "correct `target`")
             return Image(self._image.base, problems=(target.unknown("the build target") if target.unset else problem,))
         return self._stages[target.value.lower()]
 
@@ -132,7 +133,9 @@ class _Builder:
                 try:
                     lines = map(str.strip, self._sources.open(file).text.lines)
                 except OSError as error:
-                    raise Invalid(self._content, f"`{file}` is unreadable ({error.strerror})") from error
+                    raise Invalid(
+                        self._content, phrase("unreadable-dockerfile", file=file, why=error.strerror)
+                    ) from error
                 return Ignored(self._folder, tuple(line for line in lines if line and line[0] != "#"))
         return Ignored()
 
@@ -186,7 +189,7 @@ class _Builder:
         self._image = self._preamble
         words = [word.value for word in self._words(arguments)]
         if not words:
-            raise Invalid(arguments, "`FROM` names no image")
+            raise Invalid(arguments, phrase("from-without-image"))
         parent = self._stages.get(words[0].lower()) or self._parent(arguments.with_value(words[0]))
         self._image = replace(parent, environment=dict(parent.environment), arguments=dict(parent.arguments))
         for name in (str(self._count), *words[2:3]):
@@ -206,16 +209,16 @@ class _Builder:
         image, at = self._image, instruction.arguments
         words = self._words(at)
         if len(words) < 2:
-            raise Invalid(at, f"`{instruction.keyword}` needs a source and a destination")
+            raise Invalid(at, phrase("incomplete-copy", keyword=instruction.keyword))
         *sources, destination = words
         target = container_path(image.working_dir, destination.value)
         folders = self._sources.products.images.config_folders.items()
         is_standard = any(word in image.base and re.fullmatch(folder, target) for word, folder in folders)
         if (path := at.with_value(target)).unset and CONFIG_NAME.search(at.value) and not is_standard:
-            message = f"the destination of this config file depends on `${{{path.unset}}}`, which has no value"
+            message = phrase("destination-depends-on", name=path.unset)
             image.problems += (at.problem(message, "set the variable with `ENV` or `ARG` in the Dockerfile"),)
         if "exclude" in instruction.flags or "parents" in instruction.flags:
-            message = "`--exclude` and `--parents` are not supported, so the copied files are uncertain"
+            message = phrase("copy-options")
             image.problems += (at.problem(message, "copy the broker's config files without these flags"),)
         is_folder = destination.value.endswith(("/", ".")) or len(sources) > 1 or target == image.working_dir
         for name, mount in self._copied(instruction, sources):
@@ -233,7 +236,7 @@ class _Builder:
                 mount._replace(target=path, hides=hides, listed=path == targets[0]) for path in targets
             )
             if len(image.copies) > MAX_COPIES:
-                raise Invalid(at, f"the build copies more than {MAX_COPIES:,} files and folders")
+                raise Invalid(at, phrase("too-many-copies", limit=MAX_COPIES))
 
     def _copied(self, instruction: Instruction, sources: list[Scalar]) -> Iterator[tuple[str, Mount]]:
         """Yield each copied file with its base name. A folder's content has no name and a relative target."""
@@ -260,7 +263,7 @@ class _Builder:
             try:
                 names = access.anew().names(pattern)
             except OSError as error:
-                raise Invalid(source, f"the pattern cannot be expanded ({error.strerror})") from error
+                raise Invalid(source, phrase("pattern-not-expanded", why=error.strerror)) from error
             mounts = [host_mount("", source.with_value("."), access, name) for name in names]
         else:
             mounts = [host_mount("", source, access, folder)]
@@ -298,7 +301,7 @@ class _Builder:
             image.problems += problems
             return
         if len(image.steps) == MAX_STEPS:
-            raise Invalid(at, f"more than {MAX_STEPS} `RUN` instructions write config files")
+            raise Invalid(at, phrase("too-many-run-steps", limit=MAX_STEPS))
         values = {name: at.with_value(value) for name, value in image.arguments.items()} | image.environment
         environment = {name: value.sourced() for name, value in values.items()}
         image.steps += (BuildStep(command, environment, image.working_dir, len(image.copies), problems),)

@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 from collections.abc import Mapping
 
+from momlint.base.phrasing import phrase
 from momlint.source.values import Edit, Invalid, Scalar, Table, Value
 
 #: The number of characters that substitution may add to one string.
@@ -21,7 +22,7 @@ def interpolate(scalar: Scalar, variables: Mapping[str, str], depth: int = 0) ->
     if "$" not in raw:
         return scalar
     if depth > MAX_NESTING:
-        raise Invalid(scalar, f"variables are nested more than {MAX_NESTING} levels deep")
+        raise Invalid(scalar, phrase("variables-too-deep", limit=MAX_NESTING))
     parts: list[str] = []
     edits = []
     position = growth = 0
@@ -41,7 +42,7 @@ def interpolate(scalar: Scalar, variables: Mapping[str, str], depth: int = 0) ->
             value = f"${{{name}}}"
         growth += len(value) - (end - match.start())
         if growth > MAX_GROWTH:
-            raise Invalid(scalar, f"variables add more than {MAX_GROWTH:,} characters to this value")
+            raise Invalid(scalar, phrase("variables-too-long", limit=MAX_GROWTH))
         parts += (raw[position : match.start()], value)
         edits.append(Edit(match.start(), end, len(value)))
         position = end

@@ -7,6 +7,7 @@ import re
 from collections.abc import Mapping, Sequence
 
 from momlint.base.access import Access
+from momlint.base.phrasing import phrase
 from momlint.findings import Problem
 from momlint.formats.compose.env_files import read_env
 from momlint.formats.compose.interpolation import interpolate, interpolate_table
@@ -132,14 +133,14 @@ class Model:
             return Table()
         self._includes += 1
         if any(source.file in chain for source in sources):
-            raise Invalid(entry.at["path"], "`include` forms a cycle")
+            raise Invalid(entry.at["path"], phrase("include-cycle"))
         if len(chain) > MAX_CHAIN or self._includes > MAX_INCLUDES:
-            raise Invalid(entry.at["path"], f"`include` exceeds {MAX_CHAIN} levels or {MAX_INCLUDES:,} files")
+            raise Invalid(entry.at["path"], phrase("include-limit", levels=MAX_CHAIN, files=MAX_INCLUDES))
         self.included.update(source.file for source in sources)
         given = entry.scalar("project_directory")
         folder = given.path() if given else sources[0].folder
         if folder is None:
-            raise Invalid(entry.at["project_directory"], "`project_directory` is not a known path in the repository")
+            raise Invalid(entry.at["project_directory"], phrase("unknown-project-directory"))
         paths = entry.scalars("env_file")
         scope = self._with_env(self._follow(paths, "environment file") if paths else self._dot_env(folder), variables)
         root = self._load([source._replace(folder=folder) for source in sources], scope, chain)
@@ -154,7 +155,7 @@ class Model:
         if not extends:
             return service
         if depth > MAX_CHAIN:
-            raise Invalid(service.at["extends"], f"`extends` forms a cycle or exceeds {MAX_CHAIN} levels")
+            raise Invalid(service.at["extends"], phrase("extends-limit", limit=MAX_CHAIN))
         other, parent = file, extends.string("service")
         if path := extends.scalar("file"):
             source = self.sources.follow(path, "extended Compose file", self.problems)
@@ -167,7 +168,7 @@ class Model:
                 for document in self._documents(source, variables):
                     files[other] = merge(files[other], document.table("services"), ("services",))
         if parent not in files[other]:
-            raise Invalid(service.at["extends"], f"the extended service `{parent}` is not defined")
+            raise Invalid(service.at["extends"], phrase("unknown-extended-service", parent=parent))
         merged = merge(self._extend(other, parent, files, variables, depth + 1), service, ("services", name))
         del merged["extends"]
         files[file][name] = merged

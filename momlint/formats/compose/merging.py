@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 
+from momlint.base.phrasing import phrase
 from momlint.formats.filesystem import container_path
 from momlint.source.values import Invalid, Scalar, Table, Value, table_of
 
@@ -83,7 +84,7 @@ def _mounts(service: Table, key: str) -> Table:
         mount = item if isinstance(item, Table) else _short_volume(item) if key == "volumes" else table_of(source=item)
         target = mount.scalar("target") or (None if key == "volumes" else mount.scalar("source"))
         if target is None:
-            raise Invalid(service.at[key], f"an entry of `{key}` has no target")
+            raise Invalid(service.at[key], phrase("entry-without-target", key=key))
         mounts.put(target.with_value(container_path("/run/secrets" if key == "secrets" else "/", target.value)), mount)
     return mounts
 

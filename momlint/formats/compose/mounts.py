@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import posixpath
 
+from momlint.base.phrasing import phrase
 from momlint.findings import Problem
 from momlint.formats.compose.checkout import in_checkout
 from momlint.formats.compose.loading import Model
@@ -35,7 +36,7 @@ def _volume_owners(model: Model, name: str, problems: list[Problem]) -> list[str
         for entry in reversed(model.services.table(owner).scalars("volumes_from")):
             other = service_named(model, entry.value.removesuffix(":ro").removesuffix(":rw"))
             if other is None:
-                message = f"the volumes of `{entry.value}` are unknown, because it is not in this Compose project"
+                message = phrase("foreign-volumes", service=entry.value)
                 problems.append(entry.problem(message, "mount the broker's config files under `volumes`"))
             elif other not in owners:
                 owners.append(other)

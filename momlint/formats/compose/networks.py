@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 
+from momlint.base.phrasing import phrase
 from momlint.findings import Problem
 from momlint.formats.compose.loading import Model
 from momlint.formats.model import Service
@@ -25,7 +26,7 @@ def connect(model: Model, service: Service) -> None:
     elif mode.value.startswith(("service:", "container:")):
         service.shares_network = service_named(model, mode.value)
         if service.shares_network is None:
-            message = f"the network of `{mode.value}` is unknown, because it is not in this Compose project"
+            message = phrase("foreign-network", service=mode.value)
             service.problems.append(mode.problem(message, "list the broker's `hosts` in a momlint manifest"))
     elif mode.value in ("bridge", "default"):
         # Docker's default bridge has no name resolution. Only `links` provide names on it.
@@ -136,7 +137,7 @@ def _published(definition: Table, problems: list[Problem]) -> dict[int, int]:
         if (both := at.with_value(f"{host}:{target}")).unset:
             problems.append(both.unknown("this published port"))
         elif not outer or len(inner) not in (1, len(outer)):
-            problems.append(at.problem("this port mapping is not valid", "write it as `HOST_PORT:CONTAINER_PORT`"))
+            problems.append(at.problem(phrase("invalid-port-mapping"), "write it as `HOST_PORT:CONTAINER_PORT`"))
         else:
             published.update((port, inner[index % len(inner)]) for index, port in enumerate(outer))
     return published

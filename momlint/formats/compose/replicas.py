@@ -6,6 +6,7 @@ import re
 from collections.abc import Iterator
 from dataclasses import replace
 
+from momlint.base.phrasing import phrase
 from momlint.formats.compose.loading import Model
 from momlint.formats.compose.networks import replicas
 from momlint.formats.model import Service
@@ -31,7 +32,7 @@ def expand(model: Model, services: list[Service]) -> Iterator[Service]:
         if 0 < len(slots) <= MAX_EXPANDED and is_free and re.search(model.sources.products.images.separate, words):
             yield from (_replica(model.name, service, slot) for slot in slots)
         else:
-            message = f"`{service.name}` runs {count.value} replicas, but momlint checks it as one broker"
+            message = phrase("replicas-as-one", service=service.name, count=count.value)
             problem = count.problem(message, "list each replica as a broker in a momlint manifest")
             service.problems += [] if problem in service.problems else [problem]
             yield service

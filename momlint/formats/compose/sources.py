@@ -5,6 +5,7 @@ from __future__ import annotations
 import errno
 
 from momlint.base.access import Access
+from momlint.base.phrasing import phrase
 from momlint.findings import Problem
 from momlint.formats.compose.checkout import in_checkout
 from momlint.formats.known_products import Products
@@ -34,17 +35,17 @@ class Sources:
         if path.unset:
             problems.append(path.unknown(f"the path of the {what}"))
             return None
-        why = "it is not in the repository"
+        why = phrase("not-in-repository")
         if file := in_checkout(path, self.access).path(start):
             try:
                 return self.open(file)
             except FileNotFoundError:
-                why = "it does not exist"
+                why = phrase("does-not-exist")
             except OSError as error:
                 why = error.strerror or str(error)
         problems.append(
             path.problem(
-                f"the {what} `{path.value}` was not read: {why}",
+                phrase("source-not-read", what=what, path=path.value, why=why),
                 "provide the file at a relative path before you run momlint; `--root` widens the readable folder",
             )
         )

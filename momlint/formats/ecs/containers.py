@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator
 
 from momlint.base.access import Access
+from momlint.base.phrasing import phrase
 from momlint.findings import Problem
 from momlint.formats.containers import Container
 from momlint.formats.ecs.resources import known, tables
@@ -67,8 +68,8 @@ def _environment(definition: Table) -> Iterator[tuple[str, Scalar]]:
 def _gaps(definition: Table) -> Iterator[Problem]:
     for key, identifier in _LISTS.items():
         if not all(isinstance(one, Table) and known(one, identifier) for one in definition.entries(key.lower())):
-            message = f"the `{key}` list of this container is not fully known"
+            message = phrase("container-list-unknown", key=key)
             yield definition.at[key.lower()].problem(message, "pass the missing values with `--var`")
     for key, help_ in _UNREAD.items():
         if definition.get(key.lower()):
-            yield definition.at[key.lower()].problem(f"momlint does not read the `{key}` of this container", help_)
+            yield definition.at[key.lower()].problem(phrase("container-key-not-read", key=key), help_)

@@ -9,6 +9,7 @@ from typing import NamedTuple
 
 from momlint.base.access import Access
 from momlint.base.labels import reserve
+from momlint.base.phrasing import phrase
 from momlint.findings import Problem
 from momlint.formats import unread
 from momlint.formats.ecs import has_broker_image, mentions_broker
@@ -95,13 +96,13 @@ class _Reader:
             if _is_configured(broker, summary):
                 self.has_broker = True
             elif not summary.has_problems:
-                message = "the broker's configuration is inside a custom image"
+                message = phrase("custom-image")
                 broker.problems.append(task.name.problem(message, "state the configuration in the task definition"))
         read = {one.name for broker, _ in brokers for one in (broker, *broker.init)}
         others = (one for service in services for one in (service, *service.init) if one.name not in read)
         self.problems += [problem for one in others for problem in _unread_links(one, products)]
         if not is_evaluated(task) and not brokers and _may_run_broker(task, products):
-            message = "the containers of this task definition are not fully known"
+            message = phrase("containers-unknown")
             self.problems.append(task.name.problem(message, "pass the missing values with `--var`"))
         if any(not re.search(products.images.clustered, summary.kind) for _, summary in brokers):
             self.problems += _count_problems(owner)
@@ -114,7 +115,7 @@ class _Reader:
         task, owner, _ = workload
         definitions = tables(task.properties, "containerdefinitions")
         if len(self._taken) + len(definitions) > MAX_CONTAINERS:
-            raise Invalid(task.name, f"it starts more than {MAX_CONTAINERS:,} containers")
+            raise Invalid(task.name, phrase("too-many-containers", limit=MAX_CONTAINERS))
         finished = {first for one in definitions for first in _awaited(one)}
         running = [one for one in definitions if one.string("name") not in finished]
 
@@ -186,7 +187,7 @@ def _unread_links(service: Service, products: Products) -> list[Problem]:
         command = ""  # The shell evaluator reads it, and reports what it cannot follow.
     variables = (f"{name}={one.value}\n{one.value}" for name, one in container.environment.items())
     text = "\n".join([f"image: {container.image}", command, *variables]).encode(errors="replace")
-    message = f"momlint does not read the container `{service.name}`, which may define links"
+    message = phrase("container-not-read", service=service.name)
     found = unread.find("task.yaml", text, products) or unread.find("task.sh", text, products)
     return [Scalar.of(at).problem(message, one.help) for one in found[:1]]
 
@@ -194,7 +195,7 @@ def _unread_links(service: Service, products: Products) -> list[Problem]:
 def _count_problems(service: AwsResource) -> Iterator[Problem]:
     written, count = service.properties.scalar("desiredcount"), integer(service.properties, "desiredcount")
     if written and count is None:
-        yield written.problem("the number of replicas is unknown, so one is checked", "set it with `--var`")
+        yield written.problem(phrase("replicas-unknown"), "set it with `--var`")
     elif written and count and count > MAX_REPLICAS:
-        message = f"only the first {MAX_REPLICAS} replicas are checked"
+        message = phrase("replica-limit", limit=MAX_REPLICAS)
         yield written.problem(message, "describe the replicas in a momlint topology file")

@@ -7,6 +7,7 @@ import re
 from collections.abc import Iterator
 
 from momlint.base.access import Access
+from momlint.base.phrasing import phrase
 from momlint.formats.filesystem import exists, open_source
 from momlint.formats.helm import CHART
 from momlint.formats.known_products import Products
@@ -51,9 +52,9 @@ class Chart:
             try:
                 contents[path] = self.access.read(file)
             except OSError as error:
-                raise Invalid(self.name, f"`{path}` cannot be read: {error.strerror}") from error
+                raise Invalid(self.name, phrase("unreadable-file", file=path, why=error.strerror)) from error
             if (size := size + len(contents[path])) > MAX_BYTES:
-                raise Invalid(self.name, f"it is larger than {MAX_BYTES:,} bytes")
+                raise Invalid(self.name, phrase("too-many-bytes", limit=MAX_BYTES))
         return contents
 
     def defines_broker(self) -> bool:
@@ -123,7 +124,7 @@ class Chart:
         for name in sorted(os.listdir(folder)):
             self._entries += 1
             if self._entries > MAX_FILES or prefix.count("/") > _MAX_DEPTH:
-                raise Invalid(self.name, f"it has more than {MAX_FILES:,} files or {_MAX_DEPTH} levels of folders")
+                raise Invalid(self.name, phrase("chart-too-large", files=MAX_FILES, levels=_MAX_DEPTH))
             file = join(folder, name)
             if not (self.access.has(file) and os.path.isdir(file)):
                 self.files[prefix + name] = file

@@ -9,6 +9,7 @@ from dataclasses import replace
 from pathlib import Path
 
 from momlint.base.access import Access
+from momlint.base.phrasing import phrase
 from momlint.formats.filesystem import exists, open_source
 from momlint.formats.helm import CHART
 from momlint.formats.helm.charts import Chart
@@ -48,7 +49,7 @@ def read(
                 projects.append(project)
         elif chart.defines_broker():
             help_ = "pass `--render` to run `helm template`, and `--values FILE` to select values"
-            project.problems.append(chart.name.problem("this Helm chart was not rendered", help_))
+            project.problems.append(chart.name.problem(phrase("chart-not-rendered"), help_))
             projects.append(project)
         elif chart.has_values_reader:
             project.covers.update(file for path, file in chart.files.items() if path.startswith("files/"))
@@ -76,7 +77,7 @@ def _project(chart: Chart) -> Project:
 def _render(project: Project, chart: Chart, values: Sequence[str], variables: Mapping[str, str]) -> bool:
     """Add the rendered objects or the reason for a failure to the project. Return whether Helm succeeded."""
     for name in chart.absent:
-        message = f"this Helm chart was not rendered: its dependency `{name.value}` is not in `charts/`"
+        message = phrase("chart-dependency-missing", name=name.value)
         project.problems.append(name.problem(message, "run `helm dependency build` first"))
     if chart.absent:
         return False
@@ -89,11 +90,11 @@ def _render(project: Project, chart: Chart, values: Sequence[str], variables: Ma
         contents = chart.contents()
         output = _template(chart, contents, [given[file] for file in values], variables)
     except Invalid as error:
-        project.problems.append(replace(error.problem, message=f"this Helm chart was not rendered: {error}"))
+        project.problems.append(replace(error.problem, message=phrase("chart-failed", why=error)))
         return False
     except RenderError as error:
         at = _place_of(str(error), chart)
-        project.problems.append(at.problem(f"this Helm chart was not rendered: {error}", error.help))
+        project.problems.append(at.problem(phrase("chart-failed", why=error), error.help))
         return False
     sources = dict(reversed(given.items())) | {chart.files[path]: contents[path] for path in _used(contents, given)}
     project.texts = {chart.file: chart.name.source.text} | {file: decode(data)[0] for file, data in sources.items()}

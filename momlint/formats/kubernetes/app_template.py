@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from momlint.base.phrasing import phrase
 from momlint.formats.known_products import Products
 from momlint.formats.kubernetes.mappings import build, is_on, merged, pick, section
 from momlint.formats.kubernetes.objects import Budget, KubernetesObject, rewritten, substituted, tables
@@ -50,13 +51,13 @@ def _reject_unread(*places: Table) -> None:
     for table in places:
         for key in pick(table, *_UNREAD):
             if key != "defaultContainerOptions" or table.table(key).keys() - {"securityContext", "resources"}:
-                raise Invalid(table.at[key], f"momlint does not apply `{key}` to the `app-template` chart")
+                raise Invalid(table.at[key], phrase("app-template-key", key=key))
 
 
 def _enabled(table: Table, key: str) -> dict[str, Table]:
     items = {name: table.table(key).table(name) for name in table.table(key)}
     if len(items) > MAX_ITEMS:
-        raise Invalid(table.at[key], f"`{key}` has more than {MAX_ITEMS} entries")
+        raise Invalid(table.at[key], phrase("too-many-entries", key=key, limit=MAX_ITEMS))
     return {name: one for name, one in items.items() if "enabled" not in one or is_on(one)}
 
 

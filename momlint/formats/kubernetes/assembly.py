@@ -8,6 +8,7 @@ from collections.abc import Mapping, Sequence
 from momlint.base.access import Access
 from momlint.base.labels import reserve
 from momlint.base.loading import load
+from momlint.base.phrasing import phrase
 from momlint.formats.known_products import Products
 from momlint.formats.kubernetes import STORES, WORKLOADS, operators
 from momlint.formats.kubernetes.cluster import Cluster, Pod
@@ -56,7 +57,7 @@ def _unique(resources: Sequence[KubernetesObject], project: Project, products: P
     last = {key: one for one, key in keys.items()}
     for one in resources:
         if last[keys[one]] is not one and is_relevant(one, products) and one.digest != last[keys[one]].digest:
-            message = f"this {one.kind} is not checked, because a later one has the same name"
+            message = phrase("resource-replaced", kind=one.kind)
             project.problems.append(one.name.problem(message, "move alternatives to separate files"))
     return [*last.values()]
 

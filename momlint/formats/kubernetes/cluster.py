@@ -9,6 +9,7 @@ from dataclasses import dataclass, field, replace
 from functools import cached_property
 
 from momlint.base.access import Access
+from momlint.base.phrasing import phrase
 from momlint.findings import Problem
 from momlint.formats.containers import Request
 from momlint.formats.known_products import Products
@@ -116,7 +117,7 @@ class Cluster:
         try:
             yield
         except Invalid as error:
-            problem = replace(error.problem, message=f"this {resource.kind} was not read: {error}")
+            problem = replace(error.problem, message=phrase("resource-not-read", kind=resource.kind, why=error))
             if problem not in self.project.problems:
                 self.project.problems.append(problem)
 

@@ -6,6 +6,7 @@ import re
 from collections import defaultdict
 from collections.abc import Iterable, Iterator
 
+from momlint.base.phrasing import phrase
 from momlint.findings import Problem
 from momlint.formats.known_products import Products
 from momlint.formats.kubernetes import STORES, WORKLOADS
@@ -61,7 +62,7 @@ class Coverage:
             self.brokers.append(pod)
             self._claimed.update(started.files.values())
         elif image := _unrecognised_broker(pod, started, self._products):
-            message = "this container seems to run a broker, but momlint does not recognise its image"
+            message = phrase("unrecognised-image")
             problem = image.problem(message, "mount the broker's configuration file from the repository")
             if problem not in self._cluster.project.problems:
                 self._cluster.project.problems.append(problem)

@@ -8,6 +8,7 @@ from dataclasses import dataclass, field, replace
 from itertools import pairwise
 from typing import NamedTuple
 
+from momlint.base.phrasing import phrase
 from momlint.findings import Problem
 from momlint.formats.known_products import Products
 from momlint.formats.kubernetes import BUILT_IN, WORKLOADS, app_template, known_kind, operator_of
@@ -98,7 +99,9 @@ def read_manifest(
             is_broker = is_broker or has_broker_resource(document, products)
             manifest.is_broken |= is_broker
             if is_broker or kind[1] == "Service":
-                manifest.problems.append(replace(error.problem, message=f"this {kind[1]} was not read: {error}"))
+                manifest.problems.append(
+                    replace(error.problem, message=phrase("resource-not-read", kind=kind[1], why=error))
+                )
     return manifest
 
 
@@ -141,7 +144,7 @@ def _resources(
         metadata = body.table("metadata")
         name = metadata.scalar("name") or metadata.scalar("generateName")
         if name is None:
-            raise Invalid(body.at["kind"], "it has no `metadata.name`")
+            raise Invalid(body.at["kind"], phrase("no-metadata-name"))
         namespace = metadata.string("namespace")
         resource = KubernetesObject(
             kind, version, name, namespace or DEFAULT_NAMESPACE, body, bool(namespace), operator=operator

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from functools import reduce
 
+from momlint.base.phrasing import phrase
 from momlint.source.values import Invalid, Scalar, Table, Value
 
 
@@ -35,7 +36,7 @@ def is_on(table: Table, key: str = "enabled") -> bool:
     """Return whether a Go template treats an entry as true."""
     value = table.scalar(key)
     if value and value.unset:
-        raise Invalid(value, f"`{key}` depends on `{value.unset}`, which has no value")
+        raise Invalid(value, phrase("key-depends-on", key=key, name=value.unset))
     return bool(value and value.value and not (value.plain and value.value.lower() in ("false", "no", "off", "0")))
 
 

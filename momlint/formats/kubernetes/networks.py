@@ -7,6 +7,7 @@ from collections.abc import Iterable, Iterator, Mapping
 from pathlib import PurePath
 
 from momlint.base.hosts import CLUSTER_NETWORK
+from momlint.base.phrasing import phrase
 from momlint.formats.known_products import Products
 from momlint.formats.kubernetes import ROUTES
 from momlint.formats.kubernetes.cluster import Cluster, Pod, dns_names
@@ -50,7 +51,7 @@ def connect(cluster: Cluster, services: Mapping[Pod, Service], exposures: Iterab
         with cluster.reading(resource):
             target = resource.spec.string("externalName").lower().rstrip(".")
             if unknown_names(target):
-                message = "the `externalName` of this Service has a placeholder"
+                message = phrase("external-name-placeholder")
                 cluster.project.problems.append(resource.name.problem(message, "pass its value with `--var`"))
             elif target:
                 aliases[resource.namespace][resource.name.value] = target

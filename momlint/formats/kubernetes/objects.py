@@ -10,6 +10,7 @@ from functools import cached_property
 from typing import NamedTuple
 
 from momlint.base.loading import load
+from momlint.base.phrasing import phrase
 from momlint.formats.packaging import Operator
 from momlint.source.generated import MAX_CHARACTERS
 from momlint.source.values import Edit, Invalid, Scalar, Table, Value, table_of, walk
@@ -105,7 +106,7 @@ def tables(table: Table, key: str) -> list[Table]:
     """Return the list of mappings under `key`."""
     items = table.entries(key)
     if any(isinstance(item, Scalar) for item in items):
-        raise Invalid(table.at[key], f"`{key}` must be a list of mappings")
+        raise Invalid(table.at[key], phrase("not-mappings", key=key))
     return [item for item in items if isinstance(item, Table)]
 
 
@@ -146,7 +147,7 @@ def substituted(scalar: Scalar, pattern: str, value_of: Callable[[re.Match[str]]
             edits.append(Edit(*match.span(), len(value)))
             length += len(value) - len(match[0])
             if length > MAX_EXPANDED:
-                raise Invalid(scalar, f"it expands to more than {MAX_EXPANDED:,} characters")
+                raise Invalid(scalar, phrase("expansion-limit", limit=MAX_EXPANDED))
         return value
 
     value = re.sub(pattern, replacement, scalar.value)
@@ -165,7 +166,7 @@ class Budget:
         """Count a string and return it. Raise `Invalid` if the total is too large."""
         self._left -= len(scalar.value)
         if self._left < 0:
-            raise Invalid(scalar, f"it expands to more than {MAX_CHARACTERS:,} characters")
+            raise Invalid(scalar, phrase("expansion-limit", limit=MAX_CHARACTERS))
         return scalar
 
 

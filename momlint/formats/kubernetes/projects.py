@@ -8,6 +8,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from pathlib import PurePath
 
 from momlint.base.access import Access, Refused
+from momlint.base.phrasing import phrase
 from momlint.formats.filesystem import exists
 from momlint.formats.known_products import Products
 from momlint.formats.kubernetes import KUSTOMIZATIONS
@@ -73,7 +74,7 @@ def _contents(files: Sequence[str], access: Access) -> tuple[dict[str, bytes], l
             contents[file] = access.read(file)
         except OSError as error:
             help_ = error.help if isinstance(error, Refused) else "make the file readable, or exclude it"
-            problem = Scalar("", Source(file, Text(""), "")).problem(f"this file was not read: {error.strerror}", help_)
+            problem = Scalar("", Source(file, Text(""), "")).problem(phrase("file-not-read", why=error.strerror), help_)
             failed.append(Project(file, problems=[problem], covers={file}))
     return contents, failed
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 from collections.abc import Iterator
 
+from momlint.base.phrasing import phrase
 from momlint.findings import Problem
 from momlint.formats.known_products import Products
 from momlint.formats.kubernetes.cluster import Pod
@@ -88,8 +89,8 @@ def _ordinals(workload: KubernetesObject) -> tuple[range, list[Problem]]:
     count = number(replicas.value) if replicas else 1
     problems = []
     if replicas and count is None:
-        problems.append(replicas.problem("the number of replicas is unknown, so one is checked", "set it with `--var`"))
+        problems.append(replicas.problem(phrase("replicas-unknown"), "set it with `--var`"))
     elif replicas and count and count > MAX_REPLICAS:
-        message = f"only the first {MAX_REPLICAS} replicas are checked"
+        message = phrase("replica-limit", limit=MAX_REPLICAS)
         problems.append(replicas.problem(message, "describe the replicas in a momlint topology file"))
     return range(first, first + (1 if count is None else min(count, MAX_REPLICAS))), problems

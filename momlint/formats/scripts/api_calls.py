@@ -9,6 +9,7 @@ from dataclasses import dataclass, field
 
 from momlint.base.hosts import is_loopback
 from momlint.base.loading import load
+from momlint.base.phrasing import phrase
 from momlint.formats.scripts import http_calls
 from momlint.formats.scripts.certainty import open_guards, selects_subcommand, shared_subcommand, undecided
 from momlint.formats.scripts.shell.disk import REMOTE
@@ -56,7 +57,7 @@ def translate(shell: Shell, caller: str = "") -> Translation:
     for setup in result.setups:
         link = next(filter(setup.api.is_remote_end, setup.requests), None)
         if link and link.method != "DELETE" and (name := link.at.with_value(setup.container or setup.host).unset):
-            message = f"the broker that this call configures depends on `${{{name}}}`, which has no value"
+            message = phrase("call-target-depends-on", name=name)
             setup.problems.append(link.at.problem(message, f"name the broker, or pass `--var {name}=VALUE`"))
     return result
 
@@ -107,7 +108,7 @@ def _setups(shell: Shell, call: Call, result: Translation) -> list[Setup]:
     if index and not _RUNNER.fullmatch(call.program):
         setups = [setup for setup in setups if setup.problems or any(map(setup.api.routes, setup.requests))]
         for setup in setups:
-            message = "momlint does not know where or how often this command runs"
+            message = phrase("command-context-unknown")
             setup.requests, setup.problems = [], [setup.at.problem(message, "call the tool directly or in a loop")]
     if setups or (not index and tool in scripts.tools):
         result.done.add(id(call))

@@ -6,6 +6,7 @@ import re
 from collections.abc import Collection, Iterator, Sequence
 from dataclasses import replace
 
+from momlint.base.phrasing import phrase
 from momlint.findings import Problem
 from momlint.formats.scripts.shell.parameters import ARGUMENT
 from momlint.formats.scripts.shell.state import Call, Guard
@@ -44,7 +45,7 @@ def undecided(call: Call, guard: Guard) -> Problem:
     """Return the problem that a call may or may not be made."""
     variable = re.search(r"\$\{(?!COMMAND_OUTPUT|PROCESS)(\w+)\}", guard.evidence)
     help_ = f"pass `--var {variable[1]}=VALUE`" if variable else "check the configuration that the script produces"
-    return call.words[0].scalar().problem("this command depends on a condition that momlint cannot decide", help_)
+    return call.words[0].scalar().problem(phrase("undecided-condition"), help_)
 
 
 def for_one_machine(setups: Sequence[Setup]) -> Iterator[Setup]:
@@ -59,7 +60,7 @@ def for_one_machine(setups: Sequence[Setup]) -> Iterator[Setup]:
         if not api.is_link_policy(request):
             seen.discard(path)
         elif path in seen:
-            message = "this policy is set twice, so the commands in this file may be for different brokers"
+            message = phrase("policy-set-twice")
             help_ = "use one script for each broker, or add a `#!/bin/sh` line if all commands are for one broker"
             yield replace(local[0], requests=[], problems=[request.at.problem(message, help_)])
             yield from (one for one in setups if one.host or one.container)

@@ -8,6 +8,7 @@ from dataclasses import replace
 from typing import NamedTuple
 from urllib.parse import unquote
 
+from momlint.base.phrasing import phrase
 from momlint.formats.containers import Request
 from momlint.formats.scripts.shell.arithmetic import integer
 from momlint.formats.scripts.shell.options import Options
@@ -86,18 +87,18 @@ def _setup(call: Call, method: str, url: Str, body: Str | None, apis: Sequence[A
     segments = url.cut(*address.span("path")).cut(*match.span(1)).find_all("[^/]+")
     try:
         if method not in ("PUT", "POST", "DELETE", "PATCH"):
-            raise Invalid(at, "its HTTP method is unknown")
+            raise Invalid(at, phrase("method-unknown"))
         parts = tuple(one.scalar().with_value(unquote(one.text)) for one in segments)
         setup.requests.append(Request(method, parts, _body(body), at))
     except Invalid as error:
         if api.is_optional(match[1]):
             return None
         help_ = "send valid JSON, inline or from a file in the repository"
-        setup.problems.append(replace(error.problem, message=f"this API call was not evaluated: {error}", help=help_))
+        setup.problems.append(replace(error.problem, message=phrase("call-not-evaluated", why=error), help=help_))
     return setup
 
 
 def _body(body: Str | None) -> Value:
     if body and body.doubt:
-        raise Invalid(body.doubt.scalar(), "its body is unknown")
+        raise Invalid(body.doubt.scalar(), phrase("body-unknown"))
     return parse_json(body.scalar()) if body and body.value.strip() else None

@@ -10,6 +10,7 @@ from itertools import pairwise
 from typing import NamedTuple
 
 from momlint.base.labels import reserve
+from momlint.base.phrasing import phrase
 from momlint.findings import Problem
 from momlint.formats.compose.layering import add_image
 from momlint.formats.containers import Container
@@ -146,7 +147,7 @@ def _swarm_gaps(options: Options, name: str) -> Iterator[Problem]:
     """Report the options of ``docker service create`` that are not modelled."""
     for flag, value in options.given:
         if flag == "config" or (flag == "replicas" and value.value != "1") or (flag, value.value) == ("mode", "global"):
-            message = f"momlint does not read `--{flag}` of the Swarm service `{name}`"
+            message = phrase("swarm-flag", flag=flag, name=name)
             yield value.scalar().problem(message, "describe the service in a Compose file")
 
 

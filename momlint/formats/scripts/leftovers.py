@@ -7,6 +7,7 @@ import re
 from collections.abc import Collection, Iterable, Iterator
 from dataclasses import replace
 
+from momlint.base.phrasing import phrase
 from momlint.findings import Problem
 from momlint.formats import unread
 from momlint.formats.known_products import Products
@@ -40,7 +41,7 @@ def unread_files(shell: Shell, used: Collection[str]) -> Iterator[Problem]:
         )
         if is_config or (content.doubt and re.fullmatch(main_config, posixpath.basename(path))):
             yield writer.scalar().problem(
-                "momlint does not read the edit of a broker config in this script",
+                phrase("config-edit-not-read"),
                 "save the resulting broker config as a file where momlint can check it, then exclude this file",
             )
         else:

@@ -10,6 +10,7 @@ from collections.abc import Iterator, Mapping, Sequence
 
 from momlint.base.access import Access
 from momlint.base.loading import load
+from momlint.base.phrasing import phrase
 from momlint.findings import Problem
 from momlint.formats import unread
 from momlint.formats.known_products import Products
@@ -91,7 +92,7 @@ def _project(file: str, access: Access, variables: Mapping[str, str], products: 
             run, variables = bound, {**folders, **variables}
     problem = run.problem
     if len(text.text) > MAX_CHARACTERS:
-        problem = Invalid(at, f"it has more than {MAX_CHARACTERS:,} characters").problem
+        problem = Invalid(at, phrase("too-many-characters", limit=MAX_CHARACTERS)).problem
     if problem:
         record_inputs(project, run, ())
         project.problems.append(problem)
@@ -119,7 +120,7 @@ def _optional_links(default: Run, other: Run) -> Iterator[Problem]:
                 call.words[0]
                 .scalar()
                 .problem(
-                    "this command creates a link that the default options leave out, so it was not checked",
+                    phrase("optional-link"),
                     "set the script's variable with `--var NAME=VALUE`, or its first argument with `--var ARG1=VALUE`",
                 )
             )

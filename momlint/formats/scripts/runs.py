@@ -9,6 +9,7 @@ from pathlib import PurePosixPath
 from typing import NamedTuple
 
 from momlint.base.access import Access
+from momlint.base.phrasing import phrase
 from momlint.findings import Problem
 from momlint.formats.filesystem import ContainerFiles, Mount, container_path
 from momlint.formats.known_products import Products
@@ -57,18 +58,18 @@ def run_command(
     except Invalid as error:
         shell.state, shell.calls = state, []
         help_ = "correct the script, or check the configuration that it produces instead"
-        problem = replace(error.problem, message=f"this script was not evaluated: {error}", help=help_)
+        problem = replace(error.problem, message=phrase("script-not-evaluated", why=error), help=help_)
         return Run(shell, state, len(words), None, problem)
 
 
 def unfinished(run: Run) -> Iterator[Problem]:
     """Report why the evaluation may have missed a part of a script."""
     if run.shell.abort and run.status is False:
-        message = "the script stops here with the values that momlint knows, so the rest was not evaluated"
+        message = phrase("script-stops")
         yield run.shell.abort.scalar().problem(message, "pass the missing values with `--var NAME=VALUE`")
     for call in run.shell.calls:
         if call.state.functions and f"${{{ARGUMENT}1}}" in call.words[0].text:
-            message = "the script's arguments select the function that runs here"
+            message = phrase("function-from-arguments")
             yield call.words[0].scalar().problem(message, "call the script from another script in the repository")
 
 

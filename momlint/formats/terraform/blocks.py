@@ -7,6 +7,7 @@ from functools import cached_property
 
 from tree_sitter import Node
 
+from momlint.base.phrasing import phrase
 from momlint.formats.terraform.expressions import convert
 from momlint.formats.terraform.tree import Expression, Tree, children
 from momlint.source.values import Invalid, Scalar, Source
@@ -51,7 +52,7 @@ def parse(source: Source) -> Block:
     """Parse a file. Raise `Invalid` for a syntax error."""
     tree = Tree(source)
     if children(tree.root, "object"):
-        raise Invalid(Scalar("", source), "it is not valid HCL")
+        raise Invalid(Scalar("", source), phrase("invalid-hcl"))
     return _filled(Block("", (), Scalar("", source), tree.at(tree.root)), tree, tree.root, 0)
 
 
@@ -61,7 +62,7 @@ def _filled(block: Block, tree: Tree, node: Node, depth: int) -> Block:
         if child.type == "attribute":
             argument = Argument(tree, child)
             if block.arguments.setdefault(argument.name.value, argument) is not argument:
-                raise Invalid(argument.name, f"the argument `{argument.name.value}` appears twice")
+                raise Invalid(argument.name, phrase("repeated-argument", argument=argument.name.value))
         else:
             words = [tree.at(one) for one in children(child, "identifier", "string_lit")]
             kind, *labels = (word.value.strip().strip('"') for word in words)

@@ -6,6 +6,7 @@ import re
 from collections.abc import Iterator
 from dataclasses import dataclass, field
 
+from momlint.base.phrasing import phrase
 from momlint.findings import Problem
 from momlint.formats.terraform import MODULE_SUFFIXES
 from momlint.formats.terraform.blocks import Argument, Block, parse
@@ -49,10 +50,10 @@ class Declarations:
             elif _OVERRIDE.search(block.at.source.file):
                 self.blocks[key] = self.blocks[key].overridden(block)
             else:
-                message = f"this `{block.type}` block was not read: the module has another one with the same name"
+                message = phrase("repeated-block", type=block.type)
                 self.problems.append(block.at.problem(message, "rename or remove one of them"))
         elif block.type in _LABELS:
-            message = f"this `{block.type}` block was not read: it has the wrong number of labels"
+            message = phrase("block-labels", type=block.type)
             self.problems.append(block.at.problem(message, "run `terraform validate`"))
 
 
@@ -64,7 +65,7 @@ def load(folder: str, files: ModuleFiles) -> Declarations:
     for name in module.files:
         try:
             if name.endswith(".json"):
-                message = "momlint does not read the JSON syntax of Terraform"
+                message = phrase("terraform-json")
                 module.problems.append(Scalar("", files.open(name)).problem(message, "write this file in HCL"))
             else:
                 for block in files.parsed(name, parse).blocks:

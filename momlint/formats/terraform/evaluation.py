@@ -9,6 +9,7 @@ from dataclasses import dataclass, field
 from functools import partial
 from typing import Any
 
+from momlint.base.phrasing import phrase
 from momlint.formats.filesystem import exists
 from momlint.formats.known_products import Products
 from momlint.formats.strings import Located, concatenate
@@ -113,7 +114,7 @@ class Scope:
                 self.run.budget.spend(len(string(template)), at)
                 expression = parse_template(Source(at.source.file, Text(string(template)), ""))
         except Invalid as error:
-            raise Failure(f"line {error.problem.span.start.line} of the template is not valid") from error
+            raise Failure(phrase("invalid-template-line", line=error.problem.span.start.line)) from error
         if is_file:
             return scope.evaluate(expression)
         try:
@@ -126,7 +127,7 @@ class Scope:
         """Read a file, relative to the root module."""
         file = self._path(at, path)
         if not exists(self.run.files.access, file):
-            raise Failure(f"{os.path.basename(file)} does not exist")
+            raise Failure(phrase("file-missing", file=os.path.basename(file)))
         try:
             source = self.run.files.open(file)
         except Invalid as error:
@@ -206,7 +207,7 @@ class Scope:
         for key, value in rows:
             table.setdefault(string(key), []).append(value)
         if not groups and len(table) < len(rows):
-            raise Failure("a key appears twice")
+            raise Failure(phrase("repeated-key"))
         return table if groups else {key: values[0] for key, values in table.items()}
 
     def _traversal(self, _at: Scalar, base: Expression, steps: Sequence[Expression | str]) -> Any:
@@ -225,7 +226,7 @@ class Scope:
             elif isinstance(value, Lazy) or (isinstance(value, dict) and string(key) in value):
                 value = value[string(key)]
             else:
-                raise Failure("an attribute or element does not exist")
+                raise Failure(phrase("attribute-missing"))
         return value
 
     def _call(self, at: Scalar, name: str, operands: Sequence[Expression], expands: bool) -> Any:
@@ -259,7 +260,7 @@ class Scope:
             return present(value) is value if only_test else value
         if only_test:
             return False
-        raise Failure("every argument of try fails")
+        raise Failure(phrase("try-fails"))
 
 
 def constant_scope(run: Run) -> Scope:
@@ -268,11 +269,11 @@ def constant_scope(run: Run) -> Scope:
 
 
 def _undefined(name: str) -> Any:
-    raise Failure(f"{name} is not defined")
+    raise Failure(phrase("undefined", name=name))
 
 
 def _apply(name: str, function: Callable[..., Any], arguments: Sequence[Any]) -> Any:
     try:
         return function(*arguments)
     except _ARGUMENT_ERRORS as error:
-        raise Failure(f"the arguments of {name} are not valid") from error
+        raise Failure(phrase("invalid-arguments", name=name)) from error

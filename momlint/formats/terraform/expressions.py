@@ -7,6 +7,7 @@ from functools import partial
 
 from tree_sitter import Node
 
+from momlint.base.phrasing import phrase
 from momlint.formats.terraform.templates import Template
 from momlint.formats.terraform.tree import Expression, Tree, children
 from momlint.source.values import Invalid, Scalar, Source
@@ -52,7 +53,7 @@ def convert(tree: Tree, node: Node, depth: int = 0) -> Expression:
             return _conditional(at, *map(inner, children(node, "expression")))
         case "for_tuple_expr" | "for_object_expr":
             return _comprehension(tree, node, depth + 1)
-    raise Invalid(at, "it is not valid HCL")
+    raise Invalid(at, phrase("invalid-hcl"))
 
 
 def parse_template(source: Source) -> Expression:
@@ -61,7 +62,7 @@ def parse_template(source: Source) -> Expression:
     node = tree.root
     for kind in ("body", "attribute", "expression", "template_expr", "heredoc_template"):
         if len(found := children(node, kind)) != 1:
-            raise Invalid(Scalar("", source), "it is not a valid template")
+            raise Invalid(Scalar("", source), phrase("invalid-template"))
         node = found[0]
     return Template(tree, node, partial(convert, tree)).expression(whole_file=True)
 
@@ -71,7 +72,7 @@ def _constant(at: Scalar) -> float | None:
     try:
         return _CONSTANTS[text] if text in _CONSTANTS else int(text) if text.isdigit() else float(text)
     except ValueError as error:
-        raise Invalid(at, "this number is not valid") from error
+        raise Invalid(at, phrase("invalid-number")) from error
 
 
 def _key(key: Expression) -> Expression:

@@ -8,6 +8,7 @@ from collections.abc import Callable, Iterator, Mapping
 from itertools import product
 from typing import Any
 
+from momlint.base.phrasing import phrase
 from momlint.formats.strings import Located
 from momlint.formats.terraform.values import (
     MAX_STEPS,
@@ -59,7 +60,7 @@ def _range(*bounds: Any) -> list[int]:
     numbers = [0] * (len(bounds) == 1) + [_whole(bound) for bound in bounds]
     result = range(*numbers, *([-1] if len(numbers) == 2 and numbers[1] < numbers[0] else []))
     if len(result) > _MAX_RANGE:
-        raise Failure(f"`range` produces more than {_MAX_RANGE} numbers")
+        raise Failure(phrase("range-limit", limit=_MAX_RANGE))
     return list(result)
 
 

@@ -7,6 +7,7 @@ from collections.abc import Callable, Iterable, Iterator
 from functools import partial
 from typing import Any, NamedTuple
 
+from momlint.base.phrasing import phrase
 from momlint.formats.terraform.blocks import Block
 from momlint.formats.terraform.bodies import Body, Cache, Namespace, expand
 from momlint.formats.terraform.constraints import conform
@@ -111,7 +112,7 @@ class Module(Lazy):
         if block.type != "module":
             return Instance(block, scope, self.call.path, key, uncertain)
         if self.call.depth >= MAX_MODULE_DEPTH:
-            raise Invalid(block.at, f"its modules are nested more than {MAX_MODULE_DEPTH} levels deep")
+            raise Invalid(block.at, phrase("modules-too-deep", limit=MAX_MODULE_DEPTH))
         path = (*self.call.path, block.labels[0], *key)
         call = Call(Body(block, scope, ".".join(path)), self, path, self.call.depth + 1, uncertain)
         return Module(self.run, self._load, self.source_of(block) or "", call)

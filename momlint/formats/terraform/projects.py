@@ -10,6 +10,7 @@ from functools import cache, partial
 from momlint.base.access import Access
 from momlint.base.hosts import is_loopback
 from momlint.base.loading import load
+from momlint.base.phrasing import phrase
 from momlint.findings import Problem
 from momlint.formats.known_products import Products
 from momlint.formats.leftovers import leftovers
@@ -99,7 +100,7 @@ class _Reader:
             project.problems.append(error.problem)
         except RecursionError:
             project.problems.append(
-                Invalid(Scalar("", run.files.open(project.file)), "it is nested too deeply").problem
+                Invalid(Scalar("", run.files.open(project.file)), phrase("nested-too-deeply")).problem
             )
         project.texts = {file: run.files.text(file) for file in (*sources, *variable_files, *sorted(run.opened))}
         broker_block = _BLOCK % ("|".join([*self.types, *(provider.name for provider in self.providers)]) or "(?!)")
@@ -184,7 +185,7 @@ class _Reader:
                     else inherits and not re.fullmatch(_OTHER_PROVIDER % provider.name, call.literal("source"))
                 )
                 if can_use and not module.source_of(call):
-                    message = f"this module is not in the checked folder, and it may configure {provider.title}"
+                    message = phrase("module-missing", title=provider.title)
                     yield call.at.problem(message, "use a local copy, or widen the folder with `--root`")
 
 

@@ -10,6 +10,7 @@ from collections.abc import Callable, Iterator, Mapping
 from typing import Any
 from urllib.parse import quote_plus
 
+from momlint.base.phrasing import phrase
 from momlint.formats.strings import Located, concatenate, separated
 from momlint.formats.terraform.values import (
     Failure,
@@ -80,7 +81,7 @@ def _formatlist(at: Scalar, pattern: Any, *arguments: Any) -> list[Located]:
 
 def _check_size(size: int, at: Scalar) -> None:
     if size > MAX_CHARACTERS:
-        raise Invalid(at, f"it expands to more than {MAX_CHARACTERS:,} characters")
+        raise Invalid(at, phrase("expansion-limit", limit=MAX_CHARACTERS))
 
 
 def _json(at: Scalar, value: Any) -> Iterator[Located]:
@@ -115,7 +116,7 @@ def jsondecode(_at: Scalar, value: Any) -> Any:
     try:
         return json.loads(string(value))
     except (ValueError, RecursionError) as error:
-        raise Failure("the text is not valid JSON") from error
+        raise Failure(phrase("text-not-json")) from error
 
 
 def _yamldecode(_at: Scalar, value: Any) -> Any:

@@ -10,6 +10,7 @@ from typing import Any, NamedTuple
 import tree_sitter_hcl
 from tree_sitter import Language, Node, Parser
 
+from momlint.base.phrasing import phrase
 from momlint.source.values import Invalid, Scalar, Source
 
 #: Limits of one file.
@@ -38,7 +39,7 @@ class Tree:
         self.source = source
         text = source.text.text
         if len(text) > MAX_CHARACTERS or text.count("\n") > MAX_LINES:
-            raise Invalid(Scalar("", source), f"it has more than {MAX_CHARACTERS:,} characters or {MAX_LINES:,} lines")
+            raise Invalid(Scalar("", source), phrase("hcl-too-large", characters=MAX_CHARACTERS, lines=MAX_LINES))
         self._skipped = len(prefix)
         self._bytes = None if text.isascii() else [0, *accumulate(len(one.encode(errors="replace")) for one in text)]
         data = f"{prefix}{text}{suffix}\n".encode(errors="replace")
@@ -46,10 +47,10 @@ class Tree:
         if self.root.has_error and _BEFORE_COMPUTED_KEY.search(data):
             self.root = Parser(_LANGUAGE).parse(_BEFORE_COMPUTED_KEY.sub(rb"\1,", data)).root_node
         if self.root.descendant_count > MAX_NODES:
-            raise Invalid(Scalar("", source), f"it has more than {MAX_NODES:,} syntax nodes")
+            raise Invalid(Scalar("", source), phrase("too-many-nodes", limit=MAX_NODES))
         if self.root.has_error:
             start = self.offset(_first_error(self.root).start_byte)
-            raise Invalid(self.between(start, min(start + 1, len(text))), "it is not valid HCL")
+            raise Invalid(self.between(start, min(start + 1, len(text))), phrase("invalid-hcl"))
 
     def offset(self, byte: int) -> int:
         """Convert a byte offset of the parser to a character offset of the file."""
@@ -69,7 +70,7 @@ class Tree:
         """Raise `Invalid` if a node is nested too deeply."""
         if depth > MAX_NESTING:
             start = self.offset(node.start_byte)
-            raise Invalid(self.between(start, start + 1), f"it is nested more than {MAX_NESTING} levels deep")
+            raise Invalid(self.between(start, start + 1), phrase("too-deep", limit=MAX_NESTING))
 
 
 def children(node: Node, *types: str) -> list[Node]:

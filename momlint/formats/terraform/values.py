@@ -9,6 +9,7 @@ from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass
 from typing import Any
 
+from momlint.base.phrasing import phrase
 from momlint.formats.strings import Located, inserted, placeholder
 from momlint.source.values import YAML_BOOLEANS, Invalid, Scalar, Table, Value
 
@@ -71,9 +72,9 @@ class Budget:
         """Count steps. Raise `Invalid` beyond a limit."""
         self.steps += steps
         if self.steps > MAX_STEPS:
-            raise Invalid(at, f"its evaluation takes more than {MAX_STEPS:,} steps")
+            raise Invalid(at, phrase("evaluation-step-limit", limit=MAX_STEPS))
         if self.depth > MAX_DEPTH:
-            raise Invalid(at, f"its references are nested more than {MAX_DEPTH} levels deep")
+            raise Invalid(at, phrase("references-too-deep", limit=MAX_DEPTH))
 
     def spend_on(self, value: Any, at: Scalar) -> None:
         """Count the size of a new value. A shared element counts each time, because later operations visit it."""
@@ -88,7 +89,7 @@ class Budget:
                     self.spend(len(one) // 100 + len(getattr(one, "pieces", ())) // 4, at)
             if not (level := inner):
                 return
-        raise Invalid(at, f"this value is nested more than {MAX_DEPTH} levels deep")
+        raise Invalid(at, phrase("value-too-deep", limit=MAX_DEPTH))
 
 
 def present(value: Any) -> Any:
@@ -116,7 +117,7 @@ def string(value: Any) -> str:
         return str(value).lower()
     if isinstance(value, int | float):
         return str(number(value))
-    raise Failure("a string is required")
+    raise Failure(phrase("string-required"))
 
 
 def text(value: Any, at: Scalar) -> Located:
@@ -131,7 +132,7 @@ def number(value: Any) -> float:
     if isinstance(known(value), str) and re.fullmatch(r"-?[0-9]{1,30}(?:\.[0-9]{1,30})?", value):
         value = float(value) if "." in value else int(value)
     if isinstance(value, bool) or not isinstance(value, int | float) or abs(value) > 1e100 or math.isnan(value):
-        raise Failure("a number is required")
+        raise Failure(phrase("number-required"))
     return int(value) if value == int(value) else value
 
 
@@ -139,13 +140,13 @@ def boolean(value: Any) -> bool:
     """Convert a known value to a boolean."""
     if isinstance(known(value), bool) or value in ("true", "false"):
         return value in (True, "true")
-    raise Failure("a boolean is required")
+    raise Failure(phrase("boolean-required"))
 
 
 def sequence(value: Any) -> list[Any]:
     """Return a list or set."""
     if not isinstance(present(value), list):
-        raise Failure("a list is required")
+        raise Failure(phrase("list-required"))
     return list(value)
 
 
@@ -153,7 +154,7 @@ def mapping(value: Any) -> Mapping[str, Any]:
     """Return a map or object."""
     present(value)
     if not isinstance(value, Mapping):
-        raise Failure("a map is required")
+        raise Failure(phrase("map-required"))
     return value
 
 

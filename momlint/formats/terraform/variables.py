@@ -7,6 +7,7 @@ import re
 from collections.abc import Sequence
 from typing import Any
 
+from momlint.base.phrasing import phrase
 from momlint.findings import Problem
 from momlint.formats.terraform.blocks import parse
 from momlint.formats.terraform.declarations import Declarations
@@ -79,7 +80,7 @@ def _read_files(run: Run, files: Sequence[str], problems: list[Problem]) -> dict
 def _parse_json(source: Source) -> Table:
     value = parse_json(source.whole())
     if not isinstance(value, Table):
-        raise Invalid(Scalar("", source), "the top level must be an object")
+        raise Invalid(Scalar("", source), phrase("top-level-not-object"))
     return value
 
 

@@ -10,6 +10,7 @@ from operator import add, or_
 from typing import Final, NamedTuple
 
 from momlint.base.hosts import is_loopback
+from momlint.base.phrasing import phrase
 from momlint.network.addresses import read_address
 from momlint.network.locations import TOP
 from momlint.source.template_variables import unknown_names
@@ -52,9 +53,9 @@ def read_pipeline(source: Source, environment: Mapping[str, str]) -> Pipeline:
     """Read a pipeline with its `environment`. Raise `Invalid` if any part is not understood."""
     documents = parse(source)
     if len(documents) != 1 or re.search(r"(?m)^[ #]*\{[{%]", source.text.text):
-        raise Invalid(source.whole(), "it is not a single pipeline")
+        raise Invalid(source.whole(), phrase("not-one-pipeline"))
     if any(_PUBLISHING.intersection(keys) for keys, _ in walk(documents[0])):
-        raise Invalid(source.whole(), "a processor may publish messages")
+        raise Invalid(source.whole(), phrase("processor-publishes"))
     reader = _Reader(documents[0], source.whole(), environment)
     inputs, outputs = (tuple(reader.ends(documents[0].table(side), side).elements()) for side in ("input", "output"))
     return Pipeline(inputs, outputs)
@@ -72,7 +73,7 @@ class _Reader:
         self.components += 1
         kinds = component.keys() - {"label", "processors"}
         if len(kinds) != 1 or self.components > MAX_COMPONENTS:
-            raise Invalid(self.at, f"an {side} has no single type, or there are too many")
+            raise Invalid(self.at, phrase("pipeline-end-ambiguous", side=side))
         kind = kinds.pop()
         if kind in _PROTOCOLS:
             return Counter(self.broker_ends(_PROTOCOLS[kind], component.table(kind), side))
@@ -80,7 +81,7 @@ class _Reader:
             return Counter()
         children, is_exclusive = self.children(component, kind, side)
         if not children:
-            raise Invalid(self.at, f"an {side} is unknown")
+            raise Invalid(self.at, phrase("pipeline-end-unknown", side=side))
         return reduce(or_ if is_exclusive else add, [self.ends(one, side) for one in children])
 
     def children(self, component: Table, kind: str, side: str) -> tuple[list[Table], bool]:

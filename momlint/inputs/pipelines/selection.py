@@ -10,6 +10,7 @@ from functools import partial, reduce
 from operator import or_
 from typing import Final
 
+from momlint.base.phrasing import phrase
 from momlint.base.read_cache import real_path
 from momlint.formats.commands import commands_of
 from momlint.formats.filesystem import open_source
@@ -97,7 +98,7 @@ def _processes(source: Source, runners: Runners, workspace: Workspace) -> list[t
     processes: list[tuple[object, Pipeline]] = []
     for package, service in runners.get(real_path(source.file), ()):
         if service.problems or any(map(_OVERRIDE.match, _words(service))):
-            raise Invalid(source.whole(), "its container overrides settings, has replicas or is not fully known")
+            raise Invalid(source.whole(), phrase("pipeline-container-unknown"))
         values = {name: one.value for name, one in service.container.environment.items()}
         processes.append((package, read_pipeline(source, {**values, **workspace.variables})))
     return processes or [(folder_of(source.file), read_pipeline(source, workspace.variables))]

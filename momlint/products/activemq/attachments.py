@@ -11,6 +11,7 @@ from collections import defaultdict
 from collections.abc import Collection, Sequence
 from typing import Final
 
+from momlint.base.phrasing import phrase
 from momlint.network.locations import At
 from momlint.network.model import Destination, End, Filter, Node, NodeId, Route
 from momlint.network.peers import Attachment, Request, Unattached
@@ -45,9 +46,9 @@ class Clients:
         text = request.name.removeprefix(f"{kind}://")
         form = _PATTERN if request.consumes and kind == "topic" else _NAME
         if key is None:
-            self._refuse(request, "may belong to any broker of that file")
+            self._refuse(request, phrase("ambiguous-broker"))
         elif unknown_names(text) or "://" in text or not form.fullmatch(text):
-            self._refuse(request, "is not the plain name of one queue or topic")
+            self._refuse(request, phrase("not-a-plain-name"))
         else:
             self._names[request] = NodeId(broker.id, key), Name(kind, pattern_of(text))
 
@@ -55,7 +56,9 @@ class Clients:
         self._linker.attachments[request] = Unattached(self._about(request, reason))
 
     def _about(self, request: Request, reason: str) -> str:
-        return f"`{request.name[:80]}` at `{self._linker.peers.name(request.broker)}` {reason}"
+        return phrase(
+            "not-attached", address=request.name[:80], broker=self._linker.peers.name(request.broker), why=reason
+        )
 
     def attach(self, restricted: Collection[NodeId]) -> None:
         """Add the routes of queues and virtual destinations, and answer the requests.
@@ -88,7 +91,7 @@ class Clients:
         own = [forward for forward in forwards if (forward.node, forward.kind) == (node.key, name.kind)]
         matching = [forward for forward in own if matches(forward.name, name.words)]
         if request.consumes and len(matching) > 1:
-            self._refuse(request, "matches several virtual destinations")
+            self._refuse(request, phrase("several-virtual-destinations"))
             return
         text = ".".join(name.words)
         taken = [".".join(forward.name) for forward in own if forward.is_exact and not forward.keeps]
@@ -99,7 +102,7 @@ class Clients:
             "amqp",
             () if is_taken else (*denied, Filter(text, "", "", request.at)),
             text,
-            (self._about(request, "shares its messages with another broker of the network"),) if is_shared else (),
+            (self._about(request, phrase("shared-with-network")),) if is_shared else (),
         )
 
     def _space(self, node: NodeId, kind: str) -> NodeId:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import Final
 
+from momlint.base.phrasing import phrase
 from momlint.network.addresses import Address, read_address
 from momlint.network.locations import Token
 from momlint.products.activemq.config import Config, attribute
@@ -24,7 +25,7 @@ _TTLS: Final = ("messageTTL", "consumerTTL")
 def read_connector(config: Config, element: Element, node: str) -> Connector | None:
     """Return the connector of the broker with this key, or None if it cannot forward anything."""
     if "discoveryAgent" in element.attributes or element.child("discoveryAgent"):
-        config.incomplete(element.at, "the brokers that this discovery agent finds are unknown", DECLARE_PEERS)
+        config.incomplete(element.at, phrase("discovery-agent"), DECLARE_PEERS)
         return None
     check_connector(config, element)
     uri = config.uri_of(element, "network connector", "static:(tcp://host:61616)")
@@ -44,7 +45,7 @@ def read_connector(config: Config, element: Element, node: str) -> Connector | N
         config.broker.report(
             "MOM805",
             (attributes.get("networkTTL") or attributes["messageTTL"]).at,
-            "with a TTL of 0 nothing crosses this connector",
+            phrase("zero-ttl"),
             "set the TTL to 1, the default, to forward messages that are published at this broker",
             label="nothing passes",
         )
@@ -80,7 +81,7 @@ def _ttls(config: Config, element: Element) -> list[int | None]:
             config.broker.report(
                 "MOM805",
                 element.attributes[key].at,
-                f"`{key}` has no effect, because `networkTTL` overrides it with {both}",
+                phrase("ttl-overridden", key=key, ttl=both),
                 "set either `networkTTL`, or `messageTTL` and `consumerTTL`",
                 label="overridden",
             )
@@ -93,7 +94,7 @@ def _remote(config: Config, part: Token, uri: Token) -> list[Address]:
     # Inside a list, `http:` is a transport.
     discoveries = [one for one in _DISCOVERIES if not one.startswith("http")]
     if scheme in (_DISCOVERIES if part == uri else discoveries):
-        config.incomplete(part.at, f"the brokers that `{scheme}:` discovers at run time are unknown", DECLARE_PEERS)
+        config.incomplete(part.at, phrase("discovery-scheme", scheme=scheme), DECLARE_PEERS)
         return []
     addresses = [
         read_address(inner.text, inner.at)
@@ -107,13 +108,13 @@ def _remote(config: Config, part: Token, uri: Token) -> list[Address]:
         return []
     hidden = [one for one in addresses if scheme_of(one.text) in ("vm", *discoveries)]
     for address in hidden:
-        config.incomplete(address.at, f"momlint does not resolve `{scheme_of(address.text)}:` addresses")
+        config.incomplete(address.at, phrase("unresolved-scheme", scheme=scheme_of(address.text)))
     addresses = [one for one in addresses if one.host and one not in unknown and one not in hidden]
     if not (addresses or hidden or config.partial):
         config.broker.report(
             "MOM813",
             part.at,
-            f"`{read_address(part.text, part.at).text[:80]}` has no host name, so the connector cannot connect",
+            phrase("connector-without-host", address=read_address(part.text, part.at).text[:80]),
             'write `uri="static:(tcp://host:61616)"`',
             label="no address",
         )

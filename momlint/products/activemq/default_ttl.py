@@ -7,6 +7,7 @@ from collections.abc import Iterator, Sequence
 from contextlib import suppress
 from itertools import islice
 
+from momlint.base.phrasing import phrase
 from momlint.findings import Severity
 from momlint.network.model import NodeId
 from momlint.products.activemq.model import KINDS, Bridge
@@ -66,10 +67,7 @@ def _report(path: Sequence[QueueRoute], kind: str, name: Words, linker: Linker) 
     names = [linker.peers.name(*path[0].source), *(linker.peers.name(*one.target) for one in path)]
     route = next((one for one in path[1:] if one.max_hops is None), None)
     route = route or next(one for one in path if one.demand_hops is None)
-    message = (
-        f"{kind}s such as `{'.'.join(name)}` do not travel from `{names[0]}` to `{names[-1]}`: the path has "
-        f"{len(path)} hops, and the default TTL is 1"
-    )
+    message = phrase("default-ttl", kind=kind, name=".".join(name), source=names[0], target=names[-1], hops=len(path))
     help_ = (
         f'set `networkTTL="{len(path)}"` on each connector of {" → ".join(names)} and check again for duplicates; '
         'if the separation is intended, set `networkTTL="1"`'

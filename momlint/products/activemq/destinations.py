@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Final
 
+from momlint.base.phrasing import phrase
 from momlint.network.locations import Token
 from momlint.products.activemq.config import Config
 from momlint.products.activemq.model import KINDS, Lists
@@ -33,7 +34,7 @@ def read_lists(config: Config, connector: Element, *, static_only: bool) -> dict
         for element in child.children:
             if element.name not in (*KINDS, "tempTopic", "tempQueue"):
                 config.incomplete(
-                    element.at, f"momlint does not read `{element.name[:80]}` destinations", "use `topic` or `queue`"
+                    element.at, phrase("destination-not-read", element=element.name[:80]), "use `topic` or `queue`"
                 )
                 blocked.update(KINDS if role == "excluded" else ())
                 continue
@@ -57,7 +58,7 @@ def _names(config: Config, element: Element) -> Iterator[Token]:
     """Yield the comma-separated names in a ``physicalName``, without the options after ``?``."""
     value = element.attributes.get("physicalName")
     if value is None or not value.text:
-        message = "this destination has no `physicalName`; it matches nothing"
+        message = phrase("destination-without-name")
         config.broker.report(
             "MOM813", element.at, message, f'write `<{element.name} physicalName="…"/>`', label="matches nothing"
         )

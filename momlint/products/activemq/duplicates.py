@@ -10,6 +10,7 @@ from collections import defaultdict
 from collections.abc import Iterator, Sequence
 from itertools import product
 
+from momlint.base.phrasing import phrase
 from momlint.network.locations import At
 from momlint.network.model import NodeId
 from momlint.products.activemq.model import Bridge, common_name, patterns
@@ -33,7 +34,7 @@ def check_duplicates(bridges: Sequence[Bridge], linker: Linker, *, has_subscript
             ):
                 reported.add(key)
         except TooMany:
-            message = "another connector joins the same brokers, and momlint does not check whether both forward a copy"
+            message = phrase("parallel-connector")
             bridge.owner.incomplete(bridge.connector.at, message, _SEPARATE)
         earlier.append(bridge)
 
@@ -57,8 +58,7 @@ def _check_parallel(bridge: Bridge, earlier: Sequence[Bridge], linker: Linker) -
                 bridge.owner.report(
                     "MOM804",
                     bridge.connector.at,
-                    f"two connectors each forward a copy of topics such as `{'.'.join(name)}` "
-                    f"from `{source}` to `{target}`",
+                    phrase("parallel-connectors-duplicate", topic=".".join(name), source=source, target=target),
                     f"{_SEPARATE}; ActiveMQ merges only dynamic topics, and only with "
                     "`suppressDuplicateTopicSubscriptions`",
                     label="the second copy",
@@ -78,8 +78,7 @@ def _check_conduit(bridge: Bridge, has_subscriptions: bool) -> bool:
         bridge.owner.report(
             "MOM804",
             at,
-            f"this connector forwards a copy of topics such as `{'.'.join(name)}` for each subscription, and every "
-            "remote subscriber receives all copies",
+            phrase("copy-per-subscription", topic=".".join(name)),
             'keep `conduitSubscriptions="false"` for a connector that excludes all topics, and forward topics with a '
             "second connector",
             label="one copy per subscription",

@@ -6,6 +6,7 @@ from collections import defaultdict
 from collections.abc import Collection, Iterable, Iterator, Sequence
 from typing import NamedTuple
 
+from momlint.base.phrasing import phrase
 from momlint.network.locations import At
 from momlint.network.model import NodeId
 from momlint.products.activemq.forwards import built_in
@@ -61,7 +62,7 @@ def forward_steps(used: Collection[tuple[NodeId, Name]], bridges: Sequence[Bridg
             known.update(further)
             names += further
     for node, forward in undecided:
-        message = "momlint does not follow the messages of a link to another product through this virtual destination"
+        message = phrase("virtual-destination-not-followed")
         linker.by_id[node.broker].incomplete(forward.at, message, DECLARE_LINKS)
     return list(steps)
 

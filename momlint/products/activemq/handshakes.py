@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import Final
 
+from momlint.base.phrasing import phrase
 from momlint.network.addresses import Address
 from momlint.products.activemq.model import settings_of
 from momlint.products.activemq.uris import scheme_of
@@ -26,7 +27,13 @@ def check_transports(broker: BrokerBuilder, linker: Linker) -> None:
         is_scripted = settings_of(broker).is_scripted or settings_of(peer).is_scripted
         if not is_scripted and is_literal(broker, address.at) and is_literal(peer, listeners[0].at):
             related = peer.related(listeners[0].at, "the listener")
-            report_refused(broker, address.at, f"`{linker.peers.name_of(peer)}` {fault[0]}", fault[1], related)
+            report_refused(
+                broker,
+                address.at,
+                phrase("peer-refuses", broker=linker.peers.name_of(peer), fault=fault[0]),
+                fault[1],
+                related,
+            )
 
 
 def _fault(address: Address, listener: Address) -> tuple[str, str] | None:
@@ -35,7 +42,7 @@ def _fault(address: Address, listener: Address) -> tuple[str, str] | None:
     if not _OPENWIRE.issuperset(used):
         return None
     if expected[0] in _OTHER_PROTOCOLS:
-        message = f"expects {expected[0].upper()} on this port, but a network connector uses OpenWire"
+        message = phrase("not-openwire", expected=expected[0].upper())
         return message, "use the port of an OpenWire listener"
     fault = tls_fault(address, uses="ssl" in used, expects="ssl" in expected)
     return (fault, "use `ssl://` with the port of a TLS listener") if fault and _OPENWIRE.issuperset(expected) else None

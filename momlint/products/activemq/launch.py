@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 from typing import Final
 
+from momlint.base.phrasing import phrase
 from momlint.formats.containers import Container
 from momlint.products.activemq import ACTIVEMQ
 from momlint.products.activemq.model import settings_of
@@ -33,7 +34,7 @@ def launch(container: Container, context: Context) -> BrokerBuilder | None:
         named = folder._replace(value=f"{folder.value}/activemq.xml")
     uri = startup.search(r"\bbroker:\(.*\bnetwork:")
     if uri is not None:
-        startup.gap(uri, "momlint does not read the network connectors in a `broker:` URI")
+        startup.gap(uri, phrase("broker-uri-connectors"))
     _check_unknown_folder(startup)
     file = startup.config(named, startup.standard_paths())
     if file is not None:
@@ -42,7 +43,7 @@ def launch(container: Container, context: Context) -> BrokerBuilder | None:
         return startup.finish(broker, has_config=True)
     for name, value in container.environment.items():
         if re.search("NETWORK_?(?:CONNECTOR|OF_BROKERS)|MESH_", name) or re.search(r"static:/*\(", value.value):
-            startup.gap(value, f"momlint does not know which network connectors the image generates from `{name}`")
+            startup.gap(value, phrase("generated-connectors", name=name))
     return startup.finish(startup.stock(), has_config=False)
 
 
@@ -52,5 +53,5 @@ def _check_unknown_folder(startup: ScriptLaunch) -> None:
     path = next((one for one in container.paths if re.fullmatch(r"/\$\{ACTIVEMQ_.*/activemq\.xml", one)), None)
     is_mounted = any(re.fullmatch(_SIGNATURE.folder, one.value.rstrip("/")) for one in container.opaque)
     if path and (is_mounted or startup.standard_paths()):
-        message = f"another file or mount may replace `{path[1:]}`"
+        message = phrase("file-may-be-replaced", path=path[1:])
         startup.gap(container.service, message, "write the path without a variable")

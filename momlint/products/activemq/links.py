@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 
 from momlint.base.labels import reserve
+from momlint.base.phrasing import phrase
 from momlint.network.addresses import Address
 from momlint.network.broker import Broker
 from momlint.network.locations import At
@@ -82,9 +83,7 @@ class _Network:
                 NodeId(there.id) for there in discovery.announcers(broker, group)
             ]
             if not found:
-                broker.incomplete(
-                    group.at, "the brokers that `multicast:` discovers at run time are unknown", DECLARE_PEERS
-                )
+                broker.incomplete(group.at, phrase("multicast-discovery"), DECLARE_PEERS)
             taken = {route.connection or "" for route in broker.routes}
             for remote in found:
                 name = reserve(f"{connector.name.text} to {self.linker.peers.name(*remote)}", taken)
@@ -153,13 +152,13 @@ class _Network:
             for connector in settings.connectors:
                 # Without declared clients, every broker already counts as a subscriber.
                 if connector.virtual_demand and (self.linker.manifest.declares_interest or self.linker.manifest.queues):
-                    message = "momlint does not evaluate the `useVirtualDestSubs` attribute"
+                    message = phrase("virtual-subscriptions")
                     broker.incomplete(connector.virtual_demand, message, DECLARE_LINKS)
             for key in (one.key for one in broker.nodes if (broker.id, one.key) in linked):
                 for at, message in settings.unmodelled.get(key, ()):
                     broker.incomplete(at, message, DECLARE_LINKS)
                 if (broker.id, key) in self.restricted:
-                    message = "this plugin may block topics of a network connector; momlint assumes that it allows them"
+                    message = phrase("authorisation-plugin")
                     help_ = "check that the connector's user may read and write its topics and the advisory topics"
                     broker.incomplete(settings.authorisation[key].at, message, help_, effect=Effect.FILTER)
 
@@ -171,8 +170,7 @@ class _Network:
         bridge.owner.report(
             "MOM805",
             bridge.connector.at,
-            f"this connector never learns of subscribers at `{self.linker.peers.name_of(receiver)}`, "
-            "because that broker sends no advisory messages",
+            phrase("no-advisories", broker=self.linker.peers.name_of(receiver)),
             "enable `advisorySupport` there, or list the topics in `staticallyIncludedDestinations`",
             label="forwards nothing on demand",
             related=(receiver.related(disabled, "advisory messages are disabled here"),),

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
+from momlint.base.phrasing import phrase
 from momlint.network.locations import At
 from momlint.products.activemq.config import attribute
 from momlint.products.activemq.model import Bridge, settings_of
@@ -37,10 +38,16 @@ def check_logins(bridges: Sequence[Bridge], linker: Linker) -> None:
         for (id_, key), user in ((bridge.target, connector.remote_user), (bridge.source, connector.user)):
             logins = settings_of(linker.by_id[id_]).logins.get(key) if id_ else None
             if logins and _refuses(logins[1], user) and broker.is_fully_read and linker.by_id[id_].is_fully_read:
-                fault = "does not list this connector's user" if user else "refuses a connector without a `userName`"
+                fault = phrase("connector-user-unlisted") if user else phrase("connector-without-user")
                 help_ = "set `userName` and `password` to a user that both brokers accept"
                 related = linker.by_id[id_].related(logins[0], "the accepted users")
-                report_refused(broker, connector.at, f"`{linker.peers.name(id_, key)}` {fault}", help_, related)
+                report_refused(
+                    broker,
+                    connector.at,
+                    phrase("peer-refuses", broker=linker.peers.name(id_, key), fault=fault),
+                    help_,
+                    related,
+                )
                 break
 
 

@@ -6,6 +6,7 @@ from collections.abc import Iterator
 from typing import Final
 
 from momlint.base.hosts import ANY_HOST
+from momlint.base.phrasing import phrase
 from momlint.network.addresses import read_address
 from momlint.network.locations import TOP, Token
 from momlint.network.model import ClientId, End, Listener, Node
@@ -40,7 +41,7 @@ def read(file: File, context: Context) -> BrokerBuilder:
     for stray in root.all("broker", "networkConnector"):
         if stray.name != "broker":
             help_ = "move it into the broker's `networkConnectors`, or check the file that includes this one"
-            config.incomplete(stray.at, "this network connector is outside a `broker` element", help_)
+            config.incomplete(stray.at, phrase("connector-outside-broker"), help_)
     names = [attribute(one, "brokerName") or UNNAMED for one in found]
     for number, (element, name) in enumerate(zip(found, names, strict=True)):
         given = not unknown_names(name) and name != UNNAMED and bool(name.strip())
@@ -68,7 +69,7 @@ def _read_broker(config: Config, element: Element, key: str, name: str) -> None:
     settings.forwards += read_forwards(config, element, key)
     uris = element.attributes.get("networkConnectorURIs") or element.child("networkConnectorURIs")
     if uris is not None:
-        config.incomplete(uris.at, "momlint does not read `networkConnectorURIs`", "use `networkConnectors`")
+        config.incomplete(uris.at, phrase("connector-uris"), "use `networkConnectors`")
     if name == UNNAMED and _is_named_at_start(element):
         name = f"broker-in-{config.broker.id}"
     elements = list(_connectors(config, element))
@@ -117,7 +118,7 @@ def _announce(config: Config, uri: Token, key: str) -> None:
         # Brokers with the same name are copies or alternatives.
         config.settings.advertised.update([(config.broker.called, None)] if config.broker.called else [])
     elif group or unknown_names(uri.text):
-        config.incomplete(uri.at, "the brokers that discover this listener are unknown", DECLARE_PEERS)
+        config.incomplete(uri.at, phrase("discoverable-listener"), DECLARE_PEERS)
 
 
 def _connectors(config: Config, broker: Element) -> Iterator[Element]:
@@ -125,7 +126,7 @@ def _connectors(config: Config, broker: Element) -> Iterator[Element]:
     for parent in broker.all("networkConnectors", "networkConnector"):
         for element in [parent] if parent.name == "networkConnector" else parent.children:
             if element.name != "networkConnector":
-                config.incomplete(element.at, f"the brokers behind this `{element.name}` are unknown", DECLARE_PEERS)
+                config.incomplete(element.at, phrase("brokers-behind", element=element.name), DECLARE_PEERS)
             elif element.closed:
                 yield element
 
@@ -141,6 +142,4 @@ def _add_connector(config: Config, connector: Connector, broker_name: str) -> No
         if not unknown_names(name.text + broker_name) and name.text.strip() and broker_name.strip():
             advice = "give each network connector a unique `name`, and each broker a unique `brokerName`"
             client_id = f"{name.text}_{broker_name}_outbound"
-            broker.client_ids.append(
-                ClientId(client_id, True, remote[0], name.at, "so that the second is refused", advice)
-            )
+            broker.client_ids.append(ClientId(client_id, True, remote[0], name.at, phrase("second-refused"), advice))

@@ -6,7 +6,9 @@ import re
 from collections.abc import Iterator, Sequence
 from typing import Final
 
+from momlint.base.phrasing import phrase
 from momlint.base.versions import Version
+from momlint.findings import Fix
 from momlint.network.locations import At
 from momlint.products.activemq import ACTIVEMQ
 from momlint.products.activemq.config import Config, attribute
@@ -60,16 +62,16 @@ def check_connector(config: Config, element: Element) -> None:
                 config.unknown_setting(key, value.at, "a network connector")
         elif needed := _needed_release(key, version):
             assumption = version.assumed(ACTIVEMQ.title, support.current)
-            message = f"`{key}` needs version {needed}, so the broker refuses this file ({assumption})"
+            message = phrase("attribute-needs-version", key=key, needed=needed, assumption=assumption)
             config.broker.report("MOM813", value.at, message, "upgrade the broker, or remove the attribute")
         elif key in LISTS or (setting.status == "not_modelled" and value.text not in ("false", ">")):
-            config.incomplete(value.at, f"momlint does not evaluate the `{key}` attribute")
+            config.incomplete(value.at, phrase("attribute-not-evaluated", key=key))
     for child in element.children:
         setting = support.find("networkConnector", child.name)
         if setting is None:
             config.unknown_setting(child.name, child.at, "a connector")
         elif setting.status != "irrelevant" and child.name not in LISTS:
-            config.incomplete(child.at, f"momlint does not evaluate `{child.name}`")
+            config.incomplete(child.at, phrase("element-not-evaluated", name=child.name))
 
 
 def _needed_release(key: str, version: Version) -> str:
@@ -122,8 +124,9 @@ def check_names(config: Config, broker: Element, connectors: Sequence[Element]) 
             config.broker.report(
                 "MOM813",
                 element.attributes["name"].at if "name" in element.attributes else element.at,
-                f"two connectors are named `{name[:80]}`, so the broker does not start",
+                phrase("duplicate-connector-name", name=name[:80]),
                 "give each connector a unique `name`",
                 label="already in use",
                 related=(config.broker.related(first.at, "the same name"),),
+                fix=Fix("make_unique", (name,)),
             )

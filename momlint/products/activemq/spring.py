@@ -6,6 +6,7 @@ import re
 from collections.abc import Iterator
 from typing import Final
 
+from momlint.base.phrasing import phrase
 from momlint.network.locations import Token
 from momlint.products.properties_syntax import property_values
 from momlint.products.xml_syntax import Element
@@ -41,9 +42,9 @@ def load_context(config: XmlConfig, file: File) -> Element:
             config.include(element, path)
         bean = element.attributes["class"].text if "class" in element.attributes else ""
         if element.name in _UNMODELLED:
-            config.incomplete(element.at, f"momlint does not check {_UNMODELLED[element.name]}")
+            config.incomplete(element.at, phrase("feature-not-checked", what=_UNMODELLED[element.name]))
         elif _FORWARDING_CLASS.search(bean):
-            config.incomplete(element.at, "momlint does not check connectors or routes that are plain Spring beans")
+            config.incomplete(element.at, phrase("spring-beans"))
         elif element.name == "property-placeholder" or bean.endswith("PlaceholderConfigurer"):
             properties.update(_properties(config, element))
     config.fill(root, {**properties, **config.context.variables}, _SECTIONS)

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Collection, Mapping, Sequence
 
+from momlint.base.phrasing import phrase
 from momlint.network.model import NodeId
 from momlint.products.activemq.model import Bridge, Forward, Target, common_name, pattern_of, settings_of
 from momlint.products.activemq.virtual_copies import Copies, Copy
@@ -67,7 +68,7 @@ class _Checker:
 
     def undecided(self, node: NodeId, forward: Forward, help_: str) -> None:
         what = "virtual topics" if forward.affixes else "composite destinations"
-        self.brokers[node[0]].incomplete(forward.at, f"momlint does not check {what}", help_)
+        self.brokers[node[0]].incomplete(forward.at, phrase("feature-not-checked", what=what), help_)
 
     def check(self, forward: Forward) -> None:
         """Publish the names of a virtual destination at every broker, and report the first duplicate."""
@@ -118,10 +119,10 @@ class _Checker:
     def _message(self, source: Words, first: Copy, second: Copy) -> str:
         brokers = (first.path[0], first.path[-1], first.origin, second.origin)
         start, end, one, other = (self.linker.peers.name(id_, key) if id_ else key for id_, key in brokers)
-        name, sent = _text(first.name), f"a message that is sent to `{_text(source)}` at `{start}`"
+        name, sent = _text(first.name), phrase("sent-message", source=_text(source), start=start)
         if first.kind == "queue":
-            return f"consumers of the shared queue `{name}` at `{one}` and `{other}` can both receive {sent}"
-        return f"subscribers to `{name}` at `{end}` receive 2 copies of {sent}"
+            return phrase("shared-queue-duplicate", name=name, first=one, second=other, sent=sent)
+        return phrase("virtual-duplicate", name=name, end=end, sent=sent)
 
 
 def _text(name: Words) -> str:

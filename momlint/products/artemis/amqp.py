@@ -5,6 +5,7 @@ Only federation counts hops. Bridges, senders and receivers have no loop prevent
 
 from __future__ import annotations
 
+from momlint.base.phrasing import phrase
 from momlint.network.locations import Token
 from momlint.network.model import End, Filter, Route
 from momlint.products.artemis.cluster_settings import read_prefixes
@@ -22,7 +23,7 @@ def read_amqp(config: Config, element: Element) -> None:
     config.check(element, "amqp-connection", "an AMQP connection")
     name, start = element.attributes.get("name"), element.attributes.get("auto-start")
     if config.lacks_xml and "uri" not in element.attributes:
-        config.incomplete(element.at, "the address of this connection is unknown", "set its `uri`")
+        config.incomplete(element.at, phrase("connection-address-unknown"), "set its `uri`")
         return
     uri = config.uri_of(element, "connection", "tcp://host:5672")
     if uri is None:
@@ -46,7 +47,7 @@ def read_amqp(config: Config, element: Element) -> None:
             case "mirror":
                 _mirror(config, child, called, remote)
             case "peer":
-                config.incomplete(child.at, "momlint does not check `peer` connections to Qpid Dispatch routers")
+                config.incomplete(child.at, phrase("peer-connection"))
 
 
 def _federate(config: Config, element: Element, called: str, remote: End) -> None:
@@ -65,7 +66,7 @@ def _federate(config: Config, element: Element, called: str, remote: End) -> Non
         for child in policy.children:
             key = child.attributes.get("key")
             if child.name == "property" and key is not None and key.text == "ignoreAddressBindingFilters":
-                message = "the number of copies depends on the subscribers' filters; momlint assumes one copy"
+                message = phrase("copies-depend-on-filters")
                 config.incomplete(child.at, message, "make sure that the subscribers' filters do not overlap")
         if not _includes_any(config, policy):
             continue
@@ -92,7 +93,7 @@ def _includes_any(config: Config, policy: Element) -> bool:
     config.broker.report(
         "MOM805",
         policy.at,
-        "without an `include` this policy matches no address",
+        phrase("policy-without-include"),
         'add `<include address-match="#"/>` for all addresses',
         label="nothing passes",
     )
@@ -114,7 +115,7 @@ def _bridge_addresses(config: Config, element: Element, called: str, remote: End
     config.report_unmodelled(element)
     is_open = "filter" not in settings or config.passes_selector(settings["filter"].at)
     other = next((settings[key] for key in ("remoteaddress", "remoteaddresssuffix") if key in settings), None)
-    gap = other and Token("momlint does not check a bridge that sets a remote address or suffix", other.at)
+    gap = other and Token(phrase("remote-address-changed"), other.at)
     prefix = settings.get("remoteaddressprefix", Token("", element.at))
     if config.broker.is_unknown(prefix.text, prefix.at, "remote address prefix"):
         return
@@ -134,7 +135,7 @@ def _bridge_queues(config: Config, element: Element, called: str, remote: End) -
     """Read a queue policy of a bridge. It pulls for local consumers, or pushes every message."""
     config.check(element, "AMQP bridge policy", "a bridge policy")
     other = next((value for key, value in element.attributes.items() if key.startswith("remote-address")), None)
-    gap = other and Token("momlint does not check a queue policy that changes the remote address", other.at)
+    gap = other and Token(phrase("queue-address-changed"), other.at)
     is_open = "filter" not in element.attributes or config.passes_selector(element.attributes["filter"].at)
     policy = read_queue_policy(config, element, called, remote, outward=element.name == "bridge-to-queue")
     settings = _settings(element)
@@ -175,7 +176,7 @@ def _add_policy(config: Config, policy: AmqpPolicy, settings: dict[str, Token]) 
 def _mirror(config: Config, element: Element, called: str, remote: End) -> None:
     config.check(element, "mirror", "a mirror")
     if not config.context.version.at_least(2, 18):
-        config.incomplete(element.at, "momlint does not check mirrors before Artemis 2.18", "upgrade the broker")
+        config.incomplete(element.at, phrase("old-mirror"), "upgrade the broker")
         return
     given = element.attributes.get("address-filter", Token("", element.at))
     unmodelled = "also mirrors queues and acknowledgements"
@@ -188,7 +189,9 @@ def _transfer(config: Config, element: Element, called: str, remote: End) -> Non
     match, queue = element.attributes.get("address-match"), element.attributes.get("queue-name")
     given = match if match is not None else queue
     if given is None:
-        config.incomplete(element.at, f"this {element.name} names no address", "set `address-match` or `queue-name`")
+        config.incomplete(
+            element.at, phrase("no-address-named", element=element.name), "set `address-match` or `queue-name`"
+        )
         return
     if match is None and config.is_undeclared(given):
         config.incomplete(*undeclared_note(given))

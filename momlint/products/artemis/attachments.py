@@ -10,6 +10,7 @@ from collections.abc import Iterator
 from dataclasses import replace
 from typing import NamedTuple
 
+from momlint.base.phrasing import phrase
 from momlint.network.model import Destination, Filter, NodeId
 from momlint.network.peers import Attachment, Request, Unattached
 from momlint.products.amqp_keys import has_wildcard
@@ -45,32 +46,32 @@ def find_termini(brokers: Brokers) -> dict[Request, Terminus]:
 
 
 def _about(request: Request, brokers: Brokers, clause: str) -> str:
-    return f"`{request.name[:80]}` at `{brokers.name(request.broker)}` {clause}"
+    return phrase("not-attached", address=request.name[:80], broker=brokers.name(request.broker), why=clause)
 
 
 def _terminus(request: Request, server: Server) -> Terminus | str:
     """Return the terminus of a request, or the reason why it is unknown."""
     if server.backup is not None:
-        return "is on a backup, which accepts connections only after a failover"
+        return phrase("on-backup")
     if request.address is not None and request.port in server.routed_ports:
-        return "is behind a connection router, which can redirect the link"
+        return phrase("behind-connection-router")
     prefixes = [prefix for prefix in server.prefixes if request.address and request.port in (prefix.port, None)]
     if unknown_names(" ".join([request.name, *(prefix.text for prefix in prefixes)])):
-        return "depends on a placeholder in the name or in a prefix of the acceptor"
+        return phrase("name-has-placeholder")
     prefix = next((prefix for prefix in prefixes if request.name.startswith(prefix.text)), None)
     if prefix is not None and request.port is None:
-        return "may have the prefix of an acceptor, and the link's port is unknown"
+        return phrase("acceptor-prefix-unknown")
     address, _, queue = request.name.removeprefix(prefix.text if prefix else "").partition("::")
     topic = server.wildcards.standard(address)
     words = topic.split(".")
     if "?" in request.name or "" in words or any(len(word) > 1 and has_wildcard(word) for word in words):
-        return "has a form that momlint does not support"
+        return phrase("unsupported-form")
     declared = server.addresses.get(address, frozenset())
     if prefix is not None and declared - {prefix.routing_type}:
-        return "has a prefix that does not match the declared routing types"
+        return phrase("prefix-routing-type")
     default = server.setting("default-address-routing-type", topic) or MULTICAST
     if default not in (ANYCAST, MULTICAST) and not (declared or prefix):
-        return "has an unknown routing type"
+        return phrase("unknown-routing-type")
     # The broker's own bridge of an address subscribes to it, even if the address also has anycast queues.
     is_subscriber = request.address is None and not queue and (MULTICAST in declared or not declared)
     is_anycast = ANYCAST in (declared or [prefix.routing_type if prefix else default]) and not is_subscriber
@@ -89,21 +90,21 @@ def _address_fault(request: Request, server: Server, address: str, queue: str, *
     topic, is_declared = server.wildcards.standard(address), address in server.addresses
     named = server.declared_queues.get(queue or address)
     if named is not None and named.address != address and (queue or not is_declared):
-        return f"names a queue of the address `{named.address[:80]}`; use the form `address::queue`"
+        return phrase("queue-of-address", address=named.address[:80])
     if not is_declared and not server.creates_addresses(topic):
-        return "is not declared, and the broker may not create addresses"
+        return phrase("address-not-created")
     if has_wildcard(topic):
         meets_queue = any(is_match(topic, name) for name in server.anycast - STOCK_QUEUES)
         if not request.consumes or is_anycast or meets_queue:
-            return "has a wildcard, which momlint supports only for subscribers to multicast addresses"
+            return phrase("unsupported-wildcard")
     if not request.consumes:
         has_others = queue and (not is_anycast or set(server.queues_of(address)) - {queue})
-        return "bypasses the other queues of its address" if has_others else ""
+        return phrase("bypasses-queues") if has_others else ""
     # The route of a core bridge includes the diverts that feed it, so their copies are missing at the broker itself.
     sources = {divert.source.text for divert in server.diverts}
     fed = (divert.bridged for divert in server.diverts if divert.bridged)
     if any(is_match(topic, target) or target in sources for target in fed):
-        return "may get messages from a divert that also feeds a core bridge"
+        return phrase("divert-feeds-bridge")
     return ""
 
 

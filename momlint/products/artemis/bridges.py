@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from momlint.base.phrasing import phrase
 from momlint.network.locations import Token
 from momlint.network.model import End, Filter, Route
 from momlint.products.artemis.config import Config, undeclared_note
@@ -16,13 +17,13 @@ def read_bridge(config: Config, element: Element) -> None:
     at = element.at if name is None else name.at
     if queue is None or queue.text is None:
         if config.lacks_xml:
-            config.incomplete(at, "the source queue of this bridge is unknown", "set `queueName`")
+            config.incomplete(at, phrase("source-queue-unknown"), "set `queueName`")
         if config.partial or config.lacks_xml:
             return
         config.broker.report(
             "MOM813",
             at,
-            "this bridge has no `queue-name`; the broker refuses this file",
+            phrase("bridge-without-queue"),
             "add `<queue-name>…</queue-name>` with the bridge's source queue",
             label="no source queue",
         )
@@ -78,8 +79,6 @@ def _renamed(config: Config, source: Token, target: Token | None) -> Filter | No
     if target is None or target.text == source.text:
         return Filter(source.text, "", "", source.at)
     if {"#", "*"} & set(source.text.split(".")):
-        config.incomplete(
-            target.at, f"momlint does not check a bridge that merges `{source.text[:80]}` into one address"
-        )
+        config.incomplete(target.at, phrase("merging-bridge", source=source.text[:80]))
         return None
     return Filter(source.text, source.text, target.text, source.at)

@@ -6,6 +6,7 @@ import re
 from typing import Final
 from urllib.parse import unquote
 
+from momlint.base.phrasing import phrase
 from momlint.network.locations import Token
 from momlint.products.artemis.config import Config
 from momlint.products.artemis.model import Cluster
@@ -62,7 +63,7 @@ def read_cluster(config: Config, element: Element) -> None:
     if len(config.server.clusters) < _MAX_CLUSTERS:
         config.server.clusters.append(cluster)
     else:
-        config.incomplete(cluster.at, f"momlint reads only the first {_MAX_CLUSTERS} cluster connections of a broker")
+        config.incomplete(cluster.at, phrase("cluster-limit", limit=_MAX_CLUSTERS))
 
 
 def read_prefixes(config: Config, given: Token, what: str) -> AddressSet:
@@ -72,7 +73,7 @@ def read_prefixes(config: Config, given: Token, what: str) -> AddressSet:
         return assumed
     if len(given.text) > _MAX_LENGTH or re.search(r"[%?\\]", given.text):
         help_ = f"use plain prefixes, in at most {_MAX_LENGTH:,} characters"
-        config.incomplete(given.at, f"momlint does not support this {what}", help_, is_filter=True)
+        config.incomplete(given.at, phrase("unsupported", what=what), help_, is_filter=True)
         return assumed
     parts = [one for one in given.text.split(",") if one not in ("", "!")]
     usable = [config.dotted(one) for one in parts if _can_match(config, Token(one, given.at))]
@@ -84,11 +85,11 @@ def read_prefixes(config: Config, given: Token, what: str) -> AddressSet:
 def _can_match(config: Config, prefix: Token) -> bool:
     text = prefix.text
     if text != text.strip():
-        why, help_ = "the white space is part of the prefix", "remove the white space around the commas"
+        why, help_ = phrase("space-in-prefix"), "remove the white space around the commas"
     elif any(sign in text for sign in ("#", "*", *config.wildcards[1:])):
-        why, help_ = "Artemis reads it as a literal prefix", "remove the wildcard and the text after it"
+        why, help_ = phrase("literal-prefix"), "remove the wildcard and the text after it"
     else:
         return True
-    message = f"`{text.strip()[:80]}` matches no address, because {why}"
+    message = phrase("prefix-matches-nothing", prefix=text.strip()[:80], why=why)
     config.broker.report("MOM805", prefix.at, message, help_, label="never used")
     return False

@@ -11,6 +11,7 @@ from __future__ import annotations
 from typing import TypeAlias
 
 from momlint.base.hosts import is_loopback
+from momlint.base.phrasing import phrase
 from momlint.network.addresses import Address
 from momlint.network.model import End, Node, Route
 from momlint.products.artemis.ends import Brokers
@@ -41,7 +42,7 @@ def report_unknown(broker: BrokerBuilder, group: Address) -> None:
     """Report a discovery group on which no known broker announces itself."""
     broker.incomplete(
         group.at,
-        "the brokers that this discovery group finds at run time are unknown",
+        phrase("discovery-group"),
         "list the brokers in `static-connectors`, or declare their `links` in a manifest",
     )
 
@@ -85,7 +86,7 @@ class _Clusters:
             return
         members = (self.brokers.by_id[one[0]] for one in self.clusters if self.group[one] == self.group[node])
         if any(one is not broker and one.has_own_network for one in members):
-            message = f"this broker announces `{address.text}` to its cluster, so the other members cannot reach it"
+            message = phrase("unreachable-announcement", address=address.text)
             report_refused(broker, address.at, message, "use a host name that the other members can resolve")
 
     def join_through(self, node: _Node, seed: Address) -> None:

@@ -6,6 +6,7 @@ import re
 from typing import Final
 
 from momlint.base.hosts import ANY_HOST, is_loopback
+from momlint.base.phrasing import phrase
 from momlint.network.addresses import Address
 from momlint.network.locations import TOP, At, Token
 from momlint.network.model import Route
@@ -23,14 +24,14 @@ from momlint.source.template_variables import unknown_names
 #: The largest number of links that are read from one broker.
 _MAX_LINKS: Final = 20_000
 SELECTOR_NOTE: Final = (
-    "momlint does not evaluate this message filter",
+    phrase("message-filter"),
     "momlint checks addresses only; make sure that the filter does not let messages loop",
 )
 
 
 def undeclared_note(queue: Token) -> tuple[At, str, str]:
     """Return the location, message and help of the MOM816 for a queue whose address is unknown."""
-    message = f"the queue `{queue.text[:80]}` is not declared; momlint assumes that its address has the same name"
+    message = phrase("queue-address-assumed", queue=queue.text[:80])
     return queue.at, message, "declare the queue in `addresses`"
 
 
@@ -133,13 +134,13 @@ class Config(XmlConfig):
         if name in self.connectors or unknown_names(name):
             return self.connectors.get(name)
         if self.lacks_xml:
-            message = f"the connector `{name[:80]}` is not declared in these properties"
+            message = phrase("connector-not-in-properties", name=name[:80])
             self.incomplete(ref.text.at, message, "declare it here, or keep `broker.properties` next to `broker.xml`")
         elif not self.partial and not self.broker.is_unknown(" ".join(self.connectors), ref.text.at, "connector name"):
             self.broker.report(
                 "MOM808",
                 ref.text.at,
-                f"the connector `{name[:80]}` is not declared",
+                phrase("undeclared-connector", name=name[:80]),
                 "correct the name, or declare it in `connectors`",
                 label="unknown connector",
                 about={"broker": name[:80]},
@@ -153,13 +154,13 @@ class Config(XmlConfig):
             if address.unknown:
                 self.broker.is_unknown(address.text, uri.at, "connector address")
         if not found:
-            self.incomplete(uri.at, "momlint does not resolve in-VM, UDP or JGroups connectors")
+            self.incomplete(uri.at, phrase("local-connector"))
         elif uri.text.startswith(('"', "'")):
-            message = "the quotes are part of this address, so the broker cannot connect"
+            message = phrase("quoted-address")
             self.broker.report("MOM813", uri.at, message, "remove the quotes", label="quoted")
             return []
         elif not found[0].host:
-            message = "this URI has no host name, so the broker cannot connect"
+            message = phrase("uri-without-host")
             self.broker.report("MOM813", uri.at, message, "write `tcp://host:port`", label="no host")
         usable = [one for one in found if one.host and not one.unknown]
         return usable if usable[:1] == found[:1] else []
@@ -175,11 +176,11 @@ class Config(XmlConfig):
                 words.append("#" if word == any_words else "*")
                 continue
             if any_words in word or single_word in word:
-                message = f"momlint does not support the wildcard inside a word of `{given.text[:80]}`"
+                message = phrase("wildcard-in-word", match=given.text[:80])
                 self.incomplete(given.at, message, "use wildcards only as whole words", is_filter=is_filter)
                 return None
             if "." in word:
-                message = f"momlint treats the dot inside a word of `{given.text[:80]}` as a delimiter"
+                message = phrase("dot-in-word", match=given.text[:80])
                 self.incomplete(given.at, message, f"avoid dots in addresses when the delimiter is `{delimiter}`")
             words.append(word)
         return Token(".".join(words), given.at)
@@ -226,7 +227,7 @@ class Config(XmlConfig):
         """Return whether the broker is below the link limit. Report MOM816 if it is not."""
         count = len(self.broker.routes) + len(self.server.queue_policies)
         if count >= _MAX_LINKS:
-            self.incomplete(TOP, f"momlint reads only the first {_MAX_LINKS:,} links of a broker", "use fewer policies")
+            self.incomplete(TOP, phrase("link-limit", limit=_MAX_LINKS), "use fewer policies")
         return count < _MAX_LINKS
 
     def limit(self, policy: Element) -> tuple[At, int]:
@@ -243,7 +244,7 @@ class Config(XmlConfig):
             transformer = element.attributes.get(key) or element.child(key)
             if transformer is not None and not self._is_harmless(transformer):
                 help_ = "if it changes addresses, declare equivalent `links` in a manifest"
-                self.incomplete(transformer.at, "momlint does not know what a transformer does to messages", help_)
+                self.incomplete(transformer.at, phrase("transformer"), help_)
 
     def _is_harmless(self, transformer: Element | Token) -> bool:
         if isinstance(transformer, Element):
@@ -262,7 +263,12 @@ class Config(XmlConfig):
         """Return whether the broker's version has a feature that came with `release`. Report MOM813 if not."""
         version, needed = self.context.version, ".".join(map(str, release))
         if not version.at_least(*release):
-            message = f"{what} needs Artemis {needed}; {version.assumed('Artemis', support_of('artemis').current)}"
+            message = phrase(
+                "needs-artemis-version",
+                what=what,
+                needed=needed,
+                assumption=version.assumed("Artemis", support_of("artemis").current),
+            )
             self.broker.report("MOM813", element.at, message, "upgrade the broker", label="not in this version")
         return version.at_least(*release)
 

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from typing import Final
 
+from momlint.base.phrasing import phrase
 from momlint.network.locations import Token
 from momlint.network.model import End, Filter, Node, Route
 from momlint.products.artemis.config import Config
@@ -44,7 +45,7 @@ def _read_divert(config: Config, element: Element) -> list[Token]:
     config.report_unmodelled(element)
     given, forwarding = element.value("address"), element.value("forwarding-address")
     if given is None or forwarding is None:
-        config.incomplete(element.at, "this divert lacks an address", "set `address` and `forwarding-address`")
+        config.incomplete(element.at, phrase("divert-without-address"), "set `address` and `forwarding-address`")
         return []
     source, selector = config.pattern(given), config.selector(element)
     if source is None:
@@ -52,7 +53,7 @@ def _read_divert(config: Config, element: Element) -> list[Token]:
     names = (Token(one.strip(), forwarding.at) for one in forwarding.text.split(",") if one.strip())
     targets = [one for one in map(config.pattern, names) if one is not None]
     if any({"*", "#"} & {*one.text} for one in (source, *targets)):
-        config.incomplete(source.at, "momlint does not check a divert that has a wildcard address")
+        config.incomplete(source.at, phrase("wildcard-divert"))
         return []
     exclusive = config.truth("exclusive", element.value("exclusive"), default=False) and selector is None
     if bridges := config.bridged_diverts.get(id(element)):
@@ -135,7 +136,7 @@ def _report_starved(brokers: Brokers, broker: BrokerBuilder, server: Server) -> 
             broker.report(
                 "MOM803",
                 source.at,
-                f"subscribers at `{name}` do not receive `{source.text[:80]}`, because an exclusive divert takes it",
+                phrase("exclusive-divert", name=name, source=source.text[:80]),
                 "set `exclusive` to false, or subscribe to the forwarding address",
                 label="diverted exclusively",
                 about={"broker": name},

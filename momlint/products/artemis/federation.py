@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections import deque
 from collections.abc import Iterator
 
+from momlint.base.phrasing import phrase
 from momlint.network.model import End, Route
 from momlint.products.artemis.config import Config
 from momlint.products.artemis.filters import filters_apart
@@ -53,7 +54,7 @@ def read_federation(config: Config, element: Element) -> None:
 
 def _check_has_policy(config: Config, stream: Element) -> None:
     if stream.child("policy") is None and not config.partial and not config.lacks_xml:
-        message = f"this {stream.name} names no policy, so it federates nothing"
+        message = phrase("stream-without-policy", stream=stream.name)
         config.broker.report("MOM805", stream.at, message, 'add `<policy ref="NAME"/>`', label="never used")
 
 
@@ -73,7 +74,7 @@ def _policies(config: Config, stream: Element, known: dict[str, Element]) -> Ite
             config.broker.report(
                 "MOM808",
                 ref.at,
-                f"this federation has no policy `{ref.text[:80]}`; nothing is federated by it",
+                phrase("unknown-federation-policy", name=ref.text[:80]),
                 "correct the name, or declare the policy in this federation",
                 label="unknown policy",
                 about={"broker": ref.text[:80]},

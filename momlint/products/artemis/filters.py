@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator, Sequence
 from itertools import islice
 
+from momlint.base.phrasing import phrase
 from momlint.network.locations import Token
 from momlint.network.model import Filter
 from momlint.products.amqp_keys import TooMany, shared, words_of
@@ -37,7 +38,7 @@ def filters_apart(filters: Filters, taken: Sequence[Filters], report: Callable[[
     try:
         return route_filters(filters, taken)
     except TooMany:
-        why = "these addresses overlap earlier ones in too many ways; momlint assumes that each match sends a copy"
+        why = phrase("too-many-overlaps")
         report(why, "use address patterns that do not overlap")
         return route_filters(filters, ())
 

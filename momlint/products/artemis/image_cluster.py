@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 from typing import Final
 
+from momlint.base.phrasing import phrase
 from momlint.products.artemis.create_options import CLUSTERED, CreateOptions
 from momlint.products.artemis.created import outline
 from momlint.products.script_launch import ScriptLaunch
@@ -36,5 +37,5 @@ def _create(startup: ScriptLaunch, at: Sourced, arguments: str) -> Sourced:
     if is_unknown or "apache/" not in startup.container.repository:
         options.values.setdefault("host", "${BROKER_IP}")  # Only Apache's start script passes no `--host`.
     if is_unknown:
-        startup.gap(at, "momlint cannot evaluate all of these `artemis create` options")
+        startup.gap(at, phrase("create-options"))
     return at._replace(value="\n".join(line.text for line in outline(options, startup.context.version)))

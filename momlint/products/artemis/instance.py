@@ -5,6 +5,7 @@ from __future__ import annotations
 import posixpath
 import re
 
+from momlint.base.phrasing import phrase
 from momlint.formats.commands import artemis_instance, commands_of
 from momlint.products.script_launch import ScriptLaunch
 
@@ -17,7 +18,7 @@ def instance_configs(startup: ScriptLaunch) -> list[str]:
     paths = [posixpath.normpath(f"{folder}/etc/broker.xml") for folder in folders]
     paths = [path for path in paths if path in container.edited or startup.optional(path)]
     if len({(file.name if (file := startup.optional(path)) else path) for path in paths}) > 1:
-        message = "this container starts several Artemis instances, and momlint checks only the first"
+        message = phrase("several-instances")
         startup.gap(container.service, message, "run one broker in each container")
     return paths
 
@@ -29,7 +30,7 @@ def report_replacements(startup: ScriptLaunch) -> None:
         files = r"[^/]*[*$][^/]*|bootstrap\.xml|broker\.properties"
         for path, writer in container.edited.items():
             if re.fullmatch(rf"{re.escape(posixpath.dirname(folder))}(?:/etc)?(?:/(?:{files}))?", path):
-                startup.gap(writer, "the start-up command writes the broker's configuration")
+                startup.gap(writer, phrase("command-writes-config"))
         own = rf"(?:file:/*)?(?:{re.escape(folder)}|\$\{{artemis[\w.]*\}}(?:/*etc)?)/+broker\.xml"
         redirects = {
             "bootstrap.xml": rf"""<server\s+configuration=["'](?!{own}["'])""",
@@ -38,6 +39,6 @@ def report_replacements(startup: ScriptLaunch) -> None:
         for name, pattern in redirects.items():
             file = startup.optional(f"{folder}/{name}")
             if file and re.search(pattern, file.data.decode(errors="replace")):
-                startup.gap(container.service, f"momlint does not apply `{name}` to the broker's configuration")
+                startup.gap(container.service, phrase("variable-not-applied", name=name))
     if named := startup.search(r"\bartemis run .*\bxml:\S+"):
-        startup.gap(named, "momlint does not read the bootstrap file that this command names")
+        startup.gap(named, phrase("bootstrap-not-read"))

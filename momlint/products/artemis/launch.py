@@ -6,6 +6,7 @@ import posixpath
 import re
 from typing import Final
 
+from momlint.base.phrasing import phrase
 from momlint.formats.containers import Container
 from momlint.products.artemis import ARTEMIS, OUTLINE, is_properties
 from momlint.products.artemis.create_options import CLUSTERED
@@ -113,9 +114,9 @@ def _report_unread(startup: ScriptLaunch, broker: BrokerBuilder, *, has_cluster:
     for path in container.paths:
         file = startup.optional(path) if path.endswith(".properties") else None
         if _PATCH.search(path) or (file and file.name not in applied and is_properties(file.data)):
-            startup.gap(container.service, f"momlint does not apply `{path}` to the broker's configuration")
+            startup.gap(container.service, phrase("variable-not-applied", name=path))
     for name, value in (*container.environment.items(), *(("", one) for one in startup.commands)):
         is_clustered = CLUSTERED.search(value.value) or (name.endswith("_CLUSTERED") and value.value != "false")
         is_unread = name == "BROKER_XML" and _is_unread_inline(value.value, container)
         if is_unread or _ROUTING.search(value.value) or (not has_cluster and is_clustered):
-            startup.gap(value, "momlint does not read the connections that this setting generates")
+            startup.gap(value, phrase("generated-connections"))

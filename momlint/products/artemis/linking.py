@@ -6,6 +6,7 @@ from collections import defaultdict
 from collections.abc import Sequence
 from dataclasses import replace
 
+from momlint.base.phrasing import phrase
 from momlint.network.addresses import Address
 from momlint.network.broker import Broker
 from momlint.network.model import End, NodeId, Route
@@ -87,7 +88,7 @@ def _stop_backups(brokers: Brokers) -> None:
             continue
         if any(_traffic(route) not in active for route in _declared(broker, server)):
             help_ = "give the backup the same links as its primary, and check them together"
-            broker.incomplete(server.backup, "momlint does not model failover to a backup broker", help_)
+            broker.incomplete(server.backup, phrase("backup-failover"), help_)
         broker.routes, broker.nodes = [], broker.nodes[:1]
         brokers.servers[broker.id] = replace(
             server, mirrors=[], queue_policies=[], diverts=[], selectors=[], undeclared={}
@@ -113,7 +114,7 @@ def _resolve(brokers: Brokers, discovery: Discovery, broker: BrokerBuilder) -> N
         addresses = tuple(sorted(remote.addresses, key=is_backup))
         route = route._replace(remote=remote._replace(addresses=addresses))
         if addresses[0].port in brokers.server(brokers.remote(broker, route)).routed_ports:
-            message = "a connection router on this port can redirect the link to another broker"
+            message = phrase("connection-router")
             broker.incomplete(addresses[0].at, message, "connect to an acceptor without `router`")
         return route
 
@@ -152,7 +153,7 @@ def _without_anycast(brokers: Brokers, broker: BrokerBuilder, route: Route) -> R
     anycast = {name for end in brokers.ends(broker, route) for name in brokers.server(end).anycast} - STOCK_QUEUES
     for entry in route.filters:
         if entry.pattern in anycast and not entry.denied:
-            message = f"an address policy does not forward `{entry.pattern[:80]}`, because that address is anycast"
+            message = phrase("anycast-not-federated", filter=entry.pattern[:80])
             help_ = "use a queue policy, or declare the address as multicast"
             broker.report("MOM805", entry.at, message, help_, label="never used")
     return blocked(route, anycast)

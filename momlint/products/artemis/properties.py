@@ -7,6 +7,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from functools import lru_cache
 from typing import Final, TypeAlias
 
+from momlint.base.phrasing import phrase
 from momlint.network.locations import Token
 from momlint.products.artemis.config import Config
 from momlint.products.artemis.property_names import COMMON, KEYS, TARGETS
@@ -74,7 +75,7 @@ class Properties:
         ]
         if path and PLACEHOLDER.match(path[0].text):
             self._config.partial = True
-            self._config.incomplete(at, "a template generates the settings on this line", RENDER)
+            self._config.incomplete(at, phrase("generated-settings"), RENDER)
         elif path:
             self._apply(path, value, removal)
 
@@ -100,7 +101,7 @@ class Properties:
 
     def _apply(self, path: Sequence[Token], value: Token, removal: str) -> None:
         if len(path) > MAX_SEGMENTS:
-            self._config.incomplete(path[0].at, f"this key has more than {MAX_SEGMENTS} segments", "correct the key")
+            self._config.incomplete(path[0].at, phrase("too-many-segments", limit=MAX_SEGMENTS), "correct the key")
         elif path[0].text in TARGETS["core"]:
             text = fill(value.text, self._config.context.variables).strip()
             self._descend(self._core, path, None if text == removal else Token(text, value.at))

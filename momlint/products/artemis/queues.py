@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Collection
 
+from momlint.base.phrasing import phrase
 from momlint.network.locations import Token
 from momlint.network.model import End, Route
 from momlint.products.artemis.config import Config
@@ -70,7 +71,7 @@ class QueueNames:
         """Return the addresses whose messages a policy moves. Report a queue that another link also consumes."""
         found = matched(policy, self._queues)
         if shared := sorted(one for one in self._bridged if one in found):
-            message = f"momlint does not check this policy for `{shared[0][:80]}`, which another link also forwards"
+            message = phrase("shared-queue-policy", address=shared[0][:80])
             broker.incomplete(policy.route.at, message, "make sure that the two links do not compete for its messages")
         return found - self._topics
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import Final
 
+from momlint.base.phrasing import phrase
 from momlint.network.locations import TOP, Token
 from momlint.network.model import Node
 from momlint.products.artemis import is_properties
@@ -76,7 +77,7 @@ def _load_core(config: Config, file: File) -> Element | None:
     core = next(root.all("core"), None)
     if core is None and not config.partial:
         config.broker.fragment = True
-        message = "this file has no `core` element, so it is only part of a broker's configuration"
+        message = phrase("no-core-element")
         config.incomplete(root.children[0].at, message, "check it together with the `broker.xml` that includes it")
     return core
 
@@ -107,4 +108,4 @@ def _read_link(config: Config, section: str, element: Element) -> None:
         case "broker-connections" | "broker-connects", "amqp-connection":
             read_amqp(config, element)
         case "broker-connections" | "broker-connects", _:
-            config.incomplete(element.at, f"momlint does not know the connection `{element.name[:80]}`")
+            config.incomplete(element.at, phrase("unknown-connection", element=element.name[:80]))

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from momlint.base.phrasing import phrase
 from momlint.network.locations import Token
 from momlint.network.model import Route
 from momlint.products.artemis.config import Config
@@ -38,7 +39,7 @@ def report_refusals(brokers: Brokers) -> None:
                     broker.routes[index] = route.may_block()
                     brokers.by_id[remote].incomplete(
                         match.at,
-                        f"this security setting may deny `{action}` to a link of `{brokers.name(broker.id)}`",
+                        phrase("security-setting", action=action, broker=brokers.name(broker.id)),
                         "make sure that the link's user has one of these roles, and then suppress this note",
                         effect=Effect.FILTER,
                     )
@@ -50,7 +51,7 @@ def report_refusals(brokers: Brokers) -> None:
                 route.filters[0].add or route.filters[0].pattern,
             )
             if given.text == "MULTICAST" and address in target.anycast:
-                message = f"`{address[:80]}` is an anycast address, so its queues may not receive multicast messages"
+                message = phrase("anycast-address", address=address[:80])
                 broker.incomplete(given.at, message, "set `routing-type` to ANYCAST")
 
 

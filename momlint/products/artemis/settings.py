@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import Final
 
+from momlint.base.phrasing import phrase
 from momlint.base.versions import parse_version
 from momlint.products.artemis.config import Config
 from momlint.products.artemis.extensions import is_observer
@@ -23,7 +24,7 @@ def remove_misplaced(config: Config, core: Element) -> None:
     for link in (one for part in core.children for one in part.children if one.name == _COMPLETE.get(part.name)):
         misplaced = known.difference(support.sections[link.name])
         for name, at in {one.name: one.at for one in link.children if one.name in misplaced}.items():
-            message = f"the schema does not allow `{name}` in `{link.name}`; the broker refuses this file"
+            message = phrase("element-not-allowed", name=name, link=link.name)
             config.broker.report("MOM813", at, message, "move or remove this element", label="not allowed here")
         link.children = [one for one in link.children if one.name not in misplaced]
 

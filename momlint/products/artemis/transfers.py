@@ -8,6 +8,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 
+from momlint.base.phrasing import phrase
 from momlint.network.broker import Broker, BrokerView
 from momlint.network.model import End, Route
 from momlint.network.peers import Peers, Transfer
@@ -110,7 +111,7 @@ def report_created(
         )
         has_mqtt = any(bridge.target.id == broker.id for bridge in brokers.linker.mqtt_bridges)
         if is_shared or has_mqtt or brokers.has_declarations:
-            message = "this wildcard also matches addresses that clients create; momlint checks only the declared ones"
+            message = phrase("wildcard-matches-created")
             help_ = "declare the addresses and their queues, and set `auto-create-addresses` to false"
             broker.incomplete(policy.route.at, message, help_)
 

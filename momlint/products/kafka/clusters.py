@@ -8,6 +8,7 @@ from dataclasses import dataclass
 from itertools import product
 from typing import TypeAlias
 
+from momlint.base.phrasing import phrase
 from momlint.network.broker import Broker
 from momlint.network.locations import At
 from momlint.network.model import Filter, NodeId, Route
@@ -117,7 +118,7 @@ def _add_heartbeats(flows: Sequence[_Owned]) -> None:
         if flow.emits is None and not _has_every_topic(flow):
             owned.broker.incomplete(
                 flow.route.at,
-                f"heartbeat topics bypass `topics` and may loop, because `{flow.target}` has another alias elsewhere",
+                phrase("heartbeats-may-loop", target=flow.target),
                 "use one alias for each cluster in every file; a new alias renames the replicated topics",
             )
 
@@ -160,7 +161,7 @@ def _report_merged_connectors(flows: Sequence[_Owned]) -> None:
         flow = owned.flow
         sender = number if flow.is_legacy and flow.connector is None else flow.connector
         if first.setdefault((owned.source, owned.target, flow.add), sender) != sender:
-            message = "another connector or process joins the same clusters, and duplicates are not checked"
+            message = phrase("parallel-flows")
             owned.broker.incomplete(flow.route.at, message, "exclude the files that are not deployed together")
 
 
@@ -171,11 +172,11 @@ def _skip_local_copies(flows: Sequence[_Owned]) -> None:
         if owned.runs and owned.source == owned.target and any(entry.add for entry in route.filters):
             owned.runs = False
             if _copies_its_output(route):
-                message = "both aliases of this flow are one cluster, so it copies its own topics to longer names"
+                message = phrase("aliases-of-one-cluster")
                 help_ = "correct the bootstrap servers, or exclude the renamed topics"
                 broker.report("MOM807", route.at, message, help_, label="replicates its own output")
                 continue
-            message = "momlint does not check a flow whose source and target are the same cluster"
+            message = phrase("flow-within-cluster")
             broker.incomplete(route.at, message, "make sure that `topics` does not match the renamed topics")
 
 
@@ -199,7 +200,7 @@ def _report_twin_sites(brokers: Sequence[BrokerBuilder]) -> None:
                 if is_route_to(outer, own):
                     sites[source, target, own][outer] = broker, route.at
     for broker, at in (flow for flows in sites.values() if len(flows) > 1 for flow in flows.values()):
-        message = "another site uses the same aliases; if the sites mirror each other, their topics loop"
+        message = phrase("aliases-shared-by-sites")
         help_ = "name each alias after its site; a new alias renames the replicated topics"
         broker.incomplete(at, message, help_)
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from typing import Final, NamedTuple
 
+from momlint.base.phrasing import phrase
 from momlint.formats.containers import Request
 from momlint.network.locations import Token
 from momlint.products.builder import BrokerBuilder
@@ -78,7 +79,7 @@ def apply_requests(broker: BrokerBuilder, requests: Sequence[Request]) -> list[C
         body = request.body
         match request.method, [one.value for one in request.path if one.value]:
             case ("POST", ["connectors"]) | ("PUT" | "PATCH", ["connectors", _, "config"]) if _is_unknown(body):
-                message = "the configuration of this connector is unknown"
+                message = phrase("connector-config-unknown")
                 broker.incomplete(broker.at(request.at.sourced()), message, "keep it in a JSON file in the repository")
             case "POST", ["connectors"]:
                 for one in _search(body):

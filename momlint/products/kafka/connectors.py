@@ -6,6 +6,7 @@ import re
 from collections.abc import Sequence
 from typing import Final
 
+from momlint.base.phrasing import phrase
 from momlint.network.locations import At, Token
 from momlint.products.builder import BrokerBuilder
 from momlint.products.context import Context
@@ -81,7 +82,7 @@ class _Reader(FlowReader):
             self.emits = self.emits or config.string("emit.heartbeats.enabled").lower() != "false"
         has_source = "source.cluster.bootstrap.servers" in config or "src.kafka.bootstrap.servers" in config
         if has_source and name not in ("MirrorSource", "MirrorCheckpoint", "MirrorHeartbeat"):
-            message = "momlint does not know how this connector class replicates topics"
+            message = phrase("unknown-connector-class")
             self.broker.incomplete(class_.at, message, "declare equivalent `links` in a manifest")
         return name == "MirrorSource"
 
@@ -91,7 +92,7 @@ class _Reader(FlowReader):
             return
         if len(self.configs) >= MAX_CONNECTORS:
             first = next(iter(self.configs.values())).at["connector.class"]
-            raise Invalid(first, f"it has more than {MAX_CONNECTORS:,} replication connectors")
+            raise Invalid(first, phrase("too-many-connectors", limit=MAX_CONNECTORS))
         name = connector.name or "connector"
         flow = name if name not in self.configs else f"{name} #{len(self.configs) + 1}"
         self.configs[flow] = connector.config
@@ -120,7 +121,7 @@ class _Reader(FlowReader):
         if given is None and end == "target" and self.worker is not None:
             given = self.located(Scalar.of(self.worker))
         if given is None:
-            message = f"the {end} cluster of this connector is unknown"
+            message = phrase("connector-cluster-unknown", end=end)
             self.broker.incomplete(at, message, f"set `{end}.cluster.bootstrap.servers`")
             return set()
         return self.hosts(given)
@@ -148,7 +149,7 @@ class _Reader(FlowReader):
             self.broker.report(
                 "MOM811",
                 at,
-                "this connector writes to its worker's cluster, which is its source; the target receives no records",
+                phrase("writes-to-source"),
                 f"run it on a worker of the target cluster, or set `{_OVERRIDE}`",
                 label="writes to the source cluster",
                 related=(self.broker.related(self.broker.at(self.worker), "the worker's cluster"),),

@@ -12,6 +12,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from typing import Final, NamedTuple, Protocol
 
+from momlint.base.phrasing import phrase
 from momlint.network.addresses import Address, read_address
 from momlint.network.broker import BrokerView, Settings
 from momlint.network.locations import At, Token
@@ -129,7 +130,7 @@ class FlowReader(ABC):
         if self.broker.is_unknown(address.text, address.at, "bootstrap server"):
             return False
         if is_placeholder := _SERVER_PLACEHOLDER.match(address.text) is not None:
-            self.broker.incomplete(address.at, "this bootstrap server is a placeholder", "replace it with `host:port`")
+            self.broker.incomplete(address.at, phrase("bootstrap-placeholder"), "replace it with `host:port`")
         return not is_placeholder
 
     def resolve(self, placeholder: str) -> str:
@@ -200,7 +201,7 @@ class FlowReader(ABC):
     def text(self, flow: str, key: str, default: str) -> str | None:
         """Return a flow's setting without surrounding spaces, or None if it is unknown."""
         value = self.value(flow, key)
-        if self.is_unknown(value, f"`{key}` setting"):
+        if self.is_unknown(value, phrase("setting", key=key)):
             return None
         return default if value is None else value.text.strip()
 
@@ -208,7 +209,7 @@ class FlowReader(ABC):
         """Return a flow's topic prefix and separator. Report MOM816 and return None if they are unknown."""
         transforms = self.value(flow, "transforms")
         if transforms is not None and transforms.text.strip():
-            message = "transforms can rename or drop records, so flows that use them are not checked"
+            message = phrase("transforms")
             self.broker.incomplete(transforms.at, message, DECLARE_LINKS)
             return None
         policy = self.value(flow, "replication.policy.class")
@@ -218,14 +219,14 @@ class FlowReader(ABC):
         if name in _IDENTITY:
             return "", None
         if policy is not None and name not in ("", _DEFAULT):
-            message = f"momlint does not know how `{name[:80]}` names topics, so its flows are not checked"
+            message = phrase("unknown-replication-policy", name=name[:80])
             self.broker.incomplete(policy.at, message, DECLARE_LINKS)
             return None
         given = self.value(flow, "replication.policy.separator")
         if self.is_unknown(given, "separator"):
             return None
         if given is not None and not given.text and alias:
-            message = "momlint does not check flows that add an alias without a separator"
+            message = phrase("alias-without-separator")
             self.broker.incomplete(given.at, message, DECLARE_LINKS)
             return None
         separator = "." if given is None else given.text
@@ -262,7 +263,9 @@ class FlowReader(ABC):
     def report_unused(self, at: At, reason: str, help_: str) -> None:
         """Report a setting that has no effect in this Kafka version."""
         assumed = self.context.version.assumed("Kafka", support_of("mm2").current)
-        self.broker.report("MOM805", at, f"{reason}; {assumed}", help_, label="never used")
+        self.broker.report(
+            "MOM805", at, phrase("under-assumption", why=reason, assumed=assumed), help_, label="never used"
+        )
 
     def filters(self, flow: str, add: str, place: At) -> list[Filter]:
         """Return a flow's filters, with the exclusions first."""
@@ -270,7 +273,7 @@ class FlowReader(ABC):
         filters = [Filter(one, "", "", place, denied=True) for one in internal]
         custom = self.value(flow, "topic.filter.class")
         if custom is not None and not custom.text.strip().endswith(".DefaultTopicFilter"):
-            message = "momlint does not know which topics this filter class replicates"
+            message = phrase("unknown-filter-class")
             self.broker.incomplete(custom.at, message, DECLARE_LINKS, effect=Effect.FILTER)
             return [*filters, Filter("*", "", add, place)] if self.context.widen else []
         denied, included = [Token(one, place) for one in _EXCLUDED if one not in internal], [Token("*", place)]
@@ -283,7 +286,7 @@ class FlowReader(ABC):
         for one in [*included] if _FORMERLY_INTERNAL[0] in internal else ():
             if any(covers(glob, one.text) for glob in _FORMERLY_INTERNAL):
                 included.remove(one)
-                reason = f"MirrorMaker does not replicate `{one.text}`, because it counts as an internal topic"
+                reason = phrase("internal-topic", name=one.text)
                 self.report_unused(one.at, reason, "rename the topic, or upgrade to Kafka 4.0")
         if self.context.widen:
             included += possible

@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 from typing import Final
 
+from momlint.base.phrasing import phrase
 from momlint.formats.containers import Container
 from momlint.products.builder import BrokerBuilder
 from momlint.products.context import Context
@@ -31,7 +32,7 @@ def launch(container: Container, context: Context) -> BrokerBuilder | None:
     startup = ScriptLaunch(MIRRORMAKER, _SIGNATURE, container, context)
     if startup.search(legacy.PROGRAM) or startup.variable(f"{legacy.STRIMZI}include"):
         if other := startup.search(_PROGRAM):
-            startup.gap(other, "momlint does not read MirrorMaker 2 in a container that also runs MirrorMaker 1")
+            startup.gap(other, phrase("both-mirror-makers"))
         return legacy.read_legacy(startup)
     if not startup.search(_SIGNATURE.server):
         if container.requests or (container.product and not startup.standard_paths()):
@@ -44,11 +45,11 @@ def launch(container: Container, context: Context) -> BrokerBuilder | None:
     named = startup.search(_PROGRAM + r"""["']?\s+(?:-daemon\s+)?["']?([^\s"';&|-][^\s"';&|]*)""")
     starts = {match[0]: one for one in startup.commands if (match := re.search(f"{_PROGRAM}.+", one.value))}
     for other in [*starts.values()][1:]:
-        startup.gap(other, "momlint reads only the first MirrorMaker 2 process of a container", "run one in each")
+        startup.gap(other, phrase("several-mirror-makers"), "run one in each")
     file = startup.config(named, startup.standard_paths())
     if file is None:
         if named is None:
-            startup.gap(container.service, "the properties file of this MirrorMaker is not in the repository")
+            startup.gap(container.service, phrase("properties-missing"))
         return startup.finish(startup.stock(), has_config=False)
     broker = read(file, startup.context)
     targets = startup.search(r"--clusters[ =]([^\n;&|]+)")

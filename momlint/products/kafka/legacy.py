@@ -6,6 +6,7 @@ import re
 from collections.abc import Mapping, Sequence
 from typing import Final
 
+from momlint.base.phrasing import phrase
 from momlint.formats.commands import commands_of
 from momlint.network.locations import At, Token
 from momlint.products.builder import BrokerBuilder
@@ -49,7 +50,7 @@ def read_legacy(startup: ScriptLaunch) -> BrokerBuilder:
         for command in commands:
             reader.add_command(command)
     else:
-        broker.incomplete(stock.at, "the options of this MirrorMaker 1 process are unknown", DECLARE_LINKS)
+        broker.incomplete(stock.at, phrase("mirror-options-unknown"), DECLARE_LINKS)
     broker.nodes = broker.nodes or [stock]
     return startup.finish(broker, has_config=True)
 
@@ -101,14 +102,14 @@ class _Reader(FlowReader):
         topics = options.get("include") or options.get("whitelist", [])
         required = [options.get("consumer.config", []), options.get("producer.config", []), topics]
         if not options:
-            message = "MirrorMaker 1 needs `--consumer.config` and `--producer.config`; it does not start"
+            message = phrase("mirror-configs-missing")
             help_ = "add these options and `--include`; to run an `mm2.properties` file, use `connect-mirror-maker`"
             self.broker.report("MOM813", at, message, help_)
         elif "message.handler" in options:
-            message = "a message handler can rename or drop records, so this flow is not checked"
+            message = phrase("message-handler")
             self.broker.incomplete(at, message, DECLARE_LINKS)
         elif any(len(values) != 1 for values in required):
-            message = "momlint needs one `--consumer.config`, one `--producer.config` and `--include` or `--whitelist`"
+            message = phrase("mirror-options-incomplete")
             self.broker.incomplete(at, message, DECLARE_LINKS)
         else:
             consumer, producer = (self.settings(values[0]) for values in required[:2])
@@ -145,7 +146,7 @@ class _Reader(FlowReader):
         """Return the key of a client's cluster, and add the cluster if it is new. A server gives it its name."""
         servers = self.listed(client[_SERVERS]) if _SERVERS in client else ListValue("", at)
         if not servers.parts:
-            self.broker.incomplete(at, f"the {end} cluster of this MirrorMaker is unknown", f"set `{_SERVERS}`")
+            self.broker.incomplete(at, phrase("mirror-cluster-unknown", end=end), f"set `{_SERVERS}`")
         hosts = self.hosts(servers)
         key = min(hosts, default="") or f"{end}-{len(self.topics)}"
         self.add_cluster(key, servers.at, hosts)

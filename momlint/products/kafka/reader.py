@@ -6,6 +6,7 @@ import re
 from itertools import permutations
 from typing import Final
 
+from momlint.base.phrasing import phrase
 from momlint.findings import Severity
 from momlint.network.locations import TOP, At, Token
 from momlint.network.model import Node
@@ -69,7 +70,7 @@ class _Reader(FlowReader):
             name = fill(key.text, context.variables)
             if PLACEHOLDER.fullmatch(key.text):
                 self.partial = True
-                broker.incomplete(key.at, "a template generates the settings on this line", RENDER)
+                broker.incomplete(key.at, phrase("generated-settings"), RENDER)
             # The last value of a key wins.
             self.settings[name] = Setting(Token(name, key.at), value.substitute(PLACEHOLDER, self.resolve))
 
@@ -86,14 +87,14 @@ class _Reader(FlowReader):
                 self.partial = self.is_unknown(setting.key, "setting name")
         is_client = "bootstrap.servers" in self.settings and not any("->" in key for key in self.settings)
         if declared is None and is_client:
-            message = "this file configures a Kafka client or a Connect worker, so its flows are defined elsewhere"
+            message = phrase("client-properties")
             self.broker.incomplete(TOP, message, "check the connectors, then exclude this file")
         elif not clusters and not self.partial:
             at = declared.key.at if declared is not None else TOP
             self.broker.report(
                 "MOM813",
                 at,
-                "this file names no clusters; MirrorMaker does not start",
+                phrase("no-clusters"),
                 "add `clusters = A, B` and the servers of each: `A.bootstrap.servers = a.example:9092`",
             )
         for name, token in clusters.items():
@@ -107,7 +108,7 @@ class _Reader(FlowReader):
         if "enabled" in self.settings:
             at = self.settings["enabled"].key.at
             if len(clusters) > _MAX_CLUSTERS:
-                message = f"momlint applies a global `enabled` to only the first {_MAX_CLUSTERS} clusters"
+                message = phrase("enabled-cluster-limit", limit=_MAX_CLUSTERS)
                 self.broker.incomplete(at, message, "enable each flow separately")
             for source, target in permutations(list(clusters)[:_MAX_CLUSTERS], 2):
                 flows.setdefault((source, target), at)
@@ -131,7 +132,7 @@ class _Reader(FlowReader):
             self.broker.report(
                 "MOM813",
                 token.at,
-                f"the cluster `{name}` has no `bootstrap.servers`; MirrorMaker does not start",
+                phrase("no-bootstrap-servers", name=name),
                 f"add `{name}.bootstrap.servers = host:9092`",
                 label="no bootstrap.servers",
             )
@@ -148,7 +149,7 @@ class _Reader(FlowReader):
         missing = next((name for name in (source, target) if name not in clusters), None)
         enabled = self.value(flow, "enabled")
         if missing is None and enabled is not None:
-            if source == target or self.is_unknown(enabled, "`enabled` setting"):
+            if source == target or self.is_unknown(enabled, phrase("setting", key="enabled")):
                 return False
             # Without its own `enabled`, a flow gets a worker only if it emits heartbeats.
             has_worker = f"{flow}.enabled" in self.settings or self.is_true(flow, "emit.heartbeats.enabled")
@@ -159,13 +160,13 @@ class _Reader(FlowReader):
             self.broker.report(
                 "MOM808",
                 at,
-                f"`{missing}` is not listed in `clusters`; nothing is replicated from `{source}` to `{target}`",
+                phrase("unlisted-cluster", name=missing, source=source, target=target),
                 f"correct the alias, or add `{missing}` to `clusters`",
                 label="unknown cluster",
                 about={"broker": missing},
             )
         else:
-            message = f"`{flow}` is not enabled, so this setting has no effect"
+            message = phrase("flow-disabled", flow=flow)
             help_ = f"add `{flow}.enabled = true`, or remove the setting"
             self.broker.report("MOM805", at, message, help_, label="never used")
         return False
@@ -205,9 +206,9 @@ class _Reader(FlowReader):
     def report_misspelling(self, key: Token, meant: str) -> None:
         """Report an unknown key. A quoted key is no setting in any version, so it leaves nothing unchecked."""
         if key.text.strip("\"'") == meant:
-            message = f"MirrorMaker ignores `{key.text}`, because quotes are part of a property's name"
+            message = phrase("quoted-property", key=key.text)
             help_ = "remove the line, or remove its quotes and check the file again"
             self.broker.report("MOM805", key.at, message, help_, label="never used", severity=Severity.NOTE)
         else:
-            message = f"unknown property `{key.text[:80]}`; did you mean `{meant}`?"
+            message = phrase("unknown-property", key=key.text[:80], meant=meant)
             self.broker.report("MOM814", key.at, message, "check the spelling; momlint ignores this setting")

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
 
+from momlint.base.phrasing import phrase, reason_of
 from momlint.base.regex.automata import automaton_of
 from momlint.base.regex.syntax import Malformed, Unsupported, parse
 from momlint.network.locations import Token
@@ -12,8 +13,8 @@ from momlint.products.kafka.globs import enclosing_glob, globs_of
 from momlint.source.gaps import Effect
 
 _HELP = {
-    "nothing to repeat": "write `.*` to match any text",
-    "invalid repetition": "write the counts as alternatives, such as `a{1}|a{2}`, because a comma separates list items",
+    "nothing-to-repeat": "write `.*` to match any text",
+    "invalid-repetition": "write the counts as alternatives, such as `a{1}|a{2}`, because a comma separates list items",
 }
 
 
@@ -22,7 +23,7 @@ def read_topic_list(broker: BrokerBuilder, items: Iterable[Token], key: str) -> 
     exact: list[Token] = []
     enclosing: list[Token] = []
     for text, at in _expressions([*items]):
-        if broker.is_unknown(text.replace("(?<", ""), at, f"`{key}` setting", effect=Effect.FILTER):
+        if broker.is_unknown(text.replace("(?<", ""), at, phrase("setting", key=key), effect=Effect.FILTER):
             enclosing.append(Token("*", at))
             continue
         try:
@@ -31,10 +32,11 @@ def read_topic_list(broker: BrokerBuilder, items: Iterable[Token], key: str) -> 
                 automaton_of(text)
             exact += [Token(one, at) for one in filters or [f"/{text}/"]]
         except Malformed as error:
-            message = f"`{text[:80]}` is not a valid Java regular expression; the flow does not start"
-            broker.report("MOM813", at, message, _HELP.get(str(error), "correct the expression"), label=str(error))
+            message = phrase("invalid-java-regex", pattern=text[:80])
+            help_ = _HELP.get(reason_of(str(error)), "correct the expression")
+            broker.report("MOM813", at, message, help_, label=str(error))
         except Unsupported as error:
-            message = f"momlint does not support the regular expression `{text[:80]}` in `{key}`"
+            message = phrase("unsupported-java-regex", pattern=text[:80], key=key)
             help_ = f"{error}; use character classes, repetition, alternatives, groups and lookahead"
             broker.incomplete(at, message, help_, effect=Effect.FILTER)
             enclosing.append(Token(enclosing_glob(text), at))

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from momlint.base.hosts import is_loopback
+from momlint.base.phrasing import phrase
 from momlint.network.broker import BrokerView
 from momlint.network.model import Destination, Filter, NodeId
 from momlint.network.peers import Attachment, Request, Unattached
@@ -15,15 +16,15 @@ def attachment(request: Request, broker: BrokerView, name: str) -> Attachment | 
     """Answer a request to the broker that is called `name`."""
     server, port, topic = server_of(broker), request.port, request.name
     if request.address and port in server.websockets and not request.address.text.startswith(("ws:", "wss:")):
-        return Unattached(f"port {port} of `{name}` is a WebSocket listener")
+        return Unattached(phrase("websocket-port", port=port, name=name))
     if not is_filter(topic) or (not request.consumes and ("+" in topic or "#" in topic)):
-        return Unattached(f"`{topic[:80]}` is not a valid MQTT topic{' filter' * request.consumes}")
+        return Unattached(phrase("invalid-mqtt-topic", topic=topic[:80], detail=" filter" * request.consumes))
     mount = server.mounts.get(port) if port in broker.ports else next(iter(server.mounts.values()), None)
     if mount is not None:
         if port not in broker.ports or unknown_names(mount.text):
-            return Unattached(f"momlint cannot determine the `mount_point` of its listener at `{name}`")
+            return Unattached(phrase("listener-mount-point-unknown", name=name))
         if topic.startswith("$") or not is_filter(mount.text + topic):
-            return Unattached(f"`{topic[:80]}` after the `mount_point` of `{name}` is not modelled")
+            return Unattached(phrase("topic-after-mount-point", topic=topic[:80], name=name))
         topic = mount.text + topic
     destination = Destination(NodeId(broker.id), topic, "topic", request.at)
     caveats = []
@@ -32,7 +33,7 @@ def attachment(request: Request, broker: BrokerView, name: str) -> Attachment | 
         destination, topic = destination._replace(kind="queue"), topic[shared.end() :]
         caveats.append(f"another member of the shared subscription `{shared[1] or '$queue'}` may get its messages")
     elif broker.kind == "emqx" and topic.startswith(("$delayed/", "$exclusive/")):
-        return Unattached(f"momlint does not model `{topic.partition('/')[0]}/` topics at `{name}`")
+        return Unattached(phrase("partition-not-modelled", partition=topic.partition("/")[0], name=name))
     is_remote = request.address is not None and not is_loopback(request.address.host)
     if server.access_at(port).at or (request.consumes and is_remote and server.stock_acl_denies(topic)):
         caveats.append(f"access control at `{name}` may block its messages")

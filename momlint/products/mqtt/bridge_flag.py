@@ -7,6 +7,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
+from momlint.base.phrasing import phrase
 from momlint.base.versions import Version
 from momlint.products.builder import BrokerBuilder
 from momlint.products.config_tree import Map
@@ -65,7 +66,7 @@ def apply_flags(broker: BrokerBuilder, linker: Linker) -> None:
                 echoes_locally = not route.outward and (route.echoes or len(flag.connections) > 1)
                 broker.routes[number] = route._replace(echoes=echoes_locally, connection=first.connection)
         elif not echoes:
-            message = f"momlint cannot determine whether `{flag.key}` stops the remote broker's echo"
+            message = phrase("echo-unknown", key=flag.key)
             broker.incomplete(flag.at, message, "use different topics in each direction", effect=Effect.FILTER)
             for number in echoed:
                 broker.routes[number] = routes[number].may_block()

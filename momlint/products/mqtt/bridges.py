@@ -7,6 +7,7 @@ from dataclasses import dataclass, field, replace
 from itertools import combinations, product
 from typing import Final
 
+from momlint.base.phrasing import phrase
 from momlint.network.addresses import Address
 from momlint.network.locations import At, Token
 from momlint.network.model import ClientId, End, Filter, Route
@@ -173,7 +174,7 @@ def report_shared(broker: BrokerBuilder, at: At, group: str) -> None:
     """Report a shared subscription, whose other members are known only at run time."""
     broker.incomplete(
         at,
-        f"one member of the shared subscription `{group}` gets each message; momlint assumes that it is this bridge",
+        phrase("shared-subscription", group=group),
         "use an ordinary subscription if the group has no other member",
         effect=Effect.FILTER,
     )
@@ -197,7 +198,7 @@ def _is_wrong(broker: BrokerBuilder, topic: Topic) -> bool:
             broker.report(
                 "MOM813",
                 topic.at,
-                f"the {words} prefix `{prefix}` has a wildcard; the broker refuses this file",
+                phrase("wildcard-in-prefix", side=words, prefix=prefix),
                 "remove `+` and `#` from the prefix",
                 label="invalid prefix",
             )
@@ -210,7 +211,7 @@ def _is_wrong(broker: BrokerBuilder, topic: Topic) -> bool:
             broker.report(
                 "MOM813",
                 topic.at,
-                f"the {words} prefix and the pattern form the invalid filter `{joined}`; the broker refuses this file",
+                phrase("invalid-prefixed-filter", side=words, filter=joined),
                 f"end the prefix with a slash: `{prefix}/`",
                 label=f"`{joined}`",
             )
@@ -218,7 +219,7 @@ def _is_wrong(broker: BrokerBuilder, topic: Topic) -> bool:
             broker.report(
                 "MOM813",
                 topic.at,
-                f"`{topic.pattern}` is not a valid topic filter",
+                phrase("invalid-filter", pattern=topic.pattern),
                 FILTER_HELP,
                 label="invalid filter",
             )

@@ -7,6 +7,7 @@ from dataclasses import replace
 from itertools import combinations
 from typing import Final
 
+from momlint.base.phrasing import phrase
 from momlint.network.model import Filter, Route
 from momlint.products.builder import BrokerBuilder
 from momlint.products.mqtt.filters import covers, intersection, narrowed, overlap
@@ -25,7 +26,7 @@ def split_copies(broker: BrokerBuilder, route: Route, remote: BrokerBuilder | No
         return [route]
     if len(route.filters) > MAX_FILTERS:
         if duplicates:
-            message = f"this bridge has more than {MAX_FILTERS} filters, so they are not tested for overlap"
+            message = phrase("overlap-not-tested", limit=MAX_FILTERS)
             broker.incomplete(route.at, message, "replace some filters with wildcards")
         return [route]
     is_mosquitto = broker.kind == "mosquitto"
@@ -93,7 +94,7 @@ def _report_version(broker: BrokerBuilder, filters: Sequence[Filter]) -> None:
     second = next((later for earlier, later in combinations(filters, 2) if _needs_note(earlier, later)), None)
     if second is None:
         return
-    message = "Mosquitto 2.1 sends a copy for each overlapping topic line; this check assumes 2.0, which sends one"
+    message = phrase("overlapping-topic-lines")
     file = broker.file_of(second.at)
     if not any((old.file, old.span, old.message) == (file, second.at.span, message) for old in broker.problems):
         help_ = "use patterns that do not overlap, set `allow_duplicate_messages false`, or set `version` in a manifest"

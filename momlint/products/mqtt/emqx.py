@@ -7,6 +7,7 @@ from collections.abc import Sequence
 from typing import Final
 
 from momlint.base.hosts import ANY_HOST
+from momlint.base.phrasing import phrase
 from momlint.formats.containers import Container
 from momlint.network.addresses import read_address, read_port
 from momlint.products.builder import BrokerBuilder
@@ -99,7 +100,7 @@ def launch_nanomq(container: Container, context: Context) -> BrokerBuilder | Non
     flags = dict(options(startup.arguments))
     if "bridge" in flags:
         at = startup.broker.at(flags["bridge"])
-        startup.broker.incomplete(at, "the file of `--bridge` is not read", "move the bridges to `nanomq.conf`")
+        startup.broker.incomplete(at, phrase("bridge-file-not-read"), "move the bridges to `nanomq.conf`")
     broker = _read(startup, context)
     report_environment(broker, container, "NANOMQ_BRIDGE" if provided else "NANOMQ_(?:BRIDGE|CONF_PATH)")
     if (
@@ -150,7 +151,7 @@ def _read_listeners(broker: BrokerBuilder, root: Map, *, flat: bool) -> None:
         if isinstance(value, Map):
             waiting += value.entries if flat else last_entries(value)
         elif (setting := support_of("emqx").find("listener", key)) and setting.effect and is_set(entry):
-            broker.incomplete(entry.at, f"a listener's `{key}` is not modelled", NOT_MODELLED)
+            broker.incomplete(entry.at, phrase("listener-setting", key=key), NOT_MODELLED)
         elif isinstance(value, Scalar) and key in ("bind", "url", "external", "internal", "default"):
             address = read_address(f":{value.text}" if read_port(value.text) else value.text, value.at)
             if address.port is None:

@@ -6,6 +6,7 @@ Bridges to other systems, such as databases, are not routes.
 from __future__ import annotations
 
 from momlint.base.hosts import is_loopback
+from momlint.base.phrasing import phrase
 from momlint.network.addresses import Address
 from momlint.network.locations import At
 from momlint.network.model import ClientId, End, Filter, Route
@@ -85,14 +86,14 @@ class _Reader(RuleReader):
             return False
         start = text_of(block.get("start_type"))
         if start is not None and start.text == "manual":
-            self.skip(start.at, "this bridge is started at run time and is not checked", "set `start_type = auto`")
+            self.skip(start.at, phrase("run-time-bridge"), "set `start_type = auto`")
             return False
         for option in last_entries(block):
             if option.key == "hybrid_servers" and is_off(block.get("hybrid_bridging")):
                 continue
             setting = support.find("bridge", option.key.lower())
             if setting and setting.status == "not_modelled" and is_set(option):
-                self.skip(option.key_at, f"`{option.key}` can affect routing and is not modelled")
+                self.skip(option.key_at, phrase("routing-setting", key=option.key))
         return True
 
     def bridge(self, name: str, entry: Entry, block: Map) -> None:
@@ -187,14 +188,19 @@ class _Reader(RuleReader):
         server = text_of(block.get("server", "address"))
         if server is None or not server.text:
             if not self.root.partial and not block.partial:
-                refuse(self.broker, at, f"the bridge `{name[:80]}` has no server", 'add `server = "host:1883"`')
+                refuse(self.broker, at, phrase("bridge-without-server", name=name[:80]), 'add `server = "host:1883"`')
             return None
         address = peer_address(self.broker, server.text, server.at, "bridge address", self.context.variables)
         if "," in address.text and not address.unknown:
-            self.skip(server.at, "only the first server of this bridge is checked")
+            self.skip(server.at, phrase("first-server-only"))
             address = peer_address(self.broker, address.text.partition(",")[0], server.at, "bridge address", {})
         if not address.host:
-            refuse(self.broker, server.at, f"`{address.text[:80]}` names no host", 'write `server = "host:1883"`')
+            refuse(
+                self.broker,
+                server.at,
+                phrase("address-without-host", address=address.text[:80]),
+                'write `server = "host:1883"`',
+            )
             return None
         return address if address.port is not None else address._replace(port=1883)
 
@@ -207,7 +213,7 @@ class _Reader(RuleReader):
         parents = self.root, map_of(self.root.get("connectors")), connectors
         if found is None and not any(parent.partial for parent in parents if parent):
             missing, at = called or (entry.key, entry.key_at)
-            message = f"there is no connector `{missing[:80]}` under `connectors.mqtt`; nothing passes here"
+            message = phrase("unknown-mqtt-connector", name=missing[:80])
             help_ = "correct the name, or declare the connector"
             self.broker.report("MOM808", at, message, help_, label="unknown connector", about={"broker": missing})
         return found
@@ -238,7 +244,7 @@ class _Reader(RuleReader):
         block = rule if isinstance(rule, Map) else Map(rule.at)
         sql, target = text_of(block.get("sql")), text_of(block.get("topic"))
         if sql is None or target is None or not selected_topics(sql):
-            self.skip(rule.at, "the topics of this rule cannot be derived from its SQL")
+            self.skip(rule.at, phrase("rule-topics-unknown"))
         elif self.is_enabled(block) and (address := self.address(name, block, rule.at)):
             self.check_condition(sql)
             filters = [

@@ -8,6 +8,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import NamedTuple
 
+from momlint.base.phrasing import phrase
 from momlint.network.locations import At
 from momlint.network.model import Route
 from momlint.products.builder import BrokerBuilder
@@ -82,6 +83,6 @@ def feeds(first: Route, second: Route) -> bool:
 
 
 def _report(broker: BrokerBuilder, number: int, entry: Entry, help_: str = NOT_MODELLED, *, widen: bool) -> None:
-    broker.incomplete(entry.at, f"`{entry.key}` is not modelled", help_, effect=Effect.FILTER)
+    broker.incomplete(entry.at, phrase("not-modelled", key=entry.key), help_, effect=Effect.FILTER)
     if not widen:
         broker.routes[number] = broker.routes[number]._replace(filters=())

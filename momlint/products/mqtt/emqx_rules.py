@@ -6,6 +6,7 @@ import re
 from collections.abc import Iterator
 from typing import Final, NamedTuple
 
+from momlint.base.phrasing import phrase
 from momlint.network.locations import At, Token
 from momlint.network.model import Filter, Route
 from momlint.products.builder import BrokerBuilder
@@ -71,7 +72,7 @@ class RuleReader(TopicReader):
             if names and all(_CLIENT_EVENT.match(value.text) for value in names):
                 continue  # No message triggers this rule, so it is an ordinary publisher.
             if not names or re.search(r"\bas\s+topic\b|\bFOREACH\b", sql.text, re.IGNORECASE):
-                self.skip(sql.at, "the topics of this rule cannot be derived from its SQL")
+                self.skip(sql.at, phrase("rule-topics-unknown"))
                 continue
             self.check_condition(sql)
             yield Rule(entry.key, sql, names, values)
@@ -79,7 +80,7 @@ class RuleReader(TopicReader):
     def check_condition(self, sql: Token) -> None:
         """Report a ``WHERE`` clause."""
         if re.search(r"\bWHERE\b", sql.text, re.IGNORECASE):
-            message = "the rule's `WHERE` clause is not evaluated; momlint assumes that every message matches"
+            message = phrase("where-clause")
             self.broker.incomplete(sql.at, message, NOT_MODELLED, effect=Effect.FILTER)
             server_of(self.broker).conditional.add(sql.at)
 
@@ -93,7 +94,7 @@ class RuleReader(TopicReader):
                     entry_at(self.root, section, "mqtt", key) for section in ("bridges", "actions", "sources")
                 )
                 if word.text.startswith(("mqtt:", *_SOURCES)) and not declared and key != "*":
-                    message = f"`{word.text[:80]}` is not declared in this configuration"
+                    message = phrase("undeclared-action", name=word.text[:80])
                     self.skip(word.at, message, "add the `cluster.hocon` that declares it")
 
     def from_rules(self, name: str, target: Entry | None) -> Iterator[Filter]:
@@ -105,7 +106,7 @@ class RuleReader(TopicReader):
                 continue
             for topic in names:
                 if topic.text.startswith("$"):
-                    self.skip(topic.at, f"messages from `{topic.text[:80]}` are not modelled")
+                    self.skip(topic.at, phrase("event-topic", topic=topic.text[:80]))
                     continue
                 template = text_of(target)
                 yield from self.renamed(topic, "" if template is None else template.text, topic.at, "")
@@ -143,7 +144,7 @@ class RuleReader(TopicReader):
                     id_ = f"rules.{name}" if number == 1 else f"rules.{name} #{number}"
                     yield republishing(id_, action.at, filters, f"rules.{name}")
                 else:
-                    self.skip(sql.at, "a rule that republishes local messages is not modelled")
+                    self.skip(sql.at, phrase("republishing-rule"))
 
     def record_action(self, action: Map, sql: At, at: At) -> None:
         """Record the conditions of a ``republish`` action for the filters at `at`."""
@@ -152,7 +153,7 @@ class RuleReader(TopicReader):
                 self.direct[at] = direct
             else:
                 assumed = self.context.version.assumed("EMQX", support_of("emqx").current)
-                self.skip(direct.at, f"`direct_dispatch` needs EMQX 5.8; {assumed}", "upgrade EMQX, or remove it")
+                self.skip(direct.at, phrase("direct-dispatch-too-new", assumed=assumed), "upgrade EMQX, or remove it")
         if sql in server_of(self.broker).conditional:
             server_of(self.broker).conditional.add(at)
 

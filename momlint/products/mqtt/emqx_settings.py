@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 from typing import Final
 
+from momlint.base.phrasing import phrase
 from momlint.network.locations import At
 from momlint.products.builder import BrokerBuilder
 from momlint.products.config_tree import Entry, Items, Map
@@ -59,9 +60,9 @@ def _report_unmodelled(broker: BrokerBuilder, root: Map) -> None:
     for path, setting in sections["root"].items():
         if setting.status == "not_modelled" and (entry := _in_effect(root, path)):
             if path.startswith("cluster.discovery"):
-                broker.incomplete(entry.value.at, "routing between EMQX cluster nodes is not modelled", NOT_MODELLED)
+                broker.incomplete(entry.value.at, phrase("emqx-cluster"), NOT_MODELLED)
             else:
-                broker.incomplete(entry.key_at, f"`{path}` can affect routing and is not modelled", NOT_MODELLED)
+                broker.incomplete(entry.key_at, phrase("routing-setting", key=path), NOT_MODELLED)
     for path in sections["incoming"]:
         if path not in _EMQX_ACL and (entry := _in_effect(root, path)):
             if path in _NANOMQ_ACL:
@@ -143,6 +144,8 @@ def _check_version(broker: BrokerBuilder, root: Map, context: Context) -> None:
     }
     for key, is_loaded in loaded.items():
         if not is_loaded and (entry := _in_effect(root, f"{key}.mqtt")):
-            message = f"the broker does not support `{key}.mqtt`; {version.assumed('EMQX', support_of('emqx').current)}"
+            message = phrase(
+                "unsupported-bridge-section", key=key, assumption=version.assumed("EMQX", support_of("emqx").current)
+            )
             help_ = "use connectors, actions and sources" if version.at_least(5) else "use `bridge.mqtt` settings"
             broker.report("MOM813", entry.key_at, message, help_)

@@ -6,6 +6,7 @@ import re
 from collections.abc import Iterator
 from typing import Final
 
+from momlint.base.phrasing import phrase
 from momlint.network.locations import At, Token
 from momlint.network.model import Filter
 from momlint.products.builder import BrokerBuilder
@@ -43,9 +44,7 @@ class TopicReader:
     def as_map(self, entry: Entry | None) -> Map | None:
         """Return an entry's map. Report any other value, such as a substitution."""
         if entry is not None and not isinstance(entry.value, Map):
-            self.skip(
-                entry.key_at, f"`{entry.key[:80]}` is not read, because it is not a map", "write the map in place"
-            )
+            self.skip(entry.key_at, phrase("not-a-map", key=entry.key[:80]), "write the map in place")
         return map_of(entry)
 
     def block(self, block: Map | None, *path: str) -> Map | None:
@@ -57,7 +56,9 @@ class TopicReader:
     def is_enabled(self, block: Map, key: str = "enable") -> bool:
         """Return whether a block is certainly enabled. An unread part of it could disable it."""
         value = text_of(block.get(key))
-        if value is not None and self.broker.is_unknown(value.text, value.at, f"`{key}` setting", effect=Effect.FILTER):
+        if value is not None and self.broker.is_unknown(
+            value.text, value.at, phrase("setting", key=key), effect=Effect.FILTER
+        ):
             return self.context.widen and not block.partial
         return not block.partial and not is_off(block.get(key))
 
@@ -81,7 +82,7 @@ class TopicReader:
                 if item.key.isdigit():
                     yield item.value
                 else:
-                    self.skip(item.key_at, f"the entry `{item.key[:80]}` is not read", "write the topics as a list")
+                    self.skip(item.key_at, phrase("entry-not-read", key=item.key[:80]), "write the topics as a list")
         elif unknown_names(entry.value.text):
             self.broker.is_unknown(entry.value.text, entry.value.at, "topic list")
         else:
@@ -110,11 +111,11 @@ class TopicReader:
             yield from self.passing(value.text, value.at, "", prefix)
             return
         if not isinstance(value, Map) or value.partial:
-            self.skip(value.at, "this topic entry is not read", "write a filter, or a map with `topic`")
+            self.skip(value.at, phrase("topic-entry-not-read"), "write a filter, or a map with `topic`")
             return
         given = text_of(value.get(source)) or text_of(value.get("topic")) or text_of(value.get(target))
         if given is None:
-            refuse(self.broker, value.at, "this entry names no topic", 'write `topic = "a/#"`')
+            refuse(self.broker, value.at, phrase("entry-without-topic"), 'write `topic = "a/#"`')
             return
         other = text_of(value.get(target))
         before, suffix = text_of(value.get("prefix")), text_of(value.get("suffix"))
@@ -122,7 +123,7 @@ class TopicReader:
         renamed = "" if other is None or other.text == given.text else other.text
         if suffix is not None and suffix.text:
             if _has_wildcard(renamed or given.text) or _MESSAGE_FIELD.search(renamed or given.text):
-                self.skip(suffix.at, "topic suffixes are not modelled, so this entry is not checked")
+                self.skip(suffix.at, phrase("topic-suffix"))
                 return
             renamed = (renamed or given.text) + suffix.text
         if self.broker.kind == "nanomq" and (strip := _dropped_levels(given.text, renamed)):
@@ -152,7 +153,7 @@ class TopicReader:
         elif unknown_names(given.text):
             self.broker.is_unknown(given.text, at, "topic filter")
         else:
-            self.skip(at, f"the topic template `{template[:80]}` is not modelled, so this direction is not checked")
+            self.skip(at, phrase("topic-template", template=template[:80]))
 
     def is_fixed(self, source: str, template: str) -> bool:
         """Return whether the broker publishes every topic that `source` selects as `template`."""
@@ -175,7 +176,7 @@ class TopicReader:
                 return
             topic = widest_filter(topic, "/", "#")
         if not is_filter(topic):
-            refuse(self.broker, at, f"`{written[:80]}` is not a valid topic filter", FILTER_HELP)
+            refuse(self.broker, at, phrase("invalid-filter", pattern=written[:80]), FILTER_HELP)
             return
         if topic == add and strip == topic:
             strip = add = ""

@@ -6,6 +6,7 @@ from collections.abc import Iterator, Mapping
 from typing import Final
 
 from momlint.base.hosts import is_loopback
+from momlint.base.phrasing import phrase
 from momlint.network.addresses import Address
 from momlint.network.model import ClientId
 from momlint.products.builder import BrokerBuilder
@@ -37,7 +38,12 @@ def check_handshakes(broker: BrokerBuilder, linker: Linker) -> None:
                 continue
             if fault := next(_faults(broker, bridge, address, remote, listeners[0]), None):
                 if broker.is_fully_read and remote.is_fully_read:
-                    report_refused(broker, address.at, f"`{linker.peers.name_of(remote)}` {fault[0]}", fault[1])
+                    report_refused(
+                        broker,
+                        address.at,
+                        phrase("peer-refuses", broker=linker.peers.name_of(remote), fault=fault[0]),
+                        fault[1],
+                    )
             elif address is addresses[0]:
                 _replace_client_id(broker, bridge, address, listeners[0].settings)
 
@@ -48,14 +54,14 @@ def _faults(
     """Yield what the listener does to refuse a bridge, and the advice."""
     settings = listener.settings
     if listener.is_local_only and remote.has_own_network and not is_loopback(address.host):
-        yield "listens only on its loopback interface", "give that broker a `listener` on a reachable interface"
+        yield phrase("loopback-only"), "give that broker a `listener` on a reachable interface"
     yield from _tls_faults(bridge, settings)
     # A standalone file may get its credentials when it is deployed.
     is_anonymous = broker.has_own_network and "username" not in bridge
     if is_anonymous and settings.get("allow_anonymous") in _FALSE and not _has_any(settings, _OTHER_LOGINS):
-        yield "refuses a bridge without a user name", _LOG_IN
+        yield phrase("bridge-without-user"), _LOG_IN
     if settings.get("retain_available") in _FALSE and _has_retained_will(bridge):
-        fault = "refuses this bridge's retained will, because `retain_available` is false"
+        fault = phrase("retained-will")
         yield fault, "set `bridge_outgoing_retain false` on the bridge"
 
 
@@ -84,7 +90,7 @@ def _replace_client_id(
     broker.client_ids[:] = [client for client in broker.client_ids if client.address != to]
     user = bridge.get("username")
     if user and not unknown_names(user) and not _has_any(settings, _CERTIFICATE_LOGINS):
-        effect = "which uses it as their client id, so they disconnect each other"
+        effect = phrase("user-name-as-client-id")
         advice = "give each bridge its own `remote_username`"
         broker.client_ids.append(ClientId(user, True, to, to.at, effect, advice, is_user_name=True))
 

@@ -10,6 +10,7 @@ import re
 from collections.abc import Mapping, Sequence
 from typing import Final
 
+from momlint.base.phrasing import phrase
 from momlint.network.locations import TOP, At
 from momlint.products.builder import BrokerBuilder
 from momlint.products.config_tree import HARMLESS, MAX_DEPTH, BadSyntax, Entry, Items, Map, Parser, Scalar, Value
@@ -75,7 +76,7 @@ def _read_flat(broker: BrokerBuilder, number: int, variables: Mapping[str, str],
             _insert(root, found[1].split(".")[:_LONGEST_PATH], key_at, value, extend=False)
         elif found[1] == "include":
             broker.ports_known = False
-            broker.incomplete(key_at, "includes in the flat format are not read", "move the settings to this file")
+            broker.incomplete(key_at, phrase("flat-include"), "move the settings to this file")
 
 
 def _insert(into: Map, path: list[str], at: At, value: Value, *, extend: bool) -> None:
@@ -124,7 +125,7 @@ class _Substitutions:
             text = self.variables.get(name, expand(found[0], self.variables))
         self.size += len(text)
         if self.size > MAX_GROWTH:
-            raise BadSyntax(f"substitutions expand to more than {MAX_GROWTH:,} characters", value.at)
+            raise BadSyntax(phrase("substitution-limit", limit=MAX_GROWTH), value.at)
         return text
 
 
@@ -152,7 +153,7 @@ class _Parser(Parser):
         self.at += 1
         self.skip(_BLANK)
         if self.peek():
-            raise BadSyntax("unexpected text after the last brace", self.here())
+            raise BadSyntax(phrase("text-after-brace"), self.here())
 
     def fields(self, into: Map, closer: str) -> None:
         start = max(self.at - 1, 0)
@@ -160,11 +161,11 @@ class _Parser(Parser):
             self.skip(_BLANK)
             if self.at >= len(self.source):
                 if closer:
-                    raise BadSyntax("unclosed brace", self.place(start, start + 1))
+                    raise BadSyntax(phrase("unclosed-brace"), self.place(start, start + 1))
                 return
             if self.peek() == "}":
                 if not closer:
-                    raise BadSyntax("unmatched closing brace", self.here())
+                    raise BadSyntax(phrase("unmatched-brace"), self.here())
                 return
             include = _INCLUDE.match(self.source, self.at)
             if include:
@@ -179,7 +180,7 @@ class _Parser(Parser):
         while True:
             found = _PART.match(self.source, self.at)
             if found is None or len(path) >= _LONGEST_PATH:
-                raise BadSyntax("a key is missing here", self.here())
+                raise BadSyntax(phrase("missing-key"), self.here())
             path.append(expand(_unescaped(found[1]) if found[1] is not None else found[2], self.variables))
             self.at = found.end()
             if self.peek() != ".":
@@ -196,7 +197,7 @@ class _Parser(Parser):
                 return
             into = Map(key_at)  # The value is parsed and discarded.
         if sign is None and self.peek() != "{":
-            raise BadSyntax(f"`{path[-1][:80]}` has no value", key_at)
+            raise BadSyntax(phrase("no-value", name=path[-1][:80]), key_at)
         self.skip(_SPACE)
         # Insert a map before parsing it, so that its first entries survive a syntax error.
         if self.peek() == "{":
@@ -256,7 +257,7 @@ class _Parser(Parser):
         while True:
             self.skip(_BLANK)
             if self.at >= len(self.source):
-                raise BadSyntax("unclosed bracket", self.place(start, start + 1))
+                raise BadSyntax(phrase("unclosed-bracket"), self.place(start, start + 1))
             if self.peek() == "]":
                 break
             found.values.append(self.value())
@@ -283,7 +284,7 @@ class _Parser(Parser):
                 variable = variable or name is not None
             self.at = found.end()
         if self.at == start:
-            raise BadSyntax("a value is missing here, or a quote is not closed", self.here())
+            raise BadSyntax(phrase("missing-value-or-quote"), self.here())
         end = start + len(self.source[start : self.at].rstrip())
         return Scalar(reveal(text if quoted else text.strip()), quoted, self.place(start, end), variable)
 
@@ -291,12 +292,14 @@ class _Parser(Parser):
         at = self.place(*found.span(2))
         if found[1] in ("url", "classpath"):
             into.partial, self.broker.ports_known = True, False
-            self.broker.incomplete(at, f"`{reveal(found[2])[:80]}` is not read", "include a file from the repository")
+            self.broker.incomplete(
+                at, phrase("include-not-read", path=reveal(found[2])[:80]), "include a file from the repository"
+            )
         else:
             self.include(into, found[2], at)
 
     def report_cycle(self, path: str, at: At) -> None:
-        self.broker.report("MOM813", at, f"`{path[:80]}` includes itself", "remove this include")
+        self.broker.report("MOM813", at, phrase("includes-itself", path=path[:80]), "remove this include")
 
 
 def _unescaped(text: str) -> str:

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from momlint.base.hosts import is_loopback
+from momlint.base.phrasing import phrase
 from momlint.network.addresses import Address
 from momlint.network.broker import Broker
 from momlint.network.locations import At
@@ -78,7 +79,7 @@ class _Linker(Linker):
     def _connect(self, broker: BrokerBuilder, route: Route, address: Address, remote: BrokerBuilder) -> Route:
         server, port, ports = server_of(remote), self.peers.port_at(broker, address), remote.ports
         if port in server.websockets and not address.text.startswith(("ws:", "wss:")):
-            message = f"`{address.text}` is a WebSocket listener, which this bridge cannot use"
+            message = phrase("websocket-listener", address=address.text)
             report_wrong_listener(broker, address, message, "use the port of an MQTT listener")
         if port not in ports and len(ports) == 1 and remote.ports_known:
             (port,) = ports  # The address has a published port, which can only lead to this listener.
@@ -92,7 +93,7 @@ class _Linker(Linker):
             return route
         route, is_exact = _with_acl(broker, route, access)
         if not is_exact:
-            message = "access control may block some topics of a bridge; momlint assumes that it allows them"
+            message = phrase("access-control")
             help_ = "provide an `acl_file`, and set the bridge's `remote_username` and `remote_clientid`"
             _report_once(
                 remote, access.at, message, help_ if remote.kind == "mosquitto" else NOT_MODELLED, Effect.FILTER
@@ -117,7 +118,7 @@ def _skip_republishing(broker: BrokerBuilder, linker: Linker) -> None:
     ):
         return
     for number, route in own.items():
-        message = "this bridge republishes messages to its own broker, which is not modelled"
+        message = phrase("bridge-to-itself")
         help_ = "correct the address if it should reach another broker"
         _report_once(broker, route.remote.addresses[0].at, message, help_)
         broker.routes[number] = route._replace(filters=())
@@ -126,9 +127,7 @@ def _skip_republishing(broker: BrokerBuilder, linker: Linker) -> None:
 def _check_stock_acl(broker: BrokerBuilder, route: Route, server: Server) -> None:
     for entry in route.filters:
         if server.stock_acl_denies(entry.pattern):
-            message = (
-                f"EMQX's default ACL rejects a subscription to `{entry.pattern}`; momlint assumes that it is allowed"
-            )
+            message = phrase("default-acl", filter=entry.pattern)
             _report_once(broker, entry.at, message, "subscribe to a narrower filter, or check the ACL", Effect.FILTER)
 
 
@@ -141,7 +140,7 @@ def _with_echo(broker: BrokerBuilder, route: Route, remote: BrokerBuilder) -> Ro
     inward = (other for other in broker.routes if other.connection == route.connection and not other.outward)
     meet = may_overlap if server_of(broker).has_unknown_topics else overlap
     if any(meet(published(sent), back.pattern) for other in inward for back in other.filters for sent in route.filters):
-        message = f"{remote.kind.upper()} may send this bridge's messages back to it, which is not modelled"
+        message = phrase("possible-echo", product=remote.kind.upper())
         help_ = "set `bridge_protocol_version mqttv50` on the bridge"
         if "rsmb" in (broker.kind, remote.kind):  # RSMB has no MQTT 5.
             help_ = "use different topics in each direction"
@@ -156,7 +155,7 @@ def _mounted(route: Route, remote: BrokerBuilder, port: int | None) -> tuple[Fil
     if mount is None:
         return route.filters
     if port not in ports or len(route.remote.addresses) > 1:
-        message = "momlint cannot determine whether a bridge uses this `mount_point`, so the bridge is not checked"
+        message = phrase("mount-point-unknown")
         _report_once(remote, mount.at, message, NOT_MODELLED)
         return ()
     if remote.is_unknown(mount.text, mount.at, "mount point"):
@@ -168,7 +167,7 @@ def _mounted(route: Route, remote: BrokerBuilder, port: int | None) -> tuple[Fil
             entry._replace(pattern=mount.text + entry.pattern, strip="" if entry.to else mount.text + entry.strip)
             for entry in route.filters
         )
-    message = "a bridge subscribes to a wildcard directly after this `mount_point`, which is not modelled"
+    message = phrase("wildcard-after-mount-point")
     _report_once(remote, mount.at, message, "end the mount point with a slash")
     return ()
 

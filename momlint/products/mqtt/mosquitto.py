@@ -5,7 +5,9 @@ from __future__ import annotations
 import re
 from typing import Final
 
+from momlint.base.phrasing import phrase
 from momlint.base.versions import parse_version
+from momlint.findings import Fix
 from momlint.formats.containers import Container
 from momlint.network.addresses import Address
 from momlint.network.locations import At, Token
@@ -152,15 +154,16 @@ class _Reader:
         name = line.value.partition(" #")[0]
         self.after_gap = False
         if not name:
-            self.refuse(line.at, "this connection has no name", "write `connection <name>`")
+            self.refuse(line.at, phrase("unnamed-connection"), "write `connection <name>`")
         elif first := self.by_name.get(_first_word(name)):
             self.broker.report(
                 "MOM813",
                 line.at,
-                f"there are two connections called `{_first_word(name)}`; the broker refuses this file",
+                phrase("duplicate-connection-name", name=_first_word(name)),
                 "give each connection a unique name",
                 label="the same name",
                 related=(self.broker.related(first.at, "the first connection"),),
+                fix=Fix("make_unique", (_first_word(name),)),
             )
             number = 2
             while f"{name} #{number}" in self.by_name:
@@ -174,7 +177,7 @@ class _Reader:
 
     def in_bridge(self, line: Line) -> Connection | None:
         if self.current is None and not self.after_gap:
-            self.refuse(line.at, f"`{line.key}` comes before any `connection`", "move it below its `connection` line")
+            self.refuse(line.at, phrase("before-connection", key=line.key), "move it below its `connection` line")
         return self.current
 
     def address(self, line: Line) -> None:
@@ -186,11 +189,11 @@ class _Reader:
             return
         if bridge.addresses:
             self.refuse(
-                line.at, "a second `address` line", "list alternatives on one line: `address host:1883 other:1883`"
+                line.at, phrase("second-address"), "list alternatives on one line: `address host:1883 other:1883`"
             )
             return
         if not line.words:
-            self.refuse(line.at, f"`{line.key}` names no address", "write `address <host>:1883`")
+            self.refuse(line.at, phrase("empty-address", key=line.key), "write `address <host>:1883`")
         for number, word in enumerate(line.words):
             if word.text.startswith("#") and not word.text.startswith("#{"):
                 break
@@ -201,14 +204,14 @@ class _Reader:
                 self.broker.report(
                     "MOM808",
                     word.at,
-                    f"`{word.text}` is read as a second host, not as a port",
+                    phrase("port-as-host", name=word.text),
                     f"join host and port with a colon: `{before}:{word.text}`",
                     label="a host, not a port",
                     about={"broker": word.text},
                 )
                 continue
             if not found.unknown and _has_bad_port(found):
-                self.refuse(word.at, f"`{found.text}` has no valid port", "use a port from 1 to 65535")
+                self.refuse(word.at, phrase("address-port-invalid", address=found.text), "use a port from 1 to 65535")
                 continue
             bridge.addresses.append(found if found.port is not None else found._replace(port=1883))
 
@@ -240,9 +243,9 @@ class _Reader:
     def finish(self, bridge: Connection) -> None:
         # An invalid or unread line may be the missing one.
         if not bridge.addresses and not bridge.faulty:
-            self.refuse(bridge.at, f"the connection `{bridge.name}` has no address", "add `address <host>:1883`")
+            self.refuse(bridge.at, phrase("connection-without-address", name=bridge.name), "add `address <host>:1883`")
         if not bridge.topics and not bridge.faulty:
-            self.refuse(bridge.at, f"the connection `{bridge.name}` has no topic line", "add `topic <pattern> out`")
+            self.refuse(bridge.at, phrase("connection-without-topic", name=bridge.name), "add `topic <pattern> out`")
         self.decide_echo(bridge)
         user = self.options.get((bridge.name, "username"))
         # A template block that holds only credentials is removed, so its user name is unknown.
@@ -287,7 +290,7 @@ class _Reader:
                 self.broker.report(
                     "MOM813",
                     at,
-                    f"two connections have the local client id `{key}`; the broker refuses this file",
+                    phrase("duplicate-local-client-id", name=key),
                     "give each connection a unique `remote_clientid` or `local_clientid`",
                     label="the same client id",
                     related=(
@@ -295,6 +298,7 @@ class _Reader:
                             first.client_id.at if first.client_id else first.at, "the first connection"
                         ),
                     ),
+                    fix=Fix("make_unique", (key,)),
                 )
 
     # -- the broker --------------------------------------------------------------------------------------------------
@@ -303,7 +307,7 @@ class _Reader:
         if not line.words:
             return
         if line.at.text:
-            what = "`include_dir` has no effect in an included file"
+            what = phrase("nested-include-dir")
             self.refusals.report(Refusal(line.at, what, "move the line to the main file", SINCE_2_1))
             return
         try:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from momlint.base.phrasing import phrase
 from momlint.products.builder import BrokerBuilder
 from momlint.products.mqtt.mosquitto_syntax import Line
 from momlint.products.product import has_line
@@ -14,7 +15,7 @@ def report_examples(broker: BrokerBuilder, line: Line, files: Files) -> None:
         for file in files.folder(broker.file, line.value, f".conf{suffix}"):
             if has_line(file.data, rb"connection[ \t]"):
                 name = file.name.rpartition("/")[2]
-                message = f"this folder has only the example bridge `{name}`, which Mosquitto does not load"
+                message = phrase("example-bridge", name=name)
                 broker.incomplete(
                     line.at, message, f"if you use the bridge, create `{name.removesuffix(suffix)}` first"
                 )

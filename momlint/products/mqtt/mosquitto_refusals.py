@@ -7,6 +7,7 @@ from collections.abc import Iterator
 from dataclasses import replace
 from typing import Final
 
+from momlint.base.phrasing import phrase
 from momlint.findings import Severity
 from momlint.network.addresses import read_port
 from momlint.network.locations import At
@@ -87,16 +88,16 @@ class Refusals:
             return False
         if accepting:
             assumed = self.version.assumed("Mosquitto", min(accepting))
-            message = f"{what}, and Mosquitto {min(possible - accepting)} refuses this file; {assumed}"
+            message = phrase("refused-by-version", what=what, version=min(possible - accepting), assumed=assumed)
             self.broker.report("MOM813", at, message, help_)
             self.broker.problems[-1] = replace(self.broker.problems[-1], severity=Severity.NOTE)
         elif self.uncertain:
-            self.broker.incomplete(at, f"{what}, unless the start command changes it", help_)
+            self.broker.incomplete(at, phrase("refused-unless-changed", what=what), help_)
         elif releases == RELEASES:
             refuse(self.broker, at, what, help_)
         else:
             assumed = self.version.assumed("Mosquitto", support_of("mosquitto").current)
-            self.broker.report("MOM813", at, f"{what}, and the broker refuses this file; {assumed}", help_)
+            self.broker.report("MOM813", at, phrase("refused-by-assumed-version", what=what, assumed=assumed), help_)
         return not accepting
 
     def finish(self) -> None:
@@ -114,14 +115,14 @@ class Refusals:
             if is_foreign or may_be_new or at.text in self.templates or self.uncertain:
                 report_unknown_setting(self.broker, at, key, help_=_suggestion(key))
             elif is_newer or (key.isupper() and not _suggestion(key)):
-                message = f"`{key[:80]}` may be a placeholder or a setting of a newer release"
+                message = phrase("placeholder-or-new-setting", key=key[:80])
                 self.broker.incomplete(at, message, "check the spelling, or check the rendered file")
             else:
                 help_ = _suggestion(key) or "correct the name, or remove the line"
-                self.report(Refusal(at, f"Mosquitto has no setting `{key[:80]}`", help_))
+                self.report(Refusal(at, phrase("no-mosquitto-setting", key=key[:80]), help_))
         for line in self.layout[:MAX_UNKNOWN]:
             if not is_foreign and line.at.text not in self.templates:
-                what = "this comment is indented" if line.raw.strip() else "this blank line contains a tab"
+                what = phrase("indented-comment") if line.raw.strip() else phrase("tab-on-blank-line")
                 self.report(Refusal(line.at, what, "remove the white space at the start of the line"))
 
     def _check_order(self, line: Line, section: str) -> Iterator[Refusal]:
@@ -130,18 +131,16 @@ class Refusals:
         if key == "per_listener_settings":
             self.per_listener = line.value.partition(" ")[0] not in ("false", "0")
             if self.per_listener and (text, "security") in self.open and not unknown_names(line.value):
-                yield Refusal(at, f"`{key}` comes after a security setting", "move it to the top of the file")
+                yield Refusal(at, phrase("after-security-setting", key=key), "move it to the top of the file")
         elif key.startswith(("plugin_opt_", "auth_opt_")) and (text, "plugin") not in self.open:
             self.open[text, "plugin"] = at  # One move fixes all the options, so only the first is reported.
             if self.version.at_least(1, 5):
                 help_ = "move the `plugin` line above it; only releases before 1.5 accept this order"
-                yield Refusal(at, "this option comes before any `plugin` in its file", help_)
+                yield Refusal(at, phrase("before-plugin"), help_)
         elif key == "mount_point" or key in _NEED_LISTENER or (is_security and self.per_listener):
             releases = () if (text, "any listener") in self.open else SINCE_2_1
             older = RELEASES[:2] if key == "mount_point" and all(one.key == "port" for one in self.listeners) else ()
-            yield Refusal(
-                at, f"`{key}` comes before any `listener`", "move it below its `listener` line", older + releases
-            )
+            yield Refusal(at, phrase("before-listener", key=key), "move it below its `listener` line", older + releases)
         if key in ("listener", "port"):
             self.listeners.append(line)
         opened = {
@@ -163,7 +162,7 @@ class Refusals:
         first = scope.setdefault(key, line)
         if first is not line and _SINGLE.fullmatch(key):
             releases = RELEASES[:2] if _REPEATABLE_IN_2_1.fullmatch(key) else RELEASES
-            yield Refusal(line.at, f"`{key}` is set twice", "remove one of the two lines", releases)
+            yield Refusal(line.at, phrase("set-twice", key=key), "remove one of the two lines", releases)
 
     def _check_ports(self) -> Iterator[Refusal]:
         bound: dict[object, set[str]] = {}
@@ -176,16 +175,18 @@ class Refusals:
             host = "" if host.startswith("#") else host
             hosts = bound.setdefault((port, line.at.text if self.separate else None), set())
             if hosts and (not host or not hosts.isdisjoint(("", host))):
-                yield Refusal(line.at, f"two listeners use port {port}", "remove one listener, or change its port")
+                yield Refusal(
+                    line.at, phrase("duplicate-listener-port", port=port), "remove one listener, or change its port"
+                )
             hosts.add(host)
 
     def _check_keys(self) -> Iterator[Refusal]:
         for scope in self.scopes.values():
             lines = [scope[key] for key in ("bridge_psk", "bridge_identity") if key in scope]
             if lines and not scope.keys().isdisjoint(_CERTIFICATES):
-                yield Refusal(lines[0].at, "this bridge has a pre-shared key and certificates", "use only one of them")
+                yield Refusal(lines[0].at, phrase("key-and-certificates"), "use only one of them")
             elif len(lines) == 1:
-                yield Refusal(lines[0].at, "the pre-shared key is incomplete", "set `bridge_psk` and `bridge_identity`")
+                yield Refusal(lines[0].at, phrase("incomplete-shared-key"), "set `bridge_psk` and `bridge_identity`")
 
 
 def _suggestion(key: str) -> str:

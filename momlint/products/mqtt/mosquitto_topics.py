@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 
+from momlint.base.phrasing import phrase
 from momlint.network.locations import Token
 from momlint.products.builder import BrokerBuilder
 from momlint.products.mqtt.bridges import DIRECTIONS, Topic, has_unknown_options
@@ -15,7 +16,7 @@ from momlint.source.template_variables import unknown_names
 def read_topic(broker: BrokerBuilder, line: Line, refuse: Callable[[Refusal], None]) -> Topic | None:
     """Return the topic line, or report why it cannot be used and return None."""
     if not line.words:
-        refuse(Refusal(line.at, "this topic line has no pattern", "write `topic <pattern> out`"))
+        refuse(Refusal(line.at, phrase("topic-line-without-pattern"), "write `topic <pattern> out`"))
         return None
     words = _unquoted(line, refuse)
     # After the direction, `#` starts a comment.
@@ -25,19 +26,19 @@ def read_topic(broker: BrokerBuilder, line: Line, refuse: Callable[[Refusal], No
         return None
     pattern, direction, qos, local, remote = ([word.text for word in words] + [""] * 5)[:5]
     if (direction or "out").lower() not in DIRECTIONS:
-        refuse(Refusal(words[1].at, f"`{direction}` is not a valid direction", "write out, in or both"))
+        refuse(Refusal(words[1].at, phrase("invalid-direction", direction=direction), "write out, in or both"))
         return None
     if qos not in ("", "0", "1", "2") and not unknown_names(qos):
         if leading_number(qos) not in (0, 1, 2):
-            refuse(Refusal(words[2].at, f"`{qos}` is not a valid QoS level", "write 0, 1 or 2"))
+            refuse(Refusal(words[2].at, phrase("invalid-qos", qos=qos), "write 0, 1 or 2"))
             return None
         if not qos.isdigit() and (qos != '""' or local.strip('"')):
-            message = f"Mosquitto reads `{qos}` as the QoS level, not as a prefix"
+            message = phrase("prefix-as-qos", qos=qos)
             broker.report("MOM812", words[2].at, message, "write 0, 1 or 2 after the direction")
         qos = str(leading_number(qos))
     pattern, local, remote = ("" if word == '""' else word for word in (pattern, local, remote))
     if not pattern and not (local and remote):
-        what = 'the pattern `""` maps one topic, and needs both prefixes'
+        what = phrase("empty-pattern-needs-prefixes")
         refuse(Refusal(at, what, "give the local and the remote topic"))
         return None
     outward, inward = DIRECTIONS[(direction or "out").lower()]
@@ -51,8 +52,8 @@ def _unquoted(line: Line, refuse: Callable[[Refusal], None]) -> list[Token]:
         return line.words
     last = next((index for index, word in enumerate(rest) if word.text.endswith('"')), None)
     if last is None or first.text[1:].endswith('"'):
-        refuse(Refusal(first.at, "the quotes do not enclose a pattern with a space", "remove the quotes", SINCE_2_1))
+        refuse(Refusal(first.at, phrase("needless-quotes"), "remove the quotes", SINCE_2_1))
         return line.words
     at = first.at.to(rest[last].at)
-    refuse(Refusal(at, "the pattern contains a space", "use Mosquitto 2.1, or a topic without spaces", BEFORE_2_1))
+    refuse(Refusal(at, phrase("space-in-pattern"), "use Mosquitto 2.1, or a topic without spaces", BEFORE_2_1))
     return [Token(line.raw.split('"')[1], at), *rest[last + 1 :]]

@@ -6,6 +6,7 @@ import re
 from collections.abc import Iterator
 from typing import Final, NamedTuple
 
+from momlint.base.phrasing import phrase
 from momlint.network.locations import At
 from momlint.products.mqtt.mosquitto_syntax import Line
 from momlint.source.template_variables import unknown_names
@@ -105,17 +106,17 @@ def check_line(line: Line) -> Iterator[Refusal]:
     if "\t" in name or "\t" in "".join(
         words[:1] if key in CHOICES else words[:2] if key == "topic" and words[1:] else ()
     ):
-        yield Refusal(line.at, "this line contains a tab", "replace the tab with a space")
+        yield Refusal(line.at, phrase("tab-in-line"), "replace the tab with a space")
         return
     for feature in (key, f"{key} {''.join(words[:1])}"):
         if feature in _MISSING:
             help_ = "remove the line, or use a release that supports it"
-            yield Refusal(line.at, f"`{feature}` is not in every release", help_, _MISSING[feature])
+            yield Refusal(line.at, phrase("not-in-every-release", feature=feature), help_, _MISSING[feature])
     if key in _UNCHECKED or unknown_names(line.raw):
         return
     if not line.words or (key, words) == ("log_dest", ["file"]):
         releases = SINCE_2_1 if key in _OPTIONAL_BEFORE_2_1 else RELEASES
-        yield Refusal(line.at, f"`{key[:80]}` has no value", "add a value, or remove the line", releases)
+        yield Refusal(line.at, phrase("no-value", name=key[:80]), "add a value, or remove the line", releases)
     elif key in _RANGES:
         yield from _check_number(line, words)
     else:
@@ -124,7 +125,7 @@ def check_line(line: Line) -> Iterator[Refusal]:
 
 def _invalid(line: Line, help_: str, releases: tuple[str, ...] = RELEASES) -> Refusal:
     word = line.words[0]
-    return Refusal(word.at, f"`{word.text[:80]}` is not a valid value of `{line.key}`", help_, releases)
+    return Refusal(word.at, phrase("invalid-setting-value", value=word.text[:80], key=line.key), help_, releases)
 
 
 def _check_number(line: Line, words: list[str]) -> Iterator[Refusal]:
@@ -142,12 +143,12 @@ def _check_text(line: Line, words: list[str]) -> Iterator[Refusal]:
     if key in CHOICES and value not in CHOICES[key]:
         yield _invalid(line, f"write one of: {', '.join(CHOICES[key])}")
     elif key == "bridge_protocol_version" and line.raw.lstrip() != f"{key} {value}":
-        yield Refusal(line.at, f"`{key}` has extra spaces or a comment", f"write exactly `{key} {value}`")
+        yield Refusal(line.at, phrase("trailing-text", key=key), f"write exactly `{key} {value}`")
     elif key == "mount_point" and re.search("[+#]", line.value):
-        yield Refusal(line.at, "the mount point has a wildcard", "remove `+`, `#` and any comment from the line")
+        yield Refusal(line.at, phrase("wildcard-in-mount-point"), "remove `+`, `#` and any comment from the line")
     elif key == "restart_timeout" and words[1:] and leading_number(words[1]) < max(1, leading_number(value)):
         help_ = "write the shorter delay first, and move any comment to its own line"
-        yield Refusal(line.at, "the second value of `restart_timeout` is less than the first", help_)
+        yield Refusal(line.at, phrase("restart-timeouts-reversed"), help_)
     elif key == "persistent_client_expiration" and (value[-1] not in "hdwmy" or leading_number(value) <= 0):
         releases = BEFORE_2_1 if value[-1] == "s" and leading_number(value) > 0 else RELEASES
         yield _invalid(line, "write a positive number and one of the units h, d, w, m and y", releases)

@@ -5,6 +5,7 @@ from __future__ import annotations
 from itertools import combinations
 
 from momlint.base.hosts import ANY_HOST
+from momlint.base.phrasing import phrase
 from momlint.network.addresses import read_port
 from momlint.network.locations import TOP
 from momlint.products.builder import BrokerBuilder
@@ -36,7 +37,7 @@ def read(file: File, context: Context) -> BrokerBuilder:
         elif line.key == "connection":
             name = line.words[0].text
             if name in bridges:
-                broker.incomplete(line.at, "RSMB stops reading at this repeated connection name", "use a unique name")
+                broker.incomplete(line.at, phrase("repeated-rsmb-connection"), "use a unique name")
                 break
             current = bridges[name] = Connection(name, line.at)
         elif current is None or line.key == "listener":
@@ -82,7 +83,7 @@ def _bridge_setting(broker: BrokerBuilder, bridge: Connection, line: Line, conte
     elif line.key == "try_private":
         broker.is_unknown(first.text, first.at, "bridge's loop prevention")
     elif (line.key == "protocol" and first.text != "mqtt") or (line.key, first.text) == ("start_type", "manual"):
-        broker.incomplete(line.at, f"a bridge with this `{line.key}` is not checked", NOT_MODELLED)
+        broker.incomplete(line.at, phrase("bridge-not-checked", key=line.key), NOT_MODELLED)
         bridge.faulty = True
 
 
@@ -93,22 +94,22 @@ def _topic(broker: BrokerBuilder, line: Line) -> Topic | None:
     words = [word.text for word in line.words]
     pattern, direction, local, remote = (word.strip('"') for word in [*words, "", "", ""][:4])
     if local in ("0", "1", "2"):
-        message = f"RSMB reads `{local}` as the local prefix, not as a QoS level"
+        message = phrase("qos-as-prefix", local=local)
         broker.report("MOM812", line.words[2].at, message, "remove the QoS level")
         return None
     is_valid = all("+" not in one and "#" not in one and is_filter(one + pattern) for one in (local, remote))
     if not is_valid or any(word.count('"') % 2 for word in words):
         help_ = "write a valid filter without spaces, and put comments on their own line"
-        broker.incomplete(line.at, "this topic line is not checked", help_)
+        broker.incomplete(line.at, phrase("topic-line-not-checked"), help_)
         return None
     return Topic(pattern, *DIRECTIONS.get(direction, DIRECTIONS["out"]), local, remote, line.at, "2")
 
 
 def _add_bridge(broker: BrokerBuilder, bridge: Connection) -> None:
     if not bridge.addresses or not bridge.topics:
-        broker.incomplete(bridge.at, "this connection has no usable address or topic line", "add the missing line")
+        broker.incomplete(bridge.at, phrase("unusable-connection"), "add the missing line")
     elif len(bridge.topics) > MAX_FILTERS or any(_compete(*pair) for pair in combinations(bridge.topics, 2)):
-        message = "topic lines with different prefixes may overlap, so this bridge is not checked"
+        message = phrase("prefixes-may-overlap")
         broker.incomplete(bridge.at, message, f"use at most {MAX_FILTERS} patterns that do not overlap")
     elif not bridge.faulty:
         settings, server = dict(bridge.settings), server_of(broker)

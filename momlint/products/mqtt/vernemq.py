@@ -10,6 +10,7 @@ import re
 from typing import Final
 
 from momlint.base.hosts import ANY_HOST
+from momlint.base.phrasing import phrase
 from momlint.formats.containers import Container
 from momlint.network.addresses import read_address
 from momlint.network.locations import At, Token
@@ -70,7 +71,7 @@ def launch(container: Container, context: Context) -> BrokerBuilder | None:
     for name, value in container.environment.items():
         key = name.removeprefix("DOCKER_VERNEMQ_").lower().replace("__", ".")
         if name.startswith("DOCKER_VERNEMQ_DISCOVERY_") and "KUBERNETES" not in name:
-            broker.incomplete(broker.at(value), "routing between VerneMQ cluster nodes is not modelled", NOT_MODELLED)
+            broker.incomplete(broker.at(value), phrase("vernemq-cluster"), NOT_MODELLED)
         elif name.startswith("DOCKER_VERNEMQ_") and uses_environment:
             reader.settings[key] = broker.at(value), Token(value.value, broker.at(value))
     if uses_environment:
@@ -107,7 +108,7 @@ class _Reader:
             elif found[2]:
                 self.settings[found[1]] = at, Token(reveal(written), rendered.place(found.start(3), end))
             elif found[1].startswith("vmq_bridge") or (found[1] == "include" and written != "conf.d/*.conf"):
-                self.broker.incomplete(at, "this line is not read", "write the settings as `key = value` in this file")
+                self.broker.incomplete(at, phrase("line-not-read"), "write the settings as `key = value` in this file")
 
     def folder(self, parent: str, path: str) -> None:
         try:
@@ -124,7 +125,7 @@ class _Reader:
     def finish(self) -> BrokerBuilder:
         for key, (at, value) in self.settings.items():
             if key.endswith(".mountpoint") and value.text not in ("", "off"):
-                self.broker.incomplete(at, "VerneMQ mountpoints are not modelled", NOT_MODELLED)
+                self.broker.incomplete(at, phrase("mountpoints"), NOT_MODELLED)
             elif bridge := _BRIDGE.fullmatch(key):
                 self.bridge(bridge[1], bridge[2], at, value)
                 self.connections[bridge[1]].tls |= key.startswith("vmq_bridge.ssl.")
@@ -142,7 +143,7 @@ class _Reader:
             return self.broker
         for connection in self.connections.values():
             if not connection.addresses:
-                message = f"the address of the bridge `{connection.name}` is not in this configuration"
+                message = phrase("bridge-address-missing", name=connection.name)
                 self.broker.incomplete(connection.at, message, f"add `vmq_bridge.tcp.{connection.name} = host:1883`")
             self.identify(connection)
             add_connection(self.broker, connection, widen=self.context.widen)
@@ -209,16 +210,16 @@ class _Reader:
     def topic(self, connection: Connection, at: At, value: Token) -> None:
         words = [reveal(word) for word in hide(value.text).split()]
         if not words:
-            self.refuse(connection, at, "this topic line has no pattern", "write `<pattern> out`")
+            self.refuse(connection, at, phrase("topic-line-without-pattern"), "write `<pattern> out`")
             return
         if has_unknown_options(self.broker, words, at):
             return
         pattern, direction, qos, local, remote = ([*words, "", "", "", "", ""])[:5]
         if (direction or "out").lower() not in DIRECTIONS:
-            self.refuse(connection, at, f"`{direction}` is not a valid direction", "write out, in or both")
+            self.refuse(connection, at, phrase("invalid-direction", direction=direction), "write out, in or both")
             return
         if qos not in ("", "0", "1", "2") and not unknown_names(qos):
-            self.refuse(connection, at, f"`{qos}` is not a valid QoS level", "write 0, 1 or 2")
+            self.refuse(connection, at, phrase("invalid-qos", qos=qos), "write 0, 1 or 2")
             return
         pattern, local, remote = ("" if word == '""' else word for word in (pattern, local, remote))
         local, remote = (word.removesuffix("/") + "/" if word and pattern else word for word in (local, remote))

@@ -8,6 +8,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass, replace
 
+from momlint.base.phrasing import phrase
 from momlint.network.locations import At, Token
 from momlint.network.model import End, Filter, Node, Route
 from momlint.products.builder import BrokerBuilder
@@ -116,7 +117,7 @@ class Accounts:
         source, subject = text_of(origin.get("account")), text_of(origin.get("subject"))
         if source is None or subject is None:
             help_ = "write `stream` or `service` with an `account` and a `subject`"
-            self.broker.incomplete(block.at, "this import is not read", help_)
+            self.broker.incomplete(block.at, phrase("import-not-read"), help_)
             return
         if source.text in self.system or self.broker.is_unknown(source.text, source.at, "account name"):
             return
@@ -154,7 +155,7 @@ class Accounts:
             elif one.source != one.account:
                 usable.append(one)
             elif one.kind == "stream" or not plain:
-                self.broker.incomplete(one.at, "an import from the same account is not modelled", NOT_MODELLED)
+                self.broker.incomplete(one.at, phrase("import-from-self"), NOT_MODELLED)
         refused = set()
         for cycle in _cycles(usable, self._may_export):
             last = max(cycle, key=lambda one: one.at)
@@ -163,7 +164,7 @@ class Accounts:
             self.broker.report(
                 "MOM813",
                 last.at,
-                f"importing `{last.subject}` from `{last.source}` closes a cycle of imports; the server does not start",
+                phrase("import-cycle", subject=last.subject, source=last.source),
                 "remove one of the imports, or use `to` or `prefix` to give it a subject that is not exported",
                 label="closes the cycle",
                 related=tuple(
@@ -189,11 +190,11 @@ class Accounts:
         importers = {one.account for one in found}
         for one in found:
             if not self.server.version.at_least(2, 10, 4):
-                message = f"before 2.10.4, this import returns the imported stream `{one.to}` to `{one.source}`"
+                message = phrase("import-returns", to=one.to, source=one.source)
                 help_ = "upgrade the server, or use different subjects for the stream and the service"
                 self.broker.report("MOM804", one.at, message, help_, label="sends a second copy")
             if one.source in importers:
-                self.broker.incomplete(one.at, "a chain of two-way imports is not modelled", NOT_MODELLED)
+                self.broker.incomplete(one.at, phrase("two-way-imports"), NOT_MODELLED)
         return found
 
     def _may_export(self, account: str, subject: str) -> bool:
@@ -209,7 +210,7 @@ class Accounts:
             self.broker.report(
                 "MOM808",
                 one.at,
-                f"there is no account `{one.source}` to import from; the server does not start",
+                phrase("unknown-import-account", source=one.source),
                 "correct the name, or declare the account",
                 label="unknown account",
                 about={"broker": one.source},
@@ -224,14 +225,14 @@ class Accounts:
         if one.source in self.open_exports or any(not importers or one.account in importers for importers in covering):
             return True
         if self.server.operator:
-            message = f"an import of `{one.subject}` in this JWT matches no export, so it delivers nothing"
+            message = phrase("import-without-export", subject=one.subject)
             self.broker.report("MOM808", one.at, message, "export the subject", about={"broker": one.source})
             return False
         if covering:
             self.broker.report(
                 "MOM808",
                 one.at,
-                f"`{one.source}` exports `{one.subject}`, and not to `{one.account}`; the server does not start",
+                phrase("export-not-allowed", source=one.source, subject=one.subject, account=one.account),
                 f"add `{one.account}` to the `accounts` of that export",
                 label="exported to others",
                 about={"broker": one.source},
@@ -240,7 +241,7 @@ class Accounts:
         self.broker.report(
             "MOM808",
             one.at,
-            f"account `{one.source}` exports no {one.kind} that covers `{one.subject}`; the server does not start",
+            phrase("no-export", source=one.source, kind=one.kind, subject=one.subject),
             f'export it there: `exports: [{{{one.kind}: "{one.subject}"}}]`',
             label="not exported",
             about={"broker": one.source},
@@ -252,7 +253,7 @@ class Accounts:
         source, target = (one.subject, one.to) if one.kind == "stream" else (one.to, one.subject)
         rename = renaming(source, target)
         if rename is None:
-            message = f"the mapping from `{source}` to `{target}` is not modelled, so this import is not checked"
+            message = phrase("import-mapping", source=source, target=target)
             self.broker.incomplete(one.at, message, NOT_MODELLED)
             return
         receiver = one.account if one.kind == "stream" else one.source

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from momlint.base.phrasing import phrase
 from momlint.network.locations import Token
 from momlint.products.config_tree import Map
 from momlint.products.context import Context
@@ -58,7 +59,7 @@ def _check_account(accounts: Accounts, name: Token | None, *implicit: str) -> No
     if name is None or unknown_names(name.text) or accounts.server.open_accounts or broker.fragment:
         return
     if name.text not in ("$G", *implicit) and name.text not in accounts.declared:
-        message = f"there is no account `{name.text}`; the server does not start"
+        message = phrase("unknown-account", name=name.text)
         help_ = "correct the name, or declare the account"
         broker.report("MOM808", name.at, message, help_, label="unknown account", about={"broker": name.text})
 
@@ -67,7 +68,7 @@ def _check_default_user(accounts: Accounts, root: Map) -> None:
     name, server = known_text(root.get("no_auth_user")), accounts.server
     is_open = server.open_accounts or server.open_users or any(map(unknown_names, server.users))
     if name and name.text not in server.users and not is_open and not accounts.broker.fragment:
-        message = "`no_auth_user` names a user that is not declared; the server does not start"
+        message = phrase("unknown-no-auth-user")
         accounts.broker.report(
             "MOM808", name.at, message, "correct the name, or declare the user", label="unknown user"
         )

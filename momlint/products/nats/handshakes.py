@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Final
 
+from momlint.base.phrasing import phrase
 from momlint.products.builder import BrokerBuilder
 from momlint.products.config_tree import Map
 from momlint.products.linker import Linker
@@ -34,7 +35,9 @@ def check_handshakes(broker: BrokerBuilder, linker: Linker) -> None:
         faults = _leaf_faults if connection.kind == "leafnodes" else _mesh_faults
         fault = next(faults(broker, connection, peer), None)
         if fault and is_literal(broker, address.at) and _is_final(broker) and _is_final(peer):
-            report_refused(broker, address.at, f"`{linker.peers.name_of(peer)}` {fault[0]}", fault[1])
+            report_refused(
+                broker, address.at, phrase("peer-refuses", broker=linker.peers.name_of(peer), fault=fault[0]), fault[1]
+            )
 
 
 def _is_final(broker: BrokerBuilder) -> bool:
@@ -74,9 +77,9 @@ def _mesh_faults(broker: BrokerBuilder, connection: Connection, peer: BrokerBuil
         return
     help_ = f"put the login from that server's `{kind}.authorization` in the URL"
     if offered != {Login()}:
-        yield "does not accept the credentials of this link", help_
+        yield phrase("credentials-refused"), help_
     elif broker.has_own_network:  # A standalone file may get its credentials when it is deployed.
-        yield "requires credentials on this port, but the link has none", help_
+        yield phrase("credentials-required"), help_
 
 
 def _leaf_faults(broker: BrokerBuilder, connection: Connection, hub: BrokerBuilder) -> Iterator[tuple[str, str]]:
@@ -90,14 +93,14 @@ def _leaf_faults(broker: BrokerBuilder, connection: Connection, hub: BrokerBuild
     if uses and (fault := tls_fault(connection.address, uses=uses, expects=_has_tls(hub, listener))):
         yield fault, "configure `tls` in the hub's `leafnodes` block"
     if uses is False and verify and is_on(verify) and is_literal(hub, verify.key_at):
-        yield "requires a client certificate on this port", "add `tls` with `cert_file` and `key_file` to the remote"
+        yield phrase("client-certificate-required"), "add `tls` with `cert_file` and `key_file` to the remote"
     is_open = server.open_users or server.open_accounts or any(map(_may_map_certificates, (listener, server.settings)))
     offered = (
         None if is_open or remote.get("credentials", "creds", "nkey", "seed") else url_login(broker, connection.url)
     )
     is_complete = offered and (offered.password or broker.has_own_network)
     if offered and is_complete and leaf_login(hub, server.settings, offered.user) not in (None, offered):
-        yield "does not accept the credentials of this link", "use the password that the hub declares for this user"
+        yield phrase("credentials-refused"), "use the password that the hub declares for this user"
 
 
 def _may_map_certificates(block: Map) -> bool:

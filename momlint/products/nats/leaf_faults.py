@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
+from momlint.base.phrasing import phrase
+from momlint.findings import Fix
 from momlint.network.locations import At
 from momlint.products.builder import BrokerBuilder
 from momlint.products.nats.meshes import Meshes, block_at
@@ -76,7 +78,7 @@ def report_cycle(mesh: Meshes, broker: BrokerBuilder, leaf: Leaf, path: Sequence
         broker.report(
             "MOM801",
             leaf.at,
-            "two clusters of a supercluster are leaf nodes of one hub, so messages loop through the gateways",
+            phrase("supercluster-loop"),
             "keep the leaf node remote in only one of the clusters",
             label="closes the cycle",
             related=related,
@@ -85,7 +87,7 @@ def report_cycle(mesh: Meshes, broker: BrokerBuilder, leaf: Leaf, path: Sequence
     broker.report(
         "MOM802",
         leaf.at,
-        "this remote closes a cycle of leaf nodes; the server detects the loop and keeps disconnecting",
+        phrase("leaf-cycle"),
         "remove one remote from the cycle: leaf nodes and their hubs must form a tree",
         label="closes the cycle",
         related=related,
@@ -99,18 +101,19 @@ def shares_cluster_name(broker: BrokerBuilder, hub: BrokerBuilder | None) -> boo
         return False
     version = server_of(hub).version
     if not version.at_least(2, 9):
-        message = f"momlint does not model a leaf cluster with the same name as its hub ({assumed(version)})"
+        message = phrase("leaf-cluster-name-unmodelled", assumption=assumed(version))
         broker.incomplete(mine.at, message, "give each cluster a unique name, as nats-server 2.9 requires")
         return False
     if not any(one.code == "MOM810" and one.span == mine.at.span for one in broker.problems):
         broker.report(
             "MOM810",
             mine.at,
-            f"this cluster and its hub's are both called `{mine.text}`: the hub refuses the leaf node",
+            phrase("cluster-named-like-hub", name=mine.text),
             f"give each cluster a unique name; {assumed(version)}",
             label="the hub's name",
             related=(hub.related(theirs.at, "the hub's cluster"),),
             about={"broker": mine.text},
+            fix=Fix("make_unique", (mine.text,)),
         )
     return True
 
@@ -123,7 +126,7 @@ def report_second(broker: BrokerBuilder, leaf: Leaf, first: Leaf) -> None:
     broker.report(
         "MOM802",
         leaf.at,
-        "this is a second leaf node remote to the same cluster; the server keeps disconnecting or delivers twice",
+        phrase("second-remote"),
         "list the cluster's servers in the `urls` of one remote",
         label="closes the cycle",
         related=(broker.related(first.at, "the first remote"),),
@@ -144,9 +147,10 @@ def check_cluster_names(mesh: Meshes, brokers: Sequence[BrokerBuilder]) -> None:
             broker.report(
                 "MOM810",
                 name.at,
-                f"two clusters below one hub are called `{name.text}`: neither gets the other's messages",
+                phrase("duplicate-leaf-cluster-name", name=name.text),
                 "give each cluster a unique name, or join them with routes if they are one cluster",
                 label="taken by another cluster",
                 related=(other.related(theirs.at, "the same name"),),
                 about={"broker": name.text},
+                fix=Fix("make_unique", (name.text,)),
             )

@@ -13,6 +13,7 @@ from collections.abc import Iterator, Sequence
 from itertools import permutations
 from typing import NamedTuple
 
+from momlint.base.phrasing import phrase
 from momlint.network.broker import Broker
 from momlint.network.model import End, Filter, NodeId, Route
 from momlint.network.peers import Linked, Peers
@@ -205,7 +206,7 @@ class _Leaves:
         """
         if len(uplinks) > MAX_HUBS or not all(held.route.remote.broker for _, held in uplinks):
             for remote, _ in uplinks[1:]:
-                message = "traffic between two hubs through a leaf cluster is not modelled"
+                message = phrase("two-hubs")
                 remote.broker.incomplete(remote.leaf.at, message, NOT_MODELLED)
             return
         for (source, inward), (target, outward) in permutations(((remote, held.route) for remote, held in uplinks), 2):
@@ -218,10 +219,10 @@ class _Leaves:
     def report_unmodelled(self, remote: _Remote) -> None:
         broker, leaf = remote.broker, remote.leaf
         if self.mesh.has_many(broker) and self.mesh.has_gateways(broker):
-            message = "traffic between gateways and this leaf node remote is not modelled for multi-server clusters"
+            message = phrase("gateways-and-leaf")
             broker.incomplete(leaf.at, message, NOT_MODELLED)
         if leaf.is_hub and any(one and self.mesh.has_many(one) for one in (broker, remote.hub)):
-            broker.incomplete(leaf.at, "`hub: true` is not modelled for multi-server clusters", NOT_MODELLED)
+            broker.incomplete(leaf.at, phrase("hub-in-cluster"), NOT_MODELLED)
 
     def others(self, broker: BrokerBuilder, leaf: Leaf, other: BrokerBuilder | None, far: str) -> list[NodeId]:
         """Return the failover servers at a remote's other URLs."""
@@ -240,7 +241,7 @@ def _check_shared_accounts(remotes: Sequence[_Remote]) -> None:
         if hub is not None and not server_of(hub).version.at_least(2, 10):
             first = seen.setdefault((broker.id, hub.id, user.account), leaf)
             if first.account != leaf.account:
-                message = "two remotes of this server use one hub account; before 2.10, each disconnects the other"
+                message = phrase("remotes-share-account")
                 help_ = "upgrade both servers, or use a different hub account for each remote"
                 report_refused(broker, leaf.at, message, help_, broker.related(first.at, "the other remote"))
 

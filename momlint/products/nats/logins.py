@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from momlint.base.phrasing import phrase
 from momlint.findings import Problem, Severity
 from momlint.products.builder import BrokerBuilder
 from momlint.products.nats.meshes import Meshes
@@ -20,13 +21,11 @@ def log_in(broker: BrokerBuilder, leaf: Leaf, hub: BrokerBuilder, meshes: Meshes
     if user is not None and user.account == "$G":
         user = user._replace(account="")
     if user is None or not (server.operator or user.account in ("", *server.accounts)):
-        message = "the hub's account for this leaf node remote is unknown, so the remote is not checked"
+        message = phrase("hub-account-unknown")
         broker.incomplete(leaf.at, message, "supply the hub's accounts and the remote's user name")
         return None
     if not user.permissions.is_known:
-        message = (
-            "the hub's `permissions` for this leaf node are not modelled; momlint assumes that they allow everything"
-        )
+        message = phrase("leaf-permissions")
         broker.incomplete(leaf.at, message, NOT_MODELLED, effect=Effect.FILTER)
     for member in meshes.meshes.around(hub) if server.operator or not user.account else ():
         if all(node.key != user.account for node in member.nodes):
@@ -39,9 +38,7 @@ def _jwt_user(broker: BrokerBuilder, leaf: Leaf, hub: Server) -> User | None:
         return _signed_user(broker, leaf, hub, claims)
     if hub.operator != server_of(broker).operator:
         return None
-    message = (
-        "the credentials of this remote are not read; momlint assumes that they select the same account at the hub"
-    )
+    message = phrase("credentials-not-read")
     broker.incomplete(
         leaf.at, message, "supply the credentials file for the check; it needs only the JWT, not the seed"
     )
@@ -54,12 +51,12 @@ def _signed_user(broker: BrokerBuilder, leaf: Leaf, hub: Server, claims: UserCla
     require_jwt(hub, user.account, broker, leaf.at)
     if account := hub.account_claims.get(user.account):
         if hub.has_all_jwts and claims.issuer not in (user.account, *account.signers):
-            _report_refusal(broker, leaf, "the key that signed its user is not a signing key of the account")
+            _report_refusal(broker, leaf, phrase("wrong-signing-key"))
         user = (account.signers.get(claims.issuer) or user)._replace(account=user.account)
         if user.permissions == UNRESTRICTED:
             user = user._replace(permissions=account.default_permissions)
     if not user.may_be_leaf:
-        _report_refusal(broker, leaf, "its user lacks the connection type `LEAFNODE`")
+        _report_refusal(broker, leaf, phrase("not-a-leaf-user"))
     return user
 
 
@@ -67,7 +64,7 @@ def _configured_user(broker: BrokerBuilder, leaf: Leaf, hub: Server) -> User | N
     name = None if hub.maps_certificates else hub.default_user if leaf.user == "" else leaf.user
     if name is not None and name in hub.users:
         if not hub.users[name].may_be_leaf:
-            _report_refusal(broker, leaf, "its user lacks the connection type `LEAFNODE`")
+            _report_refusal(broker, leaf, phrase("not-a-leaf-user"))
         return hub.users[name]
     # Users of the system account alone do not make a login necessary.
     users = [one for one in hub.users.values() if one.account in ("", "$G", *hub.accounts) and one.may_be_leaf]
@@ -77,9 +74,9 @@ def _configured_user(broker: BrokerBuilder, leaf: Leaf, hub: Server) -> User | N
     is_known = name is not None and not any(map(unknown_names, (name, *hub.users)))
     if is_known and not is_open:
         if name or hub.leaf_account is None:
-            _report_refusal(broker, leaf, "it has no such user" if name else "it requires a user")
+            _report_refusal(broker, leaf, phrase("no-such-user") if name else phrase("user-required"))
         elif hub.version.at_least(2, 15):
-            _report_refusal(broker, leaf, f"it requires a user ({assumed(hub.version)})")
+            _report_refusal(broker, leaf, phrase("user-required-by-version", assumption=assumed(hub.version)))
     permissions = UNRESTRICTED if is_known or all(one.permissions == UNRESTRICTED for one in users) else UNKNOWN
     if hub.leaf_account is not None:
         return User(hub.leaf_account, permissions)
@@ -90,7 +87,7 @@ def _configured_user(broker: BrokerBuilder, leaf: Leaf, hub: Server) -> User | N
         return User(next(iter(accounts), ""), permissions)
     if not is_known and not (hub.maps_certificates and leaf.account in accounts):
         return None
-    message = "no user selects the hub's account for this remote; momlint assumes the local account's name"
+    message = phrase("hub-account-assumed")
     help_ = (
         "check the user in the certificate" if hub.maps_certificates else "put a user of the hub's account in the URL"
     )
@@ -99,6 +96,6 @@ def _configured_user(broker: BrokerBuilder, leaf: Leaf, hub: Server) -> User | N
 
 
 def _report_refusal(broker: BrokerBuilder, leaf: Leaf, reason: str) -> None:
-    message, help_ = f"the hub refuses this remote: {reason}", "log in as a user that the hub accepts for leaf nodes"
+    message, help_ = phrase("hub-refuses", why=reason), "log in as a user that the hub accepts for leaf nodes"
     file, data = broker.texts[leaf.at.text][0], {"broker": leaf.addresses[0].text}
     broker.problems.append(Problem("MOM808", leaf.at.span, message, help_, (), file, "refused", data, Severity.WARNING))

@@ -10,6 +10,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from itertools import combinations
 
+from momlint.base.phrasing import phrase
 from momlint.network.locations import At
 from momlint.network.model import Filter
 from momlint.products.builder import BrokerBuilder
@@ -60,7 +61,7 @@ def apply_mappings(meshes: Meshes, leaf_links: Sequence[Held]) -> None:
             if mappings.renames is not None and _is_exact(broker, account, mappings.renames, meshes):
                 exact[broker.id, account] = mappings.renames
             elif subjects_matter:
-                message = "subject `mappings` are not modelled; momlint assumes that subjects keep their names"
+                message = phrase("subject-mappings")
                 broker.incomplete(mappings.at, message, NOT_MODELLED)
     is_leaf = set(leaf_links)
     for held in links if exact else ():

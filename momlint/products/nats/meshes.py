@@ -13,6 +13,8 @@ from collections import Counter
 from collections.abc import Iterable, Sequence
 from typing import NamedTuple
 
+from momlint.base.phrasing import phrase
+from momlint.findings import Fix
 from momlint.network.addresses import Address
 from momlint.network.locations import At
 from momlint.network.model import End, Filter, Route
@@ -114,7 +116,7 @@ class Meshes:
         """Report an address that reaches another kind of listener than `kind`."""
         ports = server_of(other).ports
         if kind in server_of(broker).portless and broker.ports_known:
-            message = f"this server has no {kind} port, so it does not connect to `{address.text}`"
+            message = phrase("no-mesh-port", kind=kind, address=address.text)
             report_wrong_listener(broker, address, message, f"add `port` to the `{kind}` block")
         kind = "websocket" if address.text.startswith(("ws://", "wss://")) else kind
         reached = self.linker.peers.port_at(broker, address)
@@ -124,7 +126,7 @@ class Meshes:
         report_wrong_listener(
             broker,
             address,
-            f"`{address.text}` is the server's {kinds[0]} port, not its {kind} port",
+            phrase("wrong-mesh-port", address=address.text, kind=kinds[0], other_kind=kind),
             f"use port {ports[kind]}" if kind in ports else f"add a `{kind}` listener to that server and use its port",
         )
 
@@ -143,7 +145,7 @@ class Meshes:
                     broker.report(
                         "MOM810",
                         address.at,
-                        f"this route leads to the cluster `{theirs.text}`, not to `{mine.text}`; it is refused",
+                        phrase("route-to-other-cluster", theirs=theirs.text, mine=mine.text),
                         f"name both clusters `{theirs.text}`, or remove the route",
                         label="another cluster",
                         related=(
@@ -151,6 +153,7 @@ class Meshes:
                             *((other.related(back, "the route back"),) if back is not None else ()),
                         ),
                         about={"broker": theirs.text},
+                        fix=Fix("make_equal", (theirs.text, mine.text)),
                     )
                     continue
                 self.named.setdefault((broker.id, other.id), address.at)
@@ -186,15 +189,18 @@ class Meshes:
                     broker.report(
                         "MOM810",
                         gateway.name.at,
-                        f"the gateway at `{address.text}` is called `{theirs.text}`, not `{gateway.name.text}`",
+                        phrase(
+                            "gateway-name-differs", address=address.text, theirs=theirs.text, gateway=gateway.name.text
+                        ),
                         _rename_help(gateway.name.text, theirs.text, found),
                         label=f"its name is `{theirs.text}`",
                         related=(other.related(theirs.at, "the gateway's name"),),
                         about={"broker": theirs.text},
+                        fix=Fix("make_equal", (theirs.text, gateway.name.text)),
                     )
                     continue
                 if _rejects(other, broker):
-                    message = f"the gateway at `{address.text}` rejects unknown clusters and does not list this one"
+                    message = phrase("gateway-rejects-unknown", address=address.text)
                     help_ = "add this cluster to its `gateways`"
                     broker.report("MOM808", address.at, message, help_, about={"broker": address.text})
                     continue

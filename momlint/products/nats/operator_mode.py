@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Sequence
 from typing import Final
 
+from momlint.base.phrasing import phrase
 from momlint.products.builder import BrokerBuilder
 from momlint.products.config_tree import Entry, Map
 from momlint.products.context import Context
@@ -51,9 +52,9 @@ def read_operator(accounts: Accounts, root: Map, setting: Entry, context: Contex
     accounts.read(Entry("accounts", at, Map(at, entries)))
     if not found or not all(key and one for key, one in found):
         help_ = "supply a valid JWT for each account in `resolver_preload`" if in_memory else _SUPPLY
-        broker.incomplete(at, "the accounts, imports and exports in the operator's JWTs are not read", help_)
+        broker.incomplete(at, phrase("operator-jwts"), help_)
     elif not (in_memory or has_stored):
-        message = "the resolver receives accounts at run time; only those in `resolver_preload` are checked"
+        message = phrase("run-time-resolver")
         broker.incomplete(at, message, _SUPPLY)
     else:
         server.has_all_jwts = True
@@ -69,7 +70,7 @@ def check_resolvers(files: Sequence[BrokerBuilder]) -> None:
         times.update({key: max(one.issued_at, times.get(key, 0)) for key, one in server.account_claims.items()})
     for broker, server, at in servers:
         if {key: one.issued_at for key, one in server.account_claims.items()} != newest[server.operator]:
-            message = "another server has more or newer account JWTs, which this resolver may receive at run time"
+            message = phrase("newer-jwts")
             broker.incomplete(at, message, "supply the same account JWTs for every server")
 
 

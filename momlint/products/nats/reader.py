@@ -9,6 +9,8 @@ from typing import Final
 from urllib.parse import unquote
 
 from momlint.base.hosts import ANY_HOST, is_loopback
+from momlint.base.phrasing import phrase
+from momlint.findings import Fix
 from momlint.network.addresses import Address, read_address, read_port
 from momlint.network.locations import TOP, Token
 from momlint.network.model import Listener, Node
@@ -179,7 +181,7 @@ class _Reader:
         for remote in maps_of(self.broker, block.get("gateways")):
             addresses = self.addresses(remote, _urls(remote), "gateway", "gateway URL")
             if not addresses:
-                self.broker.incomplete(remote.at, "this gateway has no URL", "add `url: nats://host:7222`")
+                self.broker.incomplete(remote.at, phrase("gateway-without-url"), "add `url: nats://host:7222`")
             self.server.gateways.append(Gateway(self.name(remote, "gateway name"), addresses))
 
     def leafnodes(self, entry: Entry, block: Map) -> None:
@@ -191,14 +193,14 @@ class _Reader:
     def remote(self, block: Map) -> None:
         disabled = text_of(block.get("disabled"))
         if disabled is not None and disabled.text.lower() not in ("false", "off", "no"):
-            self.broker.is_unknown(disabled.text, disabled.at, "`disabled` setting")
+            self.broker.is_unknown(disabled.text, disabled.at, phrase("setting", key="disabled"))
             return
         urls = _urls(block)
         addresses = self.addresses(block, urls, "leafnodes", "leaf node URL")
         if block.partial:
             return  # The unread part, which is already reported, may select another account.
         if not urls:
-            self.broker.incomplete(block.at, "this leaf node remote has no URL", "add `url: nats-leaf://host:7422`")
+            self.broker.incomplete(block.at, phrase("remote-without-url"), "add `url: nats-leaf://host:7422`")
             return
         account = self.local_account(text_of(block.get("account", "local")))
         if account is None:
@@ -243,7 +245,7 @@ class _Reader:
         self.broker.report(
             "MOM808",
             account.at,
-            f"there is no account `{account.text}` for this leaf node remote; the server does not start",
+            phrase("unknown-remote-account", account=account.text),
             "correct the name, or declare the account",
             label="unknown account",
             about={"broker": account.text},
@@ -261,11 +263,12 @@ class _Reader:
             self.broker.report(
                 "MOM810",
                 gateway.at,
-                f"the gateway is called `{gateway.text}` and the cluster `{cluster.text}`; the server does not start",
+                phrase("gateway-and-cluster-differ", gateway=gateway.text, cluster=cluster.text),
                 f"name both `{cluster.text}`",
                 label="differs from the cluster name",
                 related=(self.broker.related(cluster.at, "the cluster's name"),),
                 about={"broker": gateway.text},
+                fix=Fix("make_equal", (gateway.text, cluster.text)),
             )
 
     def check_system_account(self) -> None:
@@ -279,7 +282,7 @@ class _Reader:
             self.broker.report(
                 "MOM813",
                 gateway,
-                "a server with gateways that takes leaf nodes needs a system account; it does not start",
+                phrase("no-system-account"),
                 "declare an account and select it with `system_account: SYS`",
                 label="no `system_account`",
                 related=(self.broker.related(leaves.key_at, "the leaf node listener"),),

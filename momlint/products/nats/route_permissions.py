@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
+from momlint.base.phrasing import phrase
 from momlint.products.builder import BrokerBuilder
 from momlint.products.nats.meshes import Meshes
 from momlint.products.nats.permissions import UNRESTRICTED
@@ -28,7 +29,7 @@ def restrict_routes(meshes: Meshes) -> None:
     ]
     inexact = [id_ for id_ in restricted if not _is_exact(files[id_], filters)]
     for id_ in inexact:
-        message = "route `permissions` are not modelled; momlint assumes that routes carry every subject"
+        message = phrase("route-permissions")
         files[id_].incomplete(restricted[id_], message, NOT_MODELLED, effect=Effect.FILTER)
     for held in meshes.routes:
         broker, route = held.owner, held.route

@@ -5,6 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 from typing import NamedTuple
 
+from momlint.base.phrasing import phrase
 from momlint.base.versions import CURRENT, Version
 from momlint.network.addresses import Address
 from momlint.network.broker import BrokerView, Settings
@@ -150,5 +151,5 @@ def allows_leaf(connection_types: list[Token]) -> bool:
 def require_jwt(server: Server, account: str, broker: BrokerBuilder, at: At) -> None:
     """Report that a link in `broker` uses an account whose JWT `server` lacks."""
     if server.has_all_jwts and account not in server.account_claims:
-        message = f"the JWT of the account `{account[:56]}` is missing, so its imports and permissions are not checked"
+        message = phrase("jwt-missing", account=account[:56])
         broker.incomplete(at, message, "correct the account, or add its JWT to the server's resolver")

@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Hashable, Iterable
 
+from momlint.base.phrasing import phrase
+from momlint.findings import Fix
 from momlint.products.builder import BrokerBuilder
 from momlint.products.linker import Linker
 from momlint.products.nats.meshes import Meshes
@@ -17,7 +19,7 @@ def check_mesh_names(meshes: Meshes) -> None:
         if name := server_of(broker).name:
             other = first.setdefault((meshes.meshes.of[broker.id], name.text), broker)
             if other is not broker:
-                message = f"two servers of one mesh are called `{name.text}`: they refuse each other"
+                message = phrase("duplicate-server-name", name=name.text)
                 _report(broker, other, message, meshes.linker)
 
 
@@ -34,7 +36,7 @@ def check_leaf_names(leaves: Iterable[tuple[BrokerBuilder, Hashable]], linker: L
             other = first.setdefault((uplink, server.name.text), broker)
             if other is not broker and _run_together(broker, other):
                 reported.add(broker.id)
-                message = f"two leaf nodes of one hub are called `{server.name.text}`: each disconnects the other"
+                message = phrase("duplicate-leaf-name", name=server.name.text)
                 _report(broker, other, message, linker)
 
 
@@ -60,4 +62,5 @@ def _report(broker: BrokerBuilder, other: BrokerBuilder, message: str, linker: L
         label=f"{users} both use this setting" if is_shared else "taken by another server",
         related=() if is_shared else (other.related(theirs.at, "the same name"),),
         about={"broker": name.text},
+        fix=Fix("make_unique", (name.text,)),
     )

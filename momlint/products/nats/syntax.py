@@ -11,6 +11,7 @@ import re
 from collections.abc import Iterator, Mapping
 from typing import Final
 
+from momlint.base.phrasing import phrase
 from momlint.network.locations import TOP, At
 from momlint.products.builder import BrokerBuilder
 from momlint.products.config_tree import BadSyntax, Entry, Items, Map, Parser, Scalar, Value
@@ -66,11 +67,11 @@ class _Parser(Parser):
             self.skip(_BLANK)
             if self.at >= len(self.source):
                 if closer:
-                    raise BadSyntax("unclosed brace", into.at)
+                    raise BadSyntax(phrase("unclosed-brace"), into.at)
                 return
             if self.source[self.at] == "}":
                 if not closer:
-                    raise BadSyntax("unmatched closing brace", self.place(self.at, self.at + 1))
+                    raise BadSyntax(phrase("unmatched-brace"), self.place(self.at, self.at + 1))
                 return
             self.entry(into)
 
@@ -78,7 +79,7 @@ class _Parser(Parser):
         start = self.at
         key = _KEY.match(self.source, start)
         if key is None:
-            raise BadSyntax("expected a key", self.here())
+            raise BadSyntax(phrase("key-expected"), self.here())
         self.at = key.end()
         name = key[1] or key[2] or key[3] or ""
         at = self.place(start, self.at)
@@ -86,7 +87,7 @@ class _Parser(Parser):
             self.include_statement(into, at)
             return
         if key[3] is not None and self.peek() in ("{", "[") and not has_hidden(name):
-            what = f"the server reads `{self.peek()}` as part of this key"
+            what = phrase("separator-in-key", character=self.peek())
             refuse(self.broker, at, what, "add a space or a colon after the key")
         gap = _TO_VALUE.match(self.source, self.at)
         assert gap is not None
@@ -105,11 +106,11 @@ class _Parser(Parser):
         # Only inside a map may a line break follow the separator.
         needs_same_line = self.depth == 0 and bool(gap.strip())
         if needs_same_line and "\n" in gap and not re.match(r"\s*\{", self.source):
-            refuse(self.broker, at, "a line break follows the separator of this key", "start the value on this line")
+            refuse(self.broker, at, phrase("line-break-after-key"), "start the value on this line")
         if not has_value:
             later = None if needs_same_line else _TO_NEXT_LINE.match(self.source, self.at)
             if later is None or later.end() == len(self.source):
-                raise BadSyntax(f"the key `{name[:60]}` has no value", at)
+                raise BadSyntax(phrase("key-without-value", name=name[:60]), at)
             self.at = later.end()
 
     def value(self) -> Value:
@@ -129,10 +130,10 @@ class _Parser(Parser):
             text = _ESCAPE.sub(_unescape, quoted[1]) if quoted[1] is not None else quoted[2]
             return Scalar(expand(reveal(text), self.variables), True, self.place(start, self.at))
         if opener in "\"'":
-            raise BadSyntax("unclosed quote", self.place(start, start + 1))
+            raise BadSyntax(phrase("unclosed-quote"), self.place(start, start + 1))
         bare = _BARE.match(self.source, start)
         if bare is None:
-            raise BadSyntax("expected a value", self.here())
+            raise BadSyntax(phrase("value-expected"), self.here())
         self.at = bare.end()
         text = bare[0]
         if _VARIABLE.fullmatch(text):
@@ -151,7 +152,7 @@ class _Parser(Parser):
         while True:
             self.skip(_BLANK)
             if self.at >= len(self.source):
-                raise BadSyntax("unclosed bracket", found.at)
+                raise BadSyntax(phrase("unclosed-bracket"), found.at)
             if self.source[self.at] == "]":
                 break
             found.values.append(self.value())
@@ -162,17 +163,17 @@ class _Parser(Parser):
     def block(self, start: int) -> Scalar:
         end = re.compile(r"^[ \t]*\)", re.MULTILINE).search(self.source, start + 1)
         if end is None:
-            raise BadSyntax("unclosed parenthesis", self.place(start, start + 1))
+            raise BadSyntax(phrase("unclosed-parenthesis"), self.place(start, start + 1))
         self.at = end.end()
         return Scalar(reveal(self.source[start + 1 : end.start()]), True, self.place(start, self.at))
 
     def include_statement(self, into: Map, at: At) -> None:
         self.skip(_SPACE)
         if self.at >= len(self.source):
-            raise BadSyntax("`include` names no file", at)
+            raise BadSyntax(phrase("include-without-file"), at)
         value = self.value()
         if not isinstance(value, Scalar):
-            raise BadSyntax("`include` takes the name of a file", value.at)
+            raise BadSyntax(phrase("include-needs-file"), value.at)
         self.include(into, f"${{{value.text}}}" if value.variable else value.text, at.to(value.at))
 
 

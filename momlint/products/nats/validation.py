@@ -6,6 +6,7 @@ import re
 from difflib import get_close_matches
 from typing import Final
 
+from momlint.base.phrasing import phrase
 from momlint.base.versions import Version, parse_version
 from momlint.network.locations import At
 from momlint.products.builder import BrokerBuilder
@@ -86,7 +87,7 @@ class _Validator:
             return
         for minor, names in schema.ADDED.items():
             if not self.version.at_least(2, minor) and f"{section}.{key}" in names.split():
-                what = f"`{key}` needs nats-server 2.{minor} ({assumed(self.version)})"
+                what = phrase("needs-nats-version", key=key, minor=minor, assumption=assumed(self.version))
                 self.refuse(entry.key_at, what, "upgrade the server, or remove the setting")
         # The settings that are not modelled affect only leaf nodes.
         if self.has_leaves and is_on(entry):
@@ -101,10 +102,10 @@ class _Validator:
         similar = get_close_matches(key.lower(), list(self.support.sections[section]), 1, 0.75)
         help_ = f"did you mean `{similar[0]}`?" if similar else ""
         if self.version.numbers[:2] > parse_version(self.support.current, "").numbers:
-            message = f"momlint knows the settings of nats-server {self.support.current}, which has no `{key}`"
+            message = phrase("unknown-nats-setting", current=self.support.current, key=key)
             self.broker.incomplete(entry.key_at, message, help_ or "review its effect on routing")
         elif self.is_strict:
-            what = f"`{key}` is neither a setting of this block nor a referenced variable"
+            what = phrase("unknown-block-setting", key=key)
             refuse(self.broker, entry.key_at, what, help_ or "move it to the right block, or remove it")
         else:
             report_unknown_setting(self.broker, entry.key_at, key, help_=help_)
@@ -120,7 +121,7 @@ class _Validator:
                 for one in kinds.split("|")
             )
             clause = f"; {assumed(self.version)}" if kinds == "name" else ""
-            self.refuse(value.at, f"this value of `{key}` is not valid", f"write {', or '.join(expected)}{clause}")
+            self.refuse(value.at, phrase("invalid-value", key=key), f"write {', or '.join(expected)}{clause}")
         elif isinstance(value, Items):
             for item in value.values:
                 self.value(item, kind[1:-1], key)
@@ -153,7 +154,7 @@ class _Validator:
 
     def account(self, entry: Entry) -> None:
         if entry.key == "$G":
-            self.refuse(entry.key_at, "`$G` is a reserved account name", "choose another name")
+            self.refuse(entry.key_at, phrase("reserved-account"), "choose another name")
         elif entry.key not in self.used and (self.is_strict or isinstance(entry.value, Map)):
             self.value(entry.value, "{account}", "accounts")
 
@@ -163,44 +164,48 @@ class _Validator:
         for one in list_of(entry):
             target = known_text(one.get("dest", "destination") if isinstance(one, Map) else entry)
             if target and (fault := mapping_fault(entry.key, target.text)):
-                self.refuse(target.at, "this mapping is not valid", fault)
+                self.refuse(target.at, phrase("invalid-mapping"), fault)
             weight = known_text(one.get("weight")) if isinstance(one, Map) else None
             if isinstance(one, Map) and weight and re.fullmatch("[0-9]{1,9}%?", weight.text):
                 cluster = "".join(name.text for name in tokens_of(one.get("cluster")))
                 weights[cluster] = weights.get(cluster, 0) + int(weight.text.rstrip("%"))
         if max(weights.values(), default=0) > 100:
-            self.refuse(entry.key_at, "the weights of this mapping exceed 100%", "lower the weights")
+            self.refuse(entry.key_at, phrase("mapping-weights"), "lower the weights")
 
     def combinations(self, block: Map, section: str) -> None:
         for group in map(str.split, schema.REQUIRED.get(section, ())):
             if block.get(*group) is None:
-                self.refuse(block.at, f"this entry has no `{group[0]}`", f"add `{group[0]}`")
+                self.refuse(block.at, phrase("entry-lacks-key", key=group[0]), f"add `{group[0]}`")
         entries = (block.get(*group.split()) for group in schema.EXCLUSIVE.get(section, ()))
         given = [one for one in entries if one and one.key not in self.used and (known_text(one) or one.key == "users")]
         if len(given) > 1:
             self.refuse(
-                given[1].key_at, f"`{given[1].key}` cannot be combined with `{given[0].key}`", "keep one of them"
+                given[1].key_at,
+                phrase("conflicting-keys", key=given[1].key, other_key=given[0].key),
+                "keep one of them",
             )
         if section in ("cluster", "gateway") and (entry := block_of(block, "authorization").get("users", "token")):
-            self.refuse(entry.key_at, f"a {section} does not accept `{entry.key}`", "set one `user` and `password`")
+            self.refuse(
+                entry.key_at,
+                phrase("key-not-accepted", section=section, key=entry.key),
+                "set one `user` and `password`",
+            )
 
     def import_target(self, block: Map) -> None:
         subject, to = known_text(block_of(block, "stream").get("subject")), known_text(block.get("to"))
         if subject and to and subject.text.endswith(">") != to.text.endswith(">") and subject.text.endswith(("*", ">")):
-            self.refuse(
-                to.at, "`to` and the imported subject have different wildcards", "keep the wildcards, or use `prefix`"
-            )
+            self.refuse(to.at, phrase("wildcards-differ"), "keep the wildcards, or use `prefix`")
 
     def duplicates(self, block: Map, section: str) -> None:
         if section == "user" and (user := known_text(block.get("user", "username"))):
             if user.text in self.users:
-                self.refuse(user.at, "another user has the same name", "give each user of the server a unique name")
+                self.refuse(user.at, phrase("duplicate-user"), "give each user of the server a unique name")
             self.users.add(user.text)
         if section == "remote" and self.version.at_least(2, 14):
             groups = (("url", "urls"), ("account", "local"), ("creds", "credentials", "nkey", "seed"))
             identity = tuple(one.text for group in groups for one in tokens_of(block.get(*group)))
             if identity in self.remotes and not any(map(unknown_names, identity)):
-                self.refuse(block.at, f"this remote repeats an earlier one ({assumed(self.version)})", "remove it")
+                self.refuse(block.at, phrase("repeated-remote", assumption=assumed(self.version)), "remove it")
             self.remotes.add(identity)
 
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from momlint.base.phrasing import phrase
 from momlint.network.locations import Token
 from momlint.products.builder import BrokerBuilder
 from momlint.products.config_tree import Entry, Items, Map, Scalar, Value
@@ -42,8 +43,10 @@ def maps_of(broker: BrokerBuilder, entry: Entry | None) -> Iterator[Map]:
     for value in list_of(entry):
         if isinstance(value, Map):
             yield value
-        elif not (isinstance(value, Scalar) and broker.is_unknown(value.text, value.at, f"`{entry.key}` setting")):
-            broker.incomplete(value.at, f"this value of `{entry.key}` is not read", "write a map in braces")
+        elif not (
+            isinstance(value, Scalar) and broker.is_unknown(value.text, value.at, phrase("setting", key=entry.key))
+        ):
+            broker.incomplete(value.at, phrase("value-not-read", key=entry.key), "write a map in braces")
 
 
 def block_of(parent: Map, *names: str) -> Map:

@@ -6,6 +6,7 @@ import re
 from collections.abc import Iterator, Sequence
 from itertools import takewhile
 
+from momlint.base.phrasing import phrase
 from momlint.findings import Severity
 from momlint.products.builder import BrokerBuilder
 from momlint.products.qpid.model import Diversion, router_of
@@ -31,9 +32,9 @@ def check_containers(broker: BrokerBuilder, sections: Sequence[Section]) -> None
             continue
         direction, connection = one.text("direction", "dir"), one.get("connection")
         if direction not in ("in", "out") and not unknown_names(direction):
-            refuse(broker, one.at, f"the `{one.kind}` has no valid direction", "set `direction` to `in` or `out`")
+            refuse(broker, one.at, phrase("no-direction", kind=one.kind), "set `direction` to `in` or `out`")
         if connection and are_known and connection.text not in names and not unknown_names(connection.text):
-            message = f"the `{one.kind}` uses `{connection.text}`, which is not a route-container connector or listener"
+            message = phrase("not-route-container", kind=one.kind, connection=connection.text)
             help_ = "correct the name, or set `role: route-container` on that connector"
             # This is only a warning, because a management client can add the connector later.
             about = {"broker": connection.text}
@@ -58,7 +59,7 @@ def report_diversions(broker: BrokerBuilder, topics: Sequence[str]) -> None:
     for prefix, setting, at in router_of(broker).diversions:
         if topic := next((one for one in topics if _words(one)[: len(prefix)] == prefix), None):
             help_ = f"review its effect on the topic `{topic}`, and then suppress this note"
-            broker.incomplete(at, f"momlint does not model {setting}", help_, effect=Effect.FILTER)
+            broker.incomplete(at, phrase("setting-not-modelled", setting=setting), help_, effect=Effect.FILTER)
 
 
 def _words(address: str) -> tuple[str, ...]:

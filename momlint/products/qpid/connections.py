@@ -6,6 +6,7 @@ from collections.abc import Sequence
 from itertools import combinations
 
 from momlint.base.hosts import is_loopback
+from momlint.base.phrasing import phrase
 from momlint.network.addresses import Address
 from momlint.network.broker import Broker
 from momlint.network.model import End, Route
@@ -30,7 +31,7 @@ def link(brokers: Sequence[Broker], peers: Peers) -> Linked:
             if kind == "ambiguous" and _is_one_mesh([by_id.get(one) for one in targets]):
                 _link_router(broker, connector, by_id[targets[0]], linker)
             elif kind in ("external", "private") and len(routers) > 1 and _is_local(connector):
-                message = f"no router listens at `{connector.address.text}`"
+                message = phrase("no-router-listens", address=connector.address.text)
                 help_ = "correct the host or port; for a tunnel, add the address to its router's `hosts` in a manifest"
                 report_wrong_listener(broker, connector.address, message, help_)
             else:
@@ -87,7 +88,7 @@ def _fault(
     role = connector.role
     if listener and listener.role not in (role, None) and (role in ROUTER_ROLES or listener.role in ROUTER_ROLES):
         return (
-            f"the connector has the role `{role}`, but port {listener.port} of `{name}` has the role `{listener.role}`",
+            phrase("roles-differ", role=role, port=listener.port, name=name, other_role=listener.role),
             "connect to a listener with the same role, or correct the role",
         )
     if role is None or role not in ROUTER_ROLES:
@@ -95,15 +96,17 @@ def _fault(
     for end, who, needed in zip((broker, target), ("this router", f"`{name}`"), ROUTER_ROLES[role], strict=True):
         if (mode := router_of(end).mode) not in (needed, None):
             return (
-                f"the `{role}` connector cannot form a link, because {who} is in {mode} mode",
+                phrase("role-needs-other-mode", role=role, who=who, mode=mode),
                 f"it needs {needed} mode",
             )
     if listener is None:
-        return (f"`{name}` has no `{role}` listener", "add one to that router") if target.ports_known else None
+        return (
+            (phrase("no-role-listener", name=name, role=role), "add one to that router") if target.ports_known else None
+        )
     if listener.is_local and not is_loopback(connector.address.host):
-        return f"port {listener.port} of `{name}` accepts only local connections", "change the listener's `host`"
+        return phrase("local-router-port", port=listener.port, name=name), "change the listener's `host`"
     if listener.requires_tls and not connector.uses_tls:
-        return f"port {listener.port} of `{name}` requires TLS", "give the connector an `sslProfile`"
+        return phrase("port-requires-tls", port=listener.port, name=name), "give the connector an `sslProfile`"
     return None
 
 
@@ -115,7 +118,7 @@ def _fail_over(
     if standby is first or standby is broker or not linker.manifest.declares_failures:
         return
     if connector.role != "edge" or standby is None:
-        message = f"the failure analysis does not model the failover to `{address.text}`"
+        message = phrase("router-failover", address=address.text)
         first.incomplete(address.at, message, "give the connecting routers a connector for this address")
     elif linker.peers.resolution(first, address).kind == "found":
         listener = _listener(standby, connector, linker.peers.port_at(first, address))

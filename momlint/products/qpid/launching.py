@@ -6,6 +6,7 @@ import re
 from collections.abc import Iterator
 from typing import Final
 
+from momlint.base.phrasing import phrase
 from momlint.formats.commands import commands_of, program_of
 from momlint.formats.containers import Container
 from momlint.network.locations import Token
@@ -76,12 +77,12 @@ def _from_variable(setting: Sourced, container: Container, context: Context) -> 
     broker = BrokerBuilder("qpid", [], id=context.id)
     numbers = [number for file in files[:MAX_FILES] if (number := add_text(broker, file)) is not None]
     if len(files) > MAX_FILES:
-        broker.incomplete(broker.at(setting), f"only the first {MAX_FILES} files are read", "merge the files")
+        broker.incomplete(broker.at(setting), phrase("file-limit", limit=MAX_FILES), "merge the files")
     for path, error in errors.items():
         report_unread(broker, broker.at(setting), path, error)
     for path, command in container.edited.items():
         if path.endswith(QPID.suffixes):
-            message = "the container's start command may change the router's configuration"
+            message = phrase("start-command-changes-router")
             broker.incomplete(broker.at(command), message, "mount the finished file")
     return broker, numbers
 

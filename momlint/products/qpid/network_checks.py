@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping, Sequence
 
 from momlint.base.components import connected
+from momlint.base.phrasing import phrase
 from momlint.network.model import Route
 from momlint.products.builder import BrokerBuilder
 from momlint.products.linker import Linker
@@ -23,7 +24,7 @@ def check_network(routers: Sequence[BrokerBuilder], linker: Linker) -> None:
     for broker in routers if linker.manifest.topics else ():
         uplinks = {backbones.get(link.remote.broker) for link in broker.routes if link.remote.broker} - {None}
         if broker.id in edges and len(uplinks) > 1:
-            message = "this edge router uses one uplink at a time, and its uplinks lead to separate networks"
+            message = phrase("separate-uplinks")
             broker.incomplete(broker.nodes[0].at, message, "link the interior routers", effect=Effect.FILTER)
 
 
@@ -48,7 +49,7 @@ def _check_ids(routers: Sequence[BrokerBuilder], components: Mapping[str, int], 
             seen[key] = linker.peers.name_of(broker), broker.related(token.at, "the same id")
             continue
         name, related = seen[key]
-        message = f"the routers `{name}` and `{linker.peers.name_of(broker)}` have the same id `{token.text}`"
+        message = phrase("duplicate-router-id", first=name, second=linker.peers.name_of(broker), name=token.text)
         broker.report("MOM810", token.at, message, "give each router in a network its own `id`", related=(related,))
 
 
@@ -64,6 +65,6 @@ def _check_external_paths(routers: Sequence[BrokerBuilder], backbones: Mapping[s
     listening = [one.id for one in routers if any(each.role in ROUTER_ROLES for each in router_of(one).listeners)]
     reachable = {backbones.get(one) for one in (*listening, *(address.text for _, address in external))} - {None}
     for broker, address in external if len(reachable) > 1 else ():
-        message = f"the routers are connected only if the unknown router at `{address.text}` leads to the others"
+        message = phrase("unknown-router-connects", address=address.text)
         help_ = "correct the address, or add it to the `hosts` of its router in a manifest"
         broker.incomplete(address.at, message, help_)

@@ -8,7 +8,7 @@ from collections.abc import Sequence
 from typing import Final
 
 from momlint.base.hosts import ANY_HOST, is_loopback
-from momlint.base.phrasing import joined
+from momlint.base.phrasing import joined, phrase
 from momlint.network.addresses import Address, read_address, read_port
 from momlint.network.locations import TOP, At, Token
 from momlint.network.model import Listener, Node
@@ -36,7 +36,7 @@ def read(file: File, context: Context) -> BrokerBuilder:
     if not is_main and any(one.text("role") in ROUTER_ROLES for one in sections):
         broker.fragment = True
         help_ = "check the complete file, or the container whose `QDROUTERD_CONF` lists this part"
-        broker.incomplete(sections[0].at, "this file has no `router` section, so its router is unknown", help_)
+        broker.incomplete(sections[0].at, phrase("no-router-section"), help_)
     read_router(broker, sections, context, TOP)
     return broker
 
@@ -48,7 +48,7 @@ def read_router(broker: BrokerBuilder, sections: Sequence[Section], context: Con
         Section("router", at, {}, partial=not broker.ports_known)
     ]
     for one in repeated:
-        refuse(broker, one.at, "there is more than one `router` section", "merge the sections")
+        refuse(broker, one.at, phrase("several-router-sections"), "merge the sections")
     router = broker.settings = Router(_choice(broker, main, "mode", _MODES), _id(broker, main))
     hosts = {_host(section) for section in sections if section.kind == "listener"}
     hosts = {host for host in hosts if host not in ANY_HOST and not is_loopback(host)}
@@ -78,7 +78,7 @@ def _id(broker: BrokerBuilder, section: Section) -> Token | None:
     if token is None or not token.text or unknown_names(token.text):
         return None
     if re.search(r"\s", token.text) or not token.text.isprintable():
-        refuse(broker, token.at, "the router id contains white space or a control character", "remove it")
+        refuse(broker, token.at, phrase("invalid-router-id"), "remove it")
         return None
     return token
 
@@ -94,7 +94,7 @@ def _choice(broker: BrokerBuilder, section: Section, name: str, choices: Sequenc
         return "route-container"
     if not broker.is_unknown(token.text, token.at, f"{section.kind}'s {name}"):
         help_ = f"use {joined([f'`{one}`' for one in choices], 'or')}"
-        refuse(broker, token.at, f"`{token.text[:80]}` is not a valid {name}", help_)
+        refuse(broker, token.at, phrase("invalid-attribute", value=token.text[:80], name=name), help_)
     return None
 
 
@@ -102,7 +102,7 @@ def _role(broker: BrokerBuilder, section: Section, mode: str | None) -> str | No
     role = _choice(broker, section, "role", _ROLES)
     needs_interior = role == "inter-router" or (role == "edge" and section.kind == "listener")
     if (mode == "edge" and needs_interior) or (mode == "standalone" and role in ("inter-router", "edge")):
-        message = f"a router in {mode} mode cannot have an `{role}` {section.kind}"
+        message = phrase("role-not-allowed", mode=mode, role=role, kind=section.kind)
         help_ = f"set `mode: {'interior' if needs_interior else 'edge'}` in the `router` section, or change the role"
         refuse(broker, section.attributes["role"].at, message, help_)
     return role
@@ -114,7 +114,7 @@ def _cost(broker: BrokerBuilder, section: Section, role: str | None) -> int:
         return 1
     if re.fullmatch(r"\+?[0-9]{1,10}", token.text) and 1 <= int(token.text) <= _MAX_COST:
         return int(token.text)
-    refuse(broker, token.at, f"the cost is not a whole number from 1 to {_MAX_COST:,}", "correct or remove `cost`")
+    refuse(broker, token.at, phrase("invalid-cost", limit=_MAX_COST), "correct or remove `cost`")
     return 1
 
 
@@ -123,7 +123,7 @@ def _port(broker: BrokerBuilder, section: Section, role: str | None) -> int | No
     text, at = section.get("port") or Token("", section.at)
     port = read_port(_SERVICE_PORTS.get(text, text))
     if port is None and role in ROUTER_ROLES and not broker.is_unknown(text, at, "port"):
-        broker.incomplete(at, f"momlint does not know the port `{text[:80]}`", "write the port as a number")
+        broker.incomplete(at, phrase("unknown-port", port=text[:80]), "write the port as a number")
     return port
 
 

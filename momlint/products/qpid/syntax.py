@@ -7,6 +7,7 @@ import re
 from collections.abc import Iterator, Mapping
 from typing import Final, NamedTuple
 
+from momlint.base.phrasing import phrase
 from momlint.network.locations import At, Token
 from momlint.products.builder import BrokerBuilder
 from momlint.products.config_tree import MAX_DEPTH, BadSyntax
@@ -49,7 +50,7 @@ def parse(broker: BrokerBuilder, number: int, variables: Mapping[str, str]) -> l
         return _json_sections(source, rendered) if is_json else list(_sections(source, rendered, broker))
     except BadSyntax as error:
         if rendered.has_blocks or (is_json and _without_placeholders(source) != source):
-            broker.incomplete(error.at, "this template could not be parsed", "check the rendered file instead")
+            broker.incomplete(error.at, phrase("template-not-parsed"), "check the rendered file instead")
         elif is_json:
             refuse(broker, error.at, error.why, 'write a JSON list of sections, such as `[["router", {"id": "a"}]]`')
         else:
@@ -83,16 +84,16 @@ def _sections(source: str, rendered: Rendered, broker: BrokerBuilder) -> Iterato
             section = None
         elif section is not None and (attribute := _ATTRIBUTE.fullmatch(line)):
             if attribute[2].startswith('"'):
-                raise BadSyntax("a value must not be quoted", at)
+                raise BadSyntax(phrase("quoted-value"), at)
             section.attributes[_name(attribute[1])] = Token(reveal(attribute[2]), at)
             depth = int(attribute[2] == "{")
         elif has_hidden(line):
             report_gap(broker, reveal(line), at)
             section = section and section._replace(partial=True)
         else:
-            raise BadSyntax("expected an attribute or `}`" if section else "expected the start of a section", at)
+            raise BadSyntax(phrase("attribute-expected") if section else phrase("section-expected"), at)
     if section is not None:
-        raise BadSyntax(f"the `{section.kind}` section is not closed", section.at)
+        raise BadSyntax(phrase("unclosed-section", kind=section.kind), section.at)
 
 
 def _without_placeholders(source: str) -> str:
@@ -112,7 +113,7 @@ def _json_tokens(source: str, rendered: Rendered) -> Iterator[tuple[int, re.Matc
         yield depth, match
         depth += match[0] in ("[", "{")
         if depth > MAX_DEPTH:
-            raise BadSyntax(f"the file has more than {MAX_DEPTH} nesting levels", rendered.place(*match.span()))
+            raise BadSyntax(phrase("file-too-deep", limit=MAX_DEPTH), rendered.place(*match.span()))
 
 
 def _json_sections(source: str, rendered: Rendered) -> list[Section]:
@@ -120,9 +121,9 @@ def _json_sections(source: str, rendered: Rendered) -> list[Section]:
     try:
         data = json.loads(_without_placeholders(source), parse_int=float)
     except json.JSONDecodeError as error:
-        raise BadSyntax("the file is not valid JSON", rendered.place(error.pos, error.pos)) from error
+        raise BadSyntax(phrase("file-not-json"), rendered.place(error.pos, error.pos)) from error
     if not isinstance(data, list) or any(not isinstance(one, list) or [*map(type, one)] != [str, dict] for one in data):
-        raise BadSyntax("the file is not a list of sections", rendered.place(0, 1))
+        raise BadSyntax(phrase("not-sections"), rendered.place(0, 1))
     sections: list[Section] = []
     for depth, match in tokens:
         if depth == 2 and match[0] != "{":

@@ -7,7 +7,7 @@ from collections.abc import Collection
 from difflib import get_close_matches
 from typing import Final
 
-from momlint.base.phrasing import listed
+from momlint.base.phrasing import listed, phrase
 from momlint.findings import Severity
 from momlint.network.locations import Token
 from momlint.products.builder import BrokerBuilder
@@ -39,7 +39,7 @@ def check_bindings(broker: BrokerBuilder, vhost: Vhost, client_keys: Collection[
         if source.kind == "topic":
             _check_topic_key(broker, binding.key)
         elif source.kind == "headers" and (header := binding.ignored_header):
-            message = f"a headers exchange ignores `{header.text[:80]}`, because its name starts with `x-`"
+            message = phrase("ignored-header", header=header.text[:80])
             help_ = "set `x-match` to `all-with-x` or `any-with-x`, which need RabbitMQ 3.10"
             broker.report("MOM805", header.at, message, help_, label="never used")
         elif source.kind == "direct" and binding.key.text not in fixed:
@@ -86,17 +86,19 @@ def _check_names(broker: BrokerBuilder, used: list[Token], declared: Collection[
     missing = [one for one in used if one.text and one.text not in declared and not one.text.startswith("amq.")]
     unbound = set(declared).difference(one.text for one in used)
     for token in missing:
-        message = f"the {what} `{token.text}` of this binding is not declared"
+        message = phrase("undeclared-binding-end", what=what, name=token.text)
         if not rabbit(broker).definitions.open:
             report_undeclared(broker, token, message, what)
         elif len(missing) * len(unbound) <= _MAX_COMPARISONS and (similar := similar_name(token.text, unbound)):
-            report_undeclared(broker, token, f"{message}, and `{similar}` has no binding", what, Severity.WARNING)
+            report_undeclared(
+                broker, token, phrase("similar-unbound", message=message, similar=similar), what, Severity.WARNING
+            )
 
 
 def check_direct_key(broker: BrokerBuilder, key: Token, exchange: str) -> None:
     """Report a wildcard in a key that binds to a direct exchange."""
     if not {"*", "#"}.isdisjoint(key.text.split(".")) and not unknown_names(key.text):
-        message = f"`{exchange}` is a direct exchange, so `{key.text}` matches only that exact routing key"
+        message = phrase("literal-key", exchange=exchange, key=key.text)
         _report_literal(broker, key, message, "bind each routing key separately, or use a topic exchange")
 
 
@@ -104,13 +106,15 @@ def _check_topic_key(broker: BrokerBuilder, key: Token) -> None:
     """Report a binding key that uses MQTT or NATS wildcards."""
     signs = [sign for sign in ("+", ">") if sign in key.text.split(".")]
     if signs:
-        message = f"{listed(signs)} in `{key.text}` {'is' if len(signs) == 1 else 'are'} an ordinary character in AMQP"
+        message = phrase(
+            "ordinary-character", signs=listed(signs), key=key.text, verb="is" if len(signs) == 1 else "are"
+        )
         _report_literal(broker, key, message, "write `*` for one word and `#` for any number")
     elif "/" in key.text and {"+", "#", "*"}.intersection(key.text.split("/")):
         _report_literal(
             broker,
             key,
-            f"`/` in `{key.text}` does not separate words in AMQP, so `+`, `*` and `#` next to it are not wildcards",
+            phrase("slash-in-key", key=key.text),
             "separate words with dots; `*` matches one word and `#` matches any number",
         )
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from momlint.base.phrasing import phrase
 from momlint.network.model import Destination, DestinationKind, NodeId
 from momlint.network.peers import Attachment, Request, Unattached
 from momlint.network.protocols import SEPARATORS
@@ -31,7 +32,7 @@ def admit_clients(wiring: Wiring) -> None:
         is_own = request.owner in wiring.leaders  # Two shovels on one queue are reported as MOM818.
         if use.consumes and not is_own and _kind(wiring, use) == "queue" and (use.spot, name) in shovelled:
             broker, shovel, *_ = shovelled[use.spot, name]
-            message = f"several links consume the queue `{name}`; momlint does not know which one gets a message"
+            message = phrase("shared-source-queue", name=name)
             help_ = "give each link a queue of its own if each should get every message"
             broker.incomplete(shovel.source.name.at, message, help_, effect=Effect.COUNT)
 
@@ -60,18 +61,18 @@ def _use(wiring: Wiring, request: Request) -> Use | Unattached:
     peers, broker = wiring.linker.peers, wiring.leaders[request.broker]
     name, node = peers.name_of(broker), rabbit(wiring.linker.by_id[request.broker]).node
     if request.protocol not in ("amqp091", "amqp10", "mqtt"):
-        return Unattached(f"`{name}` does not accept `{request.protocol}`")
+        return Unattached(phrase("protocol-not-served", name=name, protocol=request.protocol))
     if request.protocol == "mqtt" and node and node.mqtt_override:
-        return Unattached(f"`{name}` changes the exchange or virtual host of MQTT clients")
+        return Unattached(phrase("mqtt-exchange-changed", name=name))
     version = rabbit(broker).definitions.version
     # A newer broker can import an old export.
     is_old = version.source != EXPORT and not version.at_least(4)
     if is_old and request.protocol == "amqp10" and V2_ADDRESS.fullmatch(request.name):
-        return Unattached(f"the address `{request.name}` needs RabbitMQ 4.0, and `{name}` is older")
+        return Unattached(phrase("address-needs-version", address=request.name, name=name))
     spot = _vhost(wiring, broker, request)
     vhost = wiring.vhost(spot)
     if vhost is None:
-        return Unattached(f"`{name}` has no virtual host `{spot.vhost}`")
+        return Unattached(phrase("no-virtual-host", name=name, vhost=spot.vhost))
     separator, frozen = SEPARATORS[peers.syntax], peers.brokers[request.broker]
     mqtt_exchange = peers.prefix(frozen).removesuffix(separator).replace(separator, ".") or frozen.family.mqtt_prefix
     end = terminus_of(request, spot.vhost, mqtt_exchange, vhost.at)
@@ -80,9 +81,9 @@ def _use(wiring: Wiring, request: Request) -> Use | Unattached:
     if end.what == "exchange":
         exchange = vhost.exchanges.get(end.name.text)
         if exchange is None and not wiring.is_partial(spot):
-            return Unattached(f"`{name}` does not declare the exchange `{end.name.text}`")
+            return Unattached(phrase("exchange-not-declared", name=name, exchange=end.name.text))
         if exchange and exchange.internal and not request.consumes:
-            return Unattached(f"clients cannot publish to the internal exchange `{exchange.name}` of `{name}`")
+            return Unattached(phrase("internal-exchange", exchange=exchange.name, name=name))
     return Use(spot, end, request.consumes)
 
 

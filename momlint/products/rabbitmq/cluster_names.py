@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from momlint.base.phrasing import phrase
+from momlint.findings import Fix
 from momlint.products.builder import BrokerBuilder
 from momlint.products.rabbitmq.clusters import Groups
 from momlint.products.rabbitmq.forwarding import Forwarding
@@ -50,11 +52,12 @@ class ClusterNames:
             broker.report(
                 "MOM810",
                 cluster.at,
-                f"two clusters are named `{cluster.text}`; federation treats them as one and drops messages",
+                phrase("duplicate-cluster-name", name=cluster.text),
                 "give each cluster a unique name with `rabbitmqctl set_cluster_name`",
                 label="the name of another cluster",
                 related=(other.related(before.at, "the other cluster's name"),),
                 about={"broker": cluster.text},
+                fix=Fix("make_unique", (cluster.text,)),
             )
 
     def check_paths(self) -> None:
@@ -119,8 +122,7 @@ class ClusterNames:
         pull.broker.report(
             "MOM803",
             pull.route.at,
-            f"`{names[-1]}` does not receive messages that reach `{names[-2]}` from `{names[0]}`: loop prevention in "
-            f"RabbitMQ {version} treats the virtual hosts of a cluster as one",
+            phrase("virtual-hosts-as-one", target=names[-1], via=names[-2], source=names[0], version=version),
             "upgrade to 3.8.9 or later, or federate directly from the publishing virtual host",
             label="nothing crosses here as a second hop",
             related=tuple(

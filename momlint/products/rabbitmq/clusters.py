@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Hashable, Sequence
 from typing import Generic, TypeVar
 
+from momlint.base.phrasing import phrase
 from momlint.network.model import NodeId
 from momlint.products.builder import BrokerBuilder
 from momlint.products.linker import Linker
@@ -91,8 +92,9 @@ def _join_likely_nodes(linker: Linker, groups: Groups[Hashable]) -> None:
             groups.join(nodes[0].id, broker.id)
             broker.incomplete(
                 broker.nodes[0].at,
-                f"`{linker.peers.name_of(broker)}` loads the same definitions as `{linker.peers.name_of(nodes[0])}`; "
-                "momlint assumes that they are nodes of one cluster",
+                phrase(
+                    "cluster-assumed", broker=linker.peers.name_of(broker), other_broker=linker.peers.name_of(nodes[0])
+                ),
                 "if they are, list them under `cluster_formation` in rabbitmq.conf; if not, use separate files",
             )
 
@@ -108,7 +110,7 @@ def _merge(broker: BrokerBuilder, leader: BrokerBuilder, linker: Linker) -> None
     broker.problems[:] = [problem for problem in broker.problems if problem not in leader.problems]
     if not _declarations(broker) <= _declarations(leader):
         rabbit(leader).definitions.partial = True
-        message = f"this node is clustered with `{name}` but loads different definitions, which are not checked"
+        message = phrase("cluster-definitions-differ", name=name)
         broker.incomplete(broker.nodes[0].at, message, "load the same definitions on every node of a cluster")
 
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import Final
 
+from momlint.base.phrasing import phrase
 from momlint.base.versions import parse_version
 from momlint.network.locations import At, Token
 from momlint.products.builder import BrokerBuilder
@@ -180,11 +181,16 @@ class _Definitions:
             return None
         if pattern is None or definition is None:
             missing = "pattern" if pattern is None else "definition"
-            refuse(self.broker, one.at, f"the policy `{name.text}` has no {missing}", f"give it a `{missing}`")
+            refuse(
+                self.broker,
+                one.at,
+                phrase("incomplete-policy", name=name.text, missing=missing),
+                f"give it a `{missing}`",
+            )
             return None
         kinds = one.text("apply-to") or Token("all", name.at)
         if kinds.text not in _KINDS:
-            what = f"`{kinds.text}` is not a valid `apply-to` value"
+            what = phrase("invalid-apply-to", value=kinds.text)
             refuse(self.broker, kinds.at, what, "write exchanges, queues or all")
             return None
         if not self.checks.policy(definition):
@@ -196,7 +202,7 @@ class _Definitions:
     def parameter(self, vhost: Vhost, one: JsonObject) -> None:
         component, name = one.text("component"), one.text("name")
         if component is None or name is None:
-            self.broker.incomplete(one.at, "this parameter lacks a `component` or a `name`", "add the missing key")
+            self.broker.incomplete(one.at, phrase("incomplete-parameter"), "add the missing key")
             return
         self.checks.name(component, "parameter components")
         match component.text:
@@ -212,7 +218,7 @@ class _Definitions:
                 self.checks.keys(value, "shovels")
                 vhost.shovels.append(Shovel(name.text, value, name.at))
             case "federation-upstream" | "shovel" if not one.is_unknown("value"):
-                what = f"the parameter `{name.text}` has no `value` object"
+                what = phrase("parameter-without-value", name=name.text)
                 refuse(self.broker, name.at, what, 'put its settings inside `"value": {...}`')
             case "operator_policy" if (value := one.child("value")) and value.child("definition"):
                 self.operator_policy(vhost, one)
@@ -220,7 +226,7 @@ class _Definitions:
     def upstream(self, vhost: Vhost, name: Token, value: JsonObject) -> None:
         uris = tuple(value.uris("uri"))
         if not uris:
-            refuse(self.broker, name.at, f"the upstream `{name.text}` has no uri", 'add `"uri": "amqp://<host>"`')
+            refuse(self.broker, name.at, phrase("upstream-without-uri", name=name.text), 'add `"uri": "amqp://<host>"`')
             return
         hops, where = limit_of(self.broker, value, 1, uris[0].at)
         vhost.upstreams[name.text] = Upstream(
@@ -283,7 +289,7 @@ def limit_of(broker: BrokerBuilder, value: JsonObject, default: int, where: At) 
     number = value.number("max-hops")
     if number is None or number < 0:
         help_ = "write 1, or more to also receive messages that the upstream federates"
-        refuse(broker, at, "`max-hops` must be a whole number of 0 or more", help_)
+        refuse(broker, at, phrase("invalid-max-hops"), help_)
         return default, at
     return min(number, 1_000_000), at
 

@@ -6,6 +6,7 @@ import re
 from collections.abc import Iterator
 from typing import Final, NoReturn
 
+from momlint.base.phrasing import phrase
 from momlint.source.slicing import Slicer
 from momlint.source.values import Invalid, Scalar, Table, Value
 
@@ -55,13 +56,13 @@ class _Parser:
     def term(self, depth: int) -> Value:
         token, start = self._match[1], self._match.start(1)
         if depth > MAX_DEPTH:
-            self._fail(f"it is nested more than {MAX_DEPTH} levels deep")
+            self._fail(phrase("too-deep", limit=MAX_DEPTH))
         if token in _CLOSING:
             return self._items(_CLOSING[token], depth + 1)
         if token == "<<":
             return self._binary()
         if not re.match(r"""[\w$+-]|\{\{|["'].""", token, re.DOTALL):
-            self._fail("it is not valid Erlang (expected a term)")
+            self._fail(phrase("erlang-term-expected"))
         pieces = [self._advance()]
         while token.startswith('"') and self._match[1].startswith('"'):
             pieces.append(self._advance())
@@ -69,7 +70,7 @@ class _Parser:
 
     def expect(self, token: str) -> re.Match[str]:
         if self._match[1] != token:
-            self._fail(f"it is not valid Erlang (expected `{token}`)")
+            self._fail(phrase("erlang-token-expected", token=token))
         return self._advance()
 
     def _items(self, closing: str, depth: int) -> list[Value]:
@@ -96,7 +97,7 @@ class _Parser:
         current = self._match
         count, self._match = next(self._matches)
         if count > MAX_TOKENS:
-            self._fail(f"it has more than {MAX_TOKENS:,} tokens")
+            self._fail(phrase("too-many-tokens", limit=MAX_TOKENS))
         return current
 
     def _fail(self, why: str) -> NoReturn:

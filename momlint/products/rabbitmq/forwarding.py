@@ -6,6 +6,7 @@ from collections.abc import Sequence
 from itertools import product
 from typing import NamedTuple
 
+from momlint.base.phrasing import phrase
 from momlint.network.locations import TOP, At
 from momlint.network.model import Client, End, Filter, Node, Route
 from momlint.network.peers import MqttBridge
@@ -198,7 +199,7 @@ class Forwarding:
         entries = self.traffic.entries(spot, "exchange", bridge.prefix)
         followed = [(entry, flows) for entry, flows in entries.items() if entry[0] == "exchange" and entry[2] is None]
         if len(followed) < len(entries):
-            message = f"momlint does not check messages that reach `{bridge.prefix}` with a replaced routing key"
+            message = phrase("replaced-routing-key", prefix=bridge.prefix)
             bridge = bridge._replace(
                 gaps=(gap(route.at.span, message, DECLARE_LINKS, file=bridge.owner.file_of(route.at)),)
             )

@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 from collections.abc import Mapping
 
+from momlint.base.phrasing import phrase
 from momlint.formats.containers import Container
 from momlint.network.addresses import read_port
 from momlint.products.builder import BrokerBuilder
@@ -48,4 +49,6 @@ def check_schemes(broker: BrokerBuilder, linker: Linker) -> None:
         fault = tls_fault(address, uses=scheme.lower() == "amqps", expects=expects)
         if fault and is_literal(broker, address.at, scheme):
             help_ = "use `amqps://` with a port from that broker's `listeners.ssl`"
-            report_refused(broker, address.at, f"`{linker.peers.name_of(peer)}` {fault}", help_)
+            report_refused(
+                broker, address.at, phrase("peer-refuses", broker=linker.peers.name_of(peer), fault=fault), help_
+            )

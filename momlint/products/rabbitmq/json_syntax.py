@@ -7,6 +7,7 @@ import re
 from dataclasses import replace
 from typing import Final
 
+from momlint.base.phrasing import phrase
 from momlint.network.locations import At
 from momlint.products.builder import BrokerBuilder
 from momlint.products.rabbitmq.json_objects import Document, JsonObject
@@ -46,7 +47,7 @@ def parse_file(file: File, document: Document) -> JsonObject | None:
     if isinstance(root, Table):
         return JsonObject(root, document, Scalar("", source))
     help_ = "export the definitions with `rabbitmqctl export_definitions`"
-    broker.incomplete(At(0, 0, 0, 1, number), "this file does not contain a definitions object", help_)
+    broker.incomplete(At(0, 0, 0, 1, number), phrase("no-definitions-object"), help_)
     return None
 
 
@@ -72,14 +73,14 @@ def _is_json(content: str, broker: BrokerBuilder, number: int, *, is_template: b
         line, column = text.place(error.pos)
         at = At(line, column, line, column + 1, number)
         if is_template:
-            broker.incomplete(at, "this JSON template cannot be read until it is rendered", RENDER)
+            broker.incomplete(at, phrase("unrendered-json"), RENDER)
         else:
-            message = f"invalid JSON: {error.msg[:1].lower()}{error.msg[1:]}"
+            message = phrase("invalid-json", initial=error.msg[:1].lower(), rest=error.msg[1:])
             broker.report("MOM101", at, message, "fix this error; the file is not checked until then")
         return False
     except RecursionError:
         help_ = "check that this is a RabbitMQ definitions file"
-        broker.report("MOM101", At(0, 0, 0, 1, number), "this JSON is nested too deeply", help_)
+        broker.report("MOM101", At(0, 0, 0, 1, number), phrase("json-too-deep"), help_)
         return False
     if True in repeats:
         # JSON is a subset of YAML, whose reader locates both occurrences.

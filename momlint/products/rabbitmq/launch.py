@@ -7,6 +7,7 @@ import re
 from collections.abc import Iterator, Mapping
 from typing import Final
 
+from momlint.base.phrasing import phrase
 from momlint.formats.containers import Container
 from momlint.network.addresses import read_address, read_port
 from momlint.network.model import Listener
@@ -79,9 +80,9 @@ def launch(container: Container, context: Context) -> BrokerBuilder | None:
     node.listeners = read_listeners(broker, container, settings)
     is_configured = bool(files or definitions.static_shovels) or definitions.has_routing
     if command := startup.search(r"(?:set_parameter|declare parameter|api/parameters)[^\n;]*(?:shovel|federation)"):
-        startup.gap(command, "the start-up command declares shovels or federation upstreams", _EXPORT)
+        startup.gap(command, phrase("command-declares-links"), _EXPORT)
     elif not is_configured and (plugin := _link_plugin(startup)):
-        message = "the shovel or federation plugin is enabled, but no definitions are loaded"
+        message = phrase("plugin-without-definitions")
         node.plugin_gap = gap(broker.at(plugin).span, message, _EXPORT, file=plugin.file)
         broker.problems.append(node.plugin_gap)
     return startup.finish(broker, has_config=is_configured, has_gap=node.plugin_gap is not None)
@@ -127,7 +128,7 @@ def _erlang_text(file: File) -> Sourced:
 def _definitions_files(startup: ScriptLaunch, settings: Mapping[str, Sourced], erlang: list[Sourced]) -> list[File]:
     """Return the definitions that the node imports, from one file or from every file in a folder."""
     if "definitions.https.url" in settings:
-        startup.gap(settings["definitions.https.url"], "momlint does not download definitions", _EXPORT)
+        startup.gap(settings["definitions.https.url"], phrase("remote-definitions"), _EXPORT)
         return []
     named = next((settings[key] for key in _DEFINITIONS_KEYS if key in settings), None)
     for one in erlang:

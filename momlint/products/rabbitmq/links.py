@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 
+from momlint.base.phrasing import phrase
 from momlint.network.broker import Broker
 from momlint.network.peers import Linked, Peers, Transfer
 from momlint.products.linker import Linker
@@ -58,7 +59,7 @@ def link(brokers: Sequence[Broker], peers: Peers) -> Linked:
     for broker in linker.brokers:
         node = rabbit(broker).node
         if node and node.mqtt_override and broker.id in bridged:
-            message = "momlint assumes that MQTT bridges use `amq.topic` in the default virtual host"
+            message = phrase("mqtt-exchange-assumed")
             broker.incomplete(node.mqtt_override, message, "declare the broker and its `prefix` in a manifest")
     forwarding = Forwarding(wiring)
     forwarding.run()

@@ -8,8 +8,10 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Collection, Iterable
+from typing import Any
 
-from momlint.findings import Related
+from momlint.base.phrasing import phrase
+from momlint.findings import Fix
 from momlint.network.locations import Token
 from momlint.products.amqp_keys import EVERYTHING, TooMany, Words, covered, example, literal, meet
 from momlint.products.builder import BrokerBuilder
@@ -68,13 +70,11 @@ class _Losses:
         for cycle in search.cycles([queue for queue in dead if queue.expires and queue.name not in lost]):
             self._report_cycle([self.vhost.queues[name] for name in cycle])
         if self.routing.cut or search.cut:
-            message = f"`{self.vhost.name}` has too many bindings to check every dead-letter and alternate exchange"
+            message = phrase("too-many-bindings", vhost=self.vhost.name)
             self.broker.incomplete(self.vhost.at, message, "check an export that omits per-client queues")
 
-    def report(self, token: Token, message: str, help_: str, label: str, related: tuple[Related, ...] = ()) -> None:
-        self.broker.report(
-            "MOM811", token.at, message, help_, label=label, related=related, about={"broker": token.text}
-        )
+    def report(self, token: Token, message: str, help_: str, label: str, **more: Any) -> None:
+        self.broker.report("MOM811", token.at, message, help_, label=label, about={"broker": token.text}, **more)
 
     def _is_unknown(self, target: Exchange | None) -> bool:
         """Return whether an application may declare an exchange, and bind to it."""
@@ -89,7 +89,7 @@ class _Losses:
         if target is None:
             self.report(
                 token,
-                f"the exchange `{token.text}` is not declared; messages that `{exchange.name}` cannot route are lost",
+                phrase("undeclared-alternate-exchange", name=token.text, exchange=exchange.name),
                 "correct the name, or declare the exchange",
                 "not declared",
             )
@@ -102,7 +102,7 @@ class _Losses:
             if self.has_bindings:
                 self.report(
                     token,
-                    f"`{target.name}` routes to no queue; messages that `{exchange.name}` cannot route are lost",
+                    phrase("unbound-alternate-exchange", target=target.name, exchange=exchange.name),
                     f"bind a queue to `{target.name}`",
                     "nothing is bound to it",
                 )
@@ -119,11 +119,11 @@ class _Losses:
         if key is not None:
             self.report(
                 token,
-                f"the direct exchange `{target.name}` routes only its binding keys; other keys that "
-                f"`{exchange.name}` cannot route, such as `{'.'.join(key)}`, are lost",
+                phrase("direct-alternate-exchange", target=target.name, exchange=exchange.name, key=".".join(key)),
                 f"make `{target.name}` a fanout exchange, because messages keep their original routing keys",
                 "routes only some keys",
                 related=tuple(self.broker.related(one.at, "this alternate exchange leads back") for one in others),
+                fix=Fix("fan_out", (token.text,)),
             )
 
     def _ring(self, exchange: Exchange) -> list[Token]:
@@ -157,7 +157,7 @@ class _Losses:
         if target is None:
             self.report(
                 token,
-                f"the exchange `{token.text}` is not declared; dead-lettered messages from `{queue.name}` are lost",
+                phrase("undeclared-dead-letter-exchange", name=token.text, queue=queue.name),
                 "correct the name, or declare the exchange",
                 "not declared",
             )
@@ -169,7 +169,7 @@ class _Losses:
             if self.has_bindings:
                 self.report(
                     token,
-                    f"`{target.name}` routes to no queue; dead-lettered messages from `{queue.name}` are lost",
+                    phrase("unbound-dead-letter-exchange", target=target.name, queue=queue.name),
                     f"bind a queue to `{target.name}`",
                     "nothing is bound to it",
                 )
@@ -182,8 +182,7 @@ class _Losses:
         shown = ".".join(keys[0]) or '""'
         self.report(
             token if queue.dead_key is None else queue.dead_key,
-            f"no binding of `{target.name}` matches the routing keys from `{queue.name}`, such as `{shown}`; "
-            "its dead-lettered messages are lost",
+            phrase("dead-letters-unmatched", target=target.name, queue=queue.name, key=shown),
             f"bind a queue to `{target.name}` with that key, or set `x-dead-letter-routing-key`",
             "never matches",
         )
@@ -207,8 +206,7 @@ class _Losses:
             if key:
                 self.report(
                     token,
-                    f"`{token.text}` routes only some routing keys from `{queue.name}`; "
-                    f"dead-lettered messages with a key such as `{'.'.join(key)}` are lost",
+                    phrase("dead-letters-partly-routed", name=token.text, queue=queue.name, key=".".join(key)),
                     f"bind a queue to `{token.text}` with that key, or set `x-dead-letter-routing-key`",
                     "routes only some keys",
                     related=(self.broker.related(binding.at, "this binding accepts the key"),),
@@ -224,7 +222,7 @@ class _Losses:
             return False
         self.report(
             key,
-            f"the queue `{key.text}` is not declared; dead-lettered messages from `{queue.name}` are lost",
+            phrase("undeclared-dead-letter-queue", key=key.text, queue=queue.name),
             "correct the name, or declare the queue",
             "not declared",
         )
@@ -255,7 +253,7 @@ class _Losses:
         )
         self.report(
             token,
-            f"TTL or length limits dead-letter messages from {path}; RabbitMQ drops them when they return",
+            phrase("dead-letter-cycle", path=path),
             "remove the limit from one queue, or have a consumer reject or republish the messages",
             "this closes the cycle",
             related=related,

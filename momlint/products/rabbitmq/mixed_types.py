@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from momlint.base.phrasing import phrase
 from momlint.products.amqp_keys import Words
 from momlint.products.rabbitmq.declarations import Exchange
 from momlint.products.rabbitmq.model import rabbit
@@ -59,12 +60,10 @@ def crossing(wiring: Wiring, pull: Pull) -> dict[str, tuple[Words, ...] | None]:
 def _patterns(wiring: Wiring, pull: Pull, near: Exchange, far: Exchange) -> tuple[Words, ...] | None:
     local, remote = near.name, far.name
     binding_keys = _binding_keys(wiring, pull, local)
-    types = f"the upstream `{remote}` is a {far.kind} exchange and the local `{local}` is a {near.kind} exchange"
+    types = phrase("exchange-types", remote=remote, kind=far.kind, local=local, other_kind=near.kind)
     if not binding_keys:
         pull.broker.incomplete(
-            pull.route.at,
-            f"{types}; `{local}` has no bindings, so momlint assumes that all keys cross",
-            "add the bindings to the definitions",
+            pull.route.at, phrase("all-keys-assumed", types=types, local=local), "add the bindings to the definitions"
         )
         return None
     if not rabbit(pull.broker).definitions.partial and all(_takes_nothing(far.kind, key) for key in binding_keys):
@@ -73,7 +72,7 @@ def _patterns(wiring: Wiring, pull: Pull, near: Exchange, far: Exchange) -> tupl
         pull.broker.report(
             "MOM805",
             pull.route.at,
-            f"{types}, so nothing crosses: no message at `{remote}` has the key {shown}",
+            phrase("no-key-crosses", types=types, remote=remote, keys=shown),
             f"also bind `{local}` with `{every}`, or federate exchanges of the same type",
             label="nothing crosses",
             about={"filter": sorted(binding_keys)[0]},

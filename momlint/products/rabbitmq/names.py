@@ -6,6 +6,7 @@ import re
 from typing import Final
 from urllib.parse import quote, unquote
 
+from momlint.base.phrasing import phrase
 from momlint.network.locations import At, Token
 from momlint.network.peers import Request, Unattached
 from momlint.products.amqp_keys import Words, normal, quoted
@@ -36,7 +37,7 @@ def terminus_of(request: Request, vhost: str, mqtt_exchange: str, at: At) -> Ter
     name, is_amqp10 = request.name, request.protocol == "amqp10"
     if request.protocol == "mqtt":
         if "." in name or name.startswith("$share/"):
-            return Unattached(f"momlint does not model how RabbitMQ routes the MQTT topic `{name}`")
+            return Unattached(phrase("mqtt-topic-not-modelled", name=name))
         return terminus(
             "exchange", mqtt_exchange, ".".join(mqtt_words(name)) if request.consumes else name.replace("/", ".")
         )
@@ -45,7 +46,7 @@ def terminus_of(request: Request, vhost: str, mqtt_exchange: str, at: At) -> Ter
         if is_amqp10 and not queue:
             # Only producers can use an exchange, and the default exchange has no address.
             if request.consumes or exchange in ("", "amq.default") or name.count("/") > 3:
-                return Unattached(f"RabbitMQ refuses the address `{name}`")
+                return Unattached(phrase("address-refused", name=name))
             key = key or ""
         elif exchange == "" and key and not request.consumes:
             queue = key  # The default exchange routes by queue name.
@@ -55,13 +56,13 @@ def terminus_of(request: Request, vhost: str, mqtt_exchange: str, at: At) -> Ter
         # Without a key, a consumer binds with the empty key, and a message is routed by its subject.
         key = key or ("" if request.consumes else None)
     else:
-        return Unattached(f"momlint does not know what the address `{name}` means to RabbitMQ")
+        return Unattached(phrase("address-unknown", name=name))
     if queue:
         return terminus("queue", queue)
     if not exchange:
-        return Unattached("RabbitMQ allows no binding to the default exchange")
+        return Unattached(phrase("default-exchange-binding"))
     if key is None and not request.consumes:
-        return Unattached(f"it sets no routing key for the exchange `{exchange}`, so the key depends on the message")
+        return Unattached(phrase("key-depends-on-message", exchange=exchange))
     return terminus("exchange", exchange, key)
 
 

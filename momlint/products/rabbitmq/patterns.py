@@ -7,6 +7,7 @@ import string
 import warnings
 from typing import Final
 
+from momlint.base.phrasing import phrase
 from momlint.network.locations import Token
 from momlint.products.builder import BrokerBuilder
 from momlint.source.template_variables import unknown_names
@@ -26,7 +27,7 @@ def compile_pattern(broker: BrokerBuilder, pattern: Token) -> re.Pattern[str] | 
     if unknown_names(text):
         return None  # Reading the value has reported it.
     if text.startswith(("*", "+", "?")):
-        message = f"`{text[:80]}` is not a regular expression; the broker refuses it"
+        message = phrase("invalid-policy-pattern", pattern=text[:80])
         broker.report("MOM813", pattern.at, message, "write `.*` to match any text")
         return None
     is_fast = len(text) <= 1_000 and not _SLOW.search(text) and _repetitions(text) <= 3
@@ -34,7 +35,7 @@ def compile_pattern(broker: BrokerBuilder, pattern: Token) -> re.Pattern[str] | 
     if compiled is None:
         broker.incomplete(
             pattern.at,
-            f"momlint does not support the pattern `{text[:80]}`, so this policy is not checked",
+            phrase("unsupported-policy-pattern", pattern=text[:80]),
             "use at most three repetitions, and no nested repetitions, back references or POSIX classes",
         )
     return compiled

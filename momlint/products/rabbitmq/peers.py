@@ -7,6 +7,7 @@ from dataclasses import dataclass
 from typing import NamedTuple
 
 from momlint.base.hosts import is_loopback
+from momlint.base.phrasing import phrase
 from momlint.network.addresses import Address
 from momlint.network.locations import At, Token
 from momlint.network.model import End, Node, Route
@@ -98,7 +99,7 @@ class Wiring:
                     differs = there and (there is not self.broker_at(broker, first) or other.path != first.path)
                     # The fallback of another product's broker is not taken for a node of the same cluster.
                     if differs or (self.foreign_at(broker, first) and not self.foreign_at(broker, other)):
-                        message = "this URI leads to a different broker than the first; momlint checks only the first"
+                        message = phrase("first-uri-only")
                         broker.incomplete(
                             other.at,
                             message,
@@ -223,7 +224,7 @@ class Wiring:
             broker.report(
                 "MOM805",
                 federation.upstream.at,
-                f"nothing comes from the upstream `{federation.upstream.name}`: `max-hops` is 0",
+                phrase("zero-max-hops", upstream=federation.upstream.name),
                 "set `max-hops` to 1, the default, to receive messages that are published at the upstream",
                 label="no hops allowed",
                 about={"filter": ""},
@@ -232,7 +233,7 @@ class Wiring:
         if source == target:
             broker.incomplete(
                 federation.upstream.uris[0].at,
-                f"the upstream `{federation.upstream.name}` points to its own virtual host, so it is not checked",
+                phrase("upstream-to-itself", upstream=federation.upstream.name),
                 "within one virtual host, use exchange-to-exchange bindings",
             )
             return
@@ -248,7 +249,7 @@ class Wiring:
         broker.report(
             "MOM808",
             at,
-            f"the virtual host `{spot.vhost}` is not declared in `{self.leaders[spot.broker].file}`, so no link starts",
+            phrase("undeclared-virtual-host", vhost=spot.vhost, file=self.leaders[spot.broker].file),
             "correct the path of the URI, or declare the virtual host",
             label="not declared",
             about={"broker": spot.vhost},
@@ -263,7 +264,7 @@ class Wiring:
         broker.report(
             "MOM808",
             token.at,
-            f"the exchange `{token.text}` is not declared in `{file}`, so nothing is forwarded",
+            phrase("undeclared-remote-exchange", name=token.text, file=file),
             "correct the name, or declare the exchange",
             label="not declared",
             about={"broker": token.text},
@@ -302,7 +303,7 @@ class Wiring:
             self.shovels.append(Move(broker, shovel, source, target))
         elif not any(address.unknown for address in shovel.route.addresses()):
             help_ = "add the definitions of either broker, and list its `hosts` in a manifest"
-            broker.incomplete(shovel.route.at, "momlint does not check a shovel between two external brokers", help_)
+            broker.incomplete(shovel.route.at, phrase("external-shovel"), help_)
 
     def check_key(self, broker: BrokerBuilder, end: Terminus, there: Vhost) -> None:
         """Report a shovel whose source exchange needs a binding key and has none (MOM805)."""
@@ -316,7 +317,7 @@ class Wiring:
         broker.report(
             "MOM805",
             end.name.at if end.key is None else end.key.at,
-            f"the shovel receives nothing from `{end.name.text}`, because it has no binding key",
+            phrase("shovel-without-key", exchange=end.name.text),
             f'add `"src-exchange-key": "{every}"`',
             label="no key",
             about={"filter": ""},

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from momlint.base.phrasing import phrase
 from momlint.products.builder import BrokerBuilder
 from momlint.products.linker import Linker
 from momlint.products.rabbitmq.model import rabbit, upstream_vhost
@@ -20,7 +21,7 @@ def check_permissions(broker: BrokerBuilder, linker: Linker) -> None:
         login = server.users[address.at]
         for (user, restricted), at in rabbit(remote).definitions.restrictions.items():
             if restricted == vhost and (user == login or unknown_names(f"{user} {login}")):
-                message = "this permission may block a federation link or shovel; momlint assumes that it does not"
+                message = phrase("link-permission")
                 help_ = "check that the link's user may use its exchanges, queues and routing keys"
                 remote.incomplete(at, message, help_, effect=Effect.FILTER)
                 # One upstream can become several routes.

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from momlint.base.phrasing import phrase
 from momlint.products.builder import BrokerBuilder
 from momlint.products.linker import Linker
 from momlint.products.rabbitmq.model import rabbit
@@ -13,7 +14,7 @@ def check_plugins(broker: BrokerBuilder, linker: Linker) -> None:
     server, name_of = rabbit(broker), linker.peers.name_of
     for plugin, links in (("shovel", server.shovels), ("federation", server.federations)):
         if links and _lacks(broker, plugin):
-            message = f"`{name_of(broker)}` does not enable the {plugin} plugin, so this link does not start"
+            message = phrase("plugin-disabled", broker=name_of(broker), plugin=plugin)
             report_refused(broker, links[0].route.at, message, f"add `rabbitmq_{plugin}` to `enabled_plugins`")
     for federation in server.federations:
         remote = (
@@ -25,7 +26,7 @@ def check_plugins(broker: BrokerBuilder, linker: Linker) -> None:
             continue
         # With an older upstream, the link falls back to a fanout exchange.
         if rabbit(remote).inputs.context.version.at_least(4):
-            message = f"the upstream `{name_of(remote)}` lacks the federation plugin, which RabbitMQ 4 requires"
+            message = phrase("upstream-without-plugin", broker=name_of(remote))
             report_refused(broker, federation.route.at, message, "add `rabbitmq_federation` to its `enabled_plugins`")
 
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
+from momlint.base.phrasing import phrase
 from momlint.findings import Severity
 from momlint.products.builder import BrokerBuilder
 from momlint.products.rabbitmq.bindings import report_undeclared
@@ -31,7 +32,7 @@ def check_policies(broker: BrokerBuilder, vhost: Vhost, *, has_links: bool) -> N
             continue
         matched = [one for one in objects if policy.may_match(*one)] + policy.assumed
         if policy.federates and not matched:
-            message = f"the federation policy `{policy.name}` matches no declared exchange or queue"
+            message = phrase("policy-matches-nothing", policy=policy.name)
             broker.incomplete(policy.at, message, "if clients declare them at run time, add them to the definitions")
         elif not is_partial:
             # Applications may declare objects to which a general policy still applies.
@@ -54,30 +55,28 @@ def _report_no_upstreams(broker: BrokerBuilder, vhost: Vhost, *, has_links: bool
     for policy in vhost.policies:
         uses_all = policy.definition.string("federation-upstream-set") == "all"
         if uses_all and node and node.has_start_command and not has_links:
-            message = f"the federation policy `{policy.name}` starts no link, because no upstream is declared"
+            message = phrase("no-upstreams", policy=policy.name)
             broker.report(
                 "MOM805", policy.at, message, help_, label="no upstream", about={"filter": ""}, severity=Severity.NOTE
             )
         elif policy.federates:
-            broker.incomplete(
-                policy.at, f"the upstreams of the federation policy `{policy.name}` were not found", help_
-            )
+            broker.incomplete(policy.at, phrase("upstreams-not-found", policy=policy.name), help_)
 
 
 def _check_references(broker: BrokerBuilder, vhost: Vhost) -> bool:
     """Report and return whether a policy or set names an upstream or set that is not declared."""
     names = [member.upstream for members in vhost.sets.values() for member in members]
     names += filter(None, (policy.definition.text("federation-upstream") for policy in vhost.policies))
-    where = f" in the virtual host `{vhost.name}`" if len(rabbit(broker).definitions.vhosts) > 1 else ""
+    where = phrase("in-virtual-host", vhost=vhost.name) if len(rabbit(broker).definitions.vhosts) > 1 else ""
     missing = [
-        (name, f"the upstream `{name.text}` is not declared{where}, so no link starts", "upstream")
+        (name, phrase("undeclared-upstream", name=name.text, where=where), "upstream")
         for name in names
         if name.text not in vhost.upstreams
     ]
     for policy in vhost.policies:
         name = policy.definition.text("federation-upstream-set")
         if name and name.text != "all" and name.text not in vhost.sets:
-            message = f"the upstream set `{name.text}` is not declared, so the policy `{policy.name}` starts no link"
+            message = phrase("undeclared-upstream-set", name=name.text, policy=policy.name)
             missing.append((name, message, "set"))
     reported = [reference for reference in missing if report_undeclared(broker, *reference)]
     return bool(reported)
@@ -90,7 +89,7 @@ def _check_unused(broker: BrokerBuilder, vhost: Vhost, *, is_partial: bool) -> N
     for name, upstream in vhost.upstreams.items():
         if name in used:
             continue
-        at, message = upstream.uris[0].at, f"no policy in the definitions uses the upstream `{name}`"
+        at, message = upstream.uris[0].at, phrase("unused-upstream", name=name)
         is_refused = any(one.code == "MOM813" for one in broker.problems)
         if is_partial or is_refused or (definitions.open and not has_policy):
             broker.incomplete(at, message, "if a policy is set at run time, add it to the definitions")
@@ -111,7 +110,7 @@ def _check_tie(
             broker.report(
                 "MOM817",
                 policy.at,
-                f"the policies `{policy.name}` and `{other.name}` have equal priority, so either may apply",
+                phrase("equal-priority", policy=policy.name, name=other.name),
                 "only one policy applies to an exchange or queue: give one a higher priority and all the keys it needs",
                 label=f"both match `{name}`",
                 related=(broker.related(other.at, "the other policy"),),
@@ -128,7 +127,7 @@ def _check_override(broker: BrokerBuilder, vhost: Vhost, policy: Policy, matched
     broker.report(
         "MOM805",
         policy.at,
-        f"the {what} `{policy.name}` never applies, because `{winners[0].name}` has a higher priority",
+        phrase("policy-overridden", what=what, policy=policy.name, winner=winners[0].name),
         "only one policy applies to an exchange or queue: combine both definitions in one with a higher priority",
         label="overridden",
         related=(broker.related(winners[0].at, "this policy applies instead"),),

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 from collections.abc import Collection
 
+from momlint.base.phrasing import phrase
 from momlint.products.queues import has_unread_routes
 from momlint.products.rabbitmq.forwarding import Forwarding, Step
 from momlint.products.rabbitmq.peers import VhostId
@@ -39,9 +40,7 @@ def check_queue_delivery(forwarding: Forwarding) -> None:
             if stop := next((one for one in path if one in idle), None):
                 broker, at = wiring.leaders[stop.owner], stop.at
                 help_ = f"this link pulls messages only for a local consumer; {help_}"
-            message = (
-                f"messages sent to the queue `{queue.name}` at `{producer}` never reach its consumer at `{consumer}`"
-            )
+            message = phrase("federated-queue-unreachable", queue=queue.name, producer=producer, consumer=consumer)
             broker.report("MOM803", at, message, help_, label="the queue stops here", about={"queue": queue.name})
             break
 

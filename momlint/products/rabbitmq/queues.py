@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from momlint.base.phrasing import phrase
 from momlint.findings import Severity
 from momlint.products.builder import BrokerBuilder
 from momlint.products.rabbitmq.bindings import report_undeclared, similar_name
@@ -36,7 +37,7 @@ def _report_split(broker: BrokerBuilder, shovel: ShovelLink, owner: BrokerBuilde
     broker.report(
         "MOM818",
         shovel.source.name.at,
-        f"two shovels consume the queue `{shovel.source.name.text}`, so each destination gets only some messages",
+        phrase("competing-shovels", queue=shovel.source.name.text),
         "if each destination needs every message, bind a separate queue for each shovel",
         label="shared with another shovel",
         related=(owner.related(first.source.name.at, "the other shovel"),),
@@ -71,5 +72,5 @@ def _check_name(wiring: Wiring, pull: Pull) -> None:
     is_misspelt = (given or is_declared) and similar_name(names[0], there.queues)
     if is_misspelt or (given and not wiring.is_partial(pull.source)):
         token = given or pull.federation.upstream.uris[0]._replace(text=names[0])
-        message = f"the queue `{token.text}` is not declared at the upstream, so federation creates an empty one"
+        message = phrase("undeclared-upstream-queue", name=token.text)
         report_undeclared(pull.broker, token, message, "queue", Severity.WARNING)

@@ -5,7 +5,7 @@ from __future__ import annotations
 from difflib import get_close_matches
 from typing import Final
 
-from momlint.base.phrasing import listed
+from momlint.base.phrasing import listed, phrase
 from momlint.findings import Severity
 from momlint.network.locations import At, Token
 from momlint.products.builder import BrokerBuilder
@@ -44,7 +44,7 @@ class SettingChecks:
             return
         if name not in self._unknown and len(self._unknown) < _MAX_UNKNOWN_KEYS and self._matters(section, name):
             self._unknown.add(name)
-            message = f"unknown key `{name[:80]}` in {section}"
+            message = phrase("unknown-key", name=name[:80], section=section)
             self._broker.report("MOM814", key.at, message, "check the spelling; momlint ignores this key")
 
     def _matters(self, section: str, name: str) -> bool:
@@ -58,12 +58,12 @@ class SettingChecks:
         """Check the definition of a policy, and return False if every version refuses it."""
         selectors = [key for key in definition.table if key in FEDERATION_KEYS]
         if len(selectors) > 1:
-            what = f"this policy combines {listed(selectors)}"
+            what = phrase("conflicting-selectors", selectors=listed(selectors))
             refuse(self._broker, definition.key(selectors[1]).at, what, "keep only one of them")
             return False
         for key in definition.table:
             if key.startswith("x-") and self._support.find("policy definitions", key[2:]):
-                what = f"`{key}` is a queue argument and not a policy key"
+                what = phrase("argument-as-policy-key", key=key)
                 refuse(self._broker, definition.key(key).at, what, f"write `{key[2:]}`")
                 return False
         self.keys(definition, "policy definitions")
@@ -73,7 +73,7 @@ class SettingChecks:
         return True
 
     def _mirroring(self, at: At, key: str) -> None:
-        message = f"the broker refuses a policy with `{key}`, which 4.0 removed; {assumption(self._definitions)}"
+        message = phrase("removed-policy-key", key=key, assumption=assumption(self._definitions))
         severity = None
         if not self._definitions.version.numbers:
             # The setting itself suggests an older broker. A failed call matters less than a failed import at boot.
@@ -89,4 +89,4 @@ def assumption(definitions: Definitions) -> str:
 
 def refuse(broker: BrokerBuilder, at: At, what: str, help_: str) -> None:
     """Report a declaration that the broker refuses (MOM813)."""
-    broker.report("MOM813", at, f"{what}; the broker refuses it", help_)
+    broker.report("MOM813", at, phrase("declaration-refused", what=what), help_)

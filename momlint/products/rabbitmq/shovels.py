@@ -6,6 +6,7 @@ import re
 from typing import Final
 from urllib.parse import unquote
 
+from momlint.base.phrasing import phrase
 from momlint.network.addresses import Address
 from momlint.network.locations import Token
 from momlint.network.model import End, Route
@@ -27,7 +28,7 @@ def read_shovel(broker: BrokerBuilder, vhost: Vhost, shovel: Shovel) -> None:
     for key in ("src-delete-after", "delete-after", "src-delete-after-duration"):
         limit = value.any_text(key)
         if key in value and (limit is None or limit.text != "never"):
-            message = f"the shovel `{shovel.name}` deletes itself when it is done; momlint checks only permanent links"
+            message = phrase("temporary-shovel", shovel=shovel.name)
             broker.incomplete(shovel.at, message, "remove it from the definitions once it has run")
             return
     source = _end(broker, shovel, "src", None)
@@ -76,7 +77,7 @@ def _end(broker: BrokerBuilder, shovel: Shovel, side: str, source: Terminus | No
     value = shovel.value
     uris = value.uris(f"{side}-uri")
     if not uris:
-        _refuse(broker, shovel, f"has no `{side}-uri`", f'add `"{side}-uri": "amqp://<host>"`')
+        _refuse(broker, shovel, phrase("no-shovel-uri", side=side), f'add `"{side}-uri": "amqp://<host>"`')
         return None
     first = first_address(broker, uris)
     keys = ("protocol", "address", "queue", "exchange", "exchange-key")
@@ -87,32 +88,32 @@ def _end(broker: BrokerBuilder, shovel: Shovel, side: str, source: Terminus | No
     if protocol is not None and protocol.text == "amqp10":
         return _amqp10_end(broker, shovel, side, address, vhost)
     if protocol is not None and protocol.text not in ("amqp091", "local"):
-        broker.incomplete(protocol.at, f"momlint does not check shovels over `{protocol.text}`", DECLARE_LINKS)
+        broker.incomplete(protocol.at, phrase("shovel-protocol", protocol=protocol.text), DECLARE_LINKS)
         return None
     check_vhost_path(broker, first)
     definitions = rabbit(broker).definitions
     # A newer broker can import an old export.
     is_old = definitions.version.source != EXPORT and not definitions.version.at_least(4, 2)
     if protocol is not None and protocol.text == "local" and is_old:
-        message = f"the broker refuses the shovel protocol `local`, which 4.2 added; {assumption(definitions)}"
+        message = phrase("local-shovel-too-new", assumption=assumption(definitions))
         broker.report("MOM813", protocol.at, message, "write `amqp091`")
         return None
     queue, exchange = value.text(f"{side}-queue"), value.any_text(f"{side}-exchange")
     routing_key = value.any_text(f"{side}-exchange-key")
     if queue is not None and exchange is not None and exchange.text:
-        _refuse(broker, shovel, f"has both `{side}-queue` and `{side}-exchange`", "remove one of them")
+        _refuse(broker, shovel, phrase("queue-and-exchange", side=side), "remove one of them")
     elif queue is not None:
         return Terminus("queue", queue, None, address, vhost)
     elif exchange is not None and exchange.text:
         return Terminus("exchange", exchange, routing_key, address, vhost)
     elif side == "src":
-        _refuse(broker, shovel, "has no source", "add `src-queue` or `src-exchange`")
+        _refuse(broker, shovel, phrase("no-shovel-source"), "add `src-queue` or `src-exchange`")
     elif exchange is not None and routing_key is not None:
         return Terminus("queue", routing_key, None, address, vhost)  # The default exchange routes by queue name.
     elif exchange is None and source is not None:
         return Terminus(source.what, source.name, routing_key, address, vhost)
     elif source is not None:
-        message = f"the shovel `{shovel.name}` sets neither `dest-queue` nor `dest-exchange`, so it is not checked"
+        message = phrase("shovel-without-destination", shovel=shovel.name)
         broker.incomplete(shovel.at, message, DECLARE_LINKS)
     return None
 
@@ -123,7 +124,7 @@ def _amqp10_end(
     """Return an end that uses an AMQP 1.0 address. A bare name is a queue."""
     token = shovel.value.text(f"{side}-address")
     if token is None:
-        _refuse(broker, shovel, f"has no `{side}-address`", f'add `"{side}-address": "<queue>"`')
+        _refuse(broker, shovel, phrase("no-shovel-address", side=side), f'add `"{side}-address": "<queue>"`')
         return None
     found = _ADDRESS.fullmatch(token.text)
     kind, name, key = (unquote(part or "") for part in found.groups()) if found else ("queue", token.text, "")
@@ -133,11 +134,11 @@ def _amqp10_end(
     if kind == "topic":
         name, key = "amq.topic", name
     if not key and side == "dest":
-        message = f"the destination of the shovel `{shovel.name}` has no routing key, so it is not checked"
+        message = phrase("destination-without-key", shovel=shovel.name)
         broker.incomplete(token.at, message, "if all messages use one key, write `/exchange/<name>/<key>`")
         return None
     return end._replace(what="exchange", name=Token(name, token.at), key=Token(key, token.at) if key else None)
 
 
 def _refuse(broker: BrokerBuilder, shovel: Shovel, fault: str, help_: str) -> None:
-    broker.report("MOM813", shovel.at, f"the shovel `{shovel.name}` {fault}; the broker refuses it", help_)
+    broker.report("MOM813", shovel.at, phrase("shovel-refused", shovel=shovel.name, fault=fault), help_)

@@ -5,6 +5,7 @@ from __future__ import annotations
 import zlib
 from dataclasses import replace
 
+from momlint.base.phrasing import phrase
 from momlint.network.locations import Token
 from momlint.products.builder import BrokerBuilder
 from momlint.products.context import Context
@@ -30,7 +31,7 @@ def read_static_shovels(broker: BrokerBuilder, file: File, context: Context, def
     try:
         plugin = properties(properties(parse_term(whole)).get("rabbitmq_shovel"))
         if "shovels" not in plugin:
-            raise Invalid(whole._replace(end=0), "`shovels` is not a setting of `rabbitmq_shovel` here")
+            raise Invalid(whole._replace(end=0), phrase("misplaced-shovels"))
     except Invalid as error:
         broker.problems.append(replace(error.problem, help="correct the file; its static shovels are not checked"))
         definitions.partial = True
@@ -126,7 +127,7 @@ class _Declarations:
             elif method.value in ("queue.bind", "exchange.bind"):
                 self._binding(fields, to_exchange=method.value == "exchange.bind")
             elif method.value not in ("queue.purge", "basic.qos"):
-                message = f"momlint does not model the declaration `{method.value[:80]}`"
+                message = phrase("shovel-declaration", method=method.value[:80])
                 document.broker.incomplete(fields.at, message, "review its effect on routing")
 
     def _exchange(self, fields: JsonObject, arguments: JsonObject) -> None:

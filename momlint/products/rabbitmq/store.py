@@ -6,6 +6,7 @@ from collections.abc import Callable, Iterator, Sequence
 from typing import Final
 from urllib.parse import unquote
 
+from momlint.base.phrasing import phrase
 from momlint.formats.containers import Request
 from momlint.network.locations import Token
 from momlint.products.rabbitmq.json_objects import Document, JsonObject
@@ -95,7 +96,7 @@ class Store:
                 and not deletes
                 and (not path or path[-1].value not in ("publish", "get", "actions"))
             ):
-                message = "this call matches no method and path of the management API, so it is not evaluated"
+                message = phrase("unknown-api-call")
                 self._gap(request.at, message, "use POST for bindings and PUT for other objects; write `/` as `%2F`")
             return
         body = (
@@ -121,7 +122,7 @@ class Store:
             body.at.update(request.body.at)
         elif request.body is not None:
             if not (isinstance(request.body, Scalar) and self._is_unknown(request.body, "body")):
-                self._gap(request.at, "the body of this call is not a JSON object", "correct the body")
+                self._gap(request.at, phrase("body-not-object"), "correct the body")
             return None
         return body
 

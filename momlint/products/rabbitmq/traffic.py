@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import NamedTuple
 
+from momlint.base.phrasing import phrase
 from momlint.network.locations import TOP, At
 from momlint.network.model import Filter
 from momlint.products.amqp_keys import EVERYTHING, Words, literal
@@ -163,14 +164,14 @@ class Traffic:
         for spot, routing in self.routings.items():
             broker = self.wiring.external[spot][0] if spot.broker is None else self.wiring.leaders[spot.broker]
             if spot in self.forked:
-                message = f"a message can reach `{self.forked[spot]}` again by dead-lettering; only one copy is checked"
+                message = phrase("dead-letter-copies", name=self.forked[spot])
                 broker.incomplete(routing.vhost.at, message, "make sure that the dead-lettered copy cannot loop")
             if routing.cut:
-                message = f"the bindings in `{spot.vhost}` have too many key patterns, so some paths are not checked"
+                message = phrase("too-many-key-patterns", vhost=spot.vhost)
                 broker.incomplete(routing.vhost.at, message, "check an export that omits per-client bindings")
             for name, exchange in routing.vhost.exchanges.items():
                 if (spot, name) in self.approximated:
-                    message = f"momlint assumes that every binding of the {exchange.kind} exchange `{name}` matches"
+                    message = phrase("bindings-assumed", kind=exchange.kind, name=name)
                     broker.incomplete(exchange.at, message, "check the exchange's binding arguments yourself")
 
 

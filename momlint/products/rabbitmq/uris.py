@@ -7,6 +7,7 @@ from collections.abc import Sequence
 from typing import Final
 from urllib.parse import unquote
 
+from momlint.base.phrasing import phrase
 from momlint.network.addresses import Address, read_address
 from momlint.network.locations import Token
 from momlint.products.builder import BrokerBuilder
@@ -36,10 +37,10 @@ def first_address(broker: BrokerBuilder, uris: Sequence[Token]) -> Address | Non
 def check_vhost_path(broker: BrokerBuilder, address: Address) -> None:
     """Report an AMQP 0-9-1 URI with a stray slash. A path of one slash names the empty virtual host, not ``/``."""
     if address.host and not address.path and address.text.endswith("/"):
-        message = f"`{address.text}` ends with a slash, so it names an empty virtual host and the link cannot connect"
+        message = phrase("empty-virtual-host", address=address.text)
         report_refused(broker, address.at, message, "add the virtual host after the slash; write `%2f` for `/`")
     elif address.text.count("/") > 3 and not address.unknown:
-        message = "the virtual host in this URI has an unescaped slash; the broker refuses it"
+        message = phrase("unescaped-slash")
         broker.report("MOM813", address.at, message, "write each slash in its name as `%2f`")
 
 
@@ -58,7 +59,7 @@ def _address(broker: BrokerBuilder, uri: Token) -> Address | None:
     port = _PORTS.get(scheme.lower())
     if not separator or port is None:
         if uri.text.strip() or not rabbit(broker).definitions.partial:
-            message = "this is not an AMQP URI; the broker refuses it"
+            message = phrase("not-amqp-uri")
             broker.report("MOM813", uri.at, message, 'write `"uri": "amqp://<host>:5672"`')
         return None
     return found._replace(port=(found.port or port) if found.host else None)
@@ -68,5 +69,5 @@ def _report_cause(broker: BrokerBuilder, uri: Token) -> bool:
     """Report why a URI is unknown, if the packaging gives a reason. Return whether it does."""
     if cause := rabbit(broker).causes.get(uri.text):
         help_ = f"pass the URI with `--var {unknown_names(uri.text)[0]}=VALUE`"
-        broker.incomplete(uri.at, f"the URI is unknown, because {cause}", help_)
+        broker.incomplete(uri.at, phrase("uri-unknown", cause=cause), help_)
     return bool(cause)

@@ -21,6 +21,8 @@ from fnmatch import fnmatchcase
 from functools import cache
 from typing import TYPE_CHECKING, Literal, NamedTuple, TypeAlias
 
+from momlint.base.phrasing import phrase
+
 if TYPE_CHECKING:
     from momlint.network.locations import At
     from momlint.products.builder import BrokerBuilder
@@ -57,7 +59,7 @@ class Support(NamedTuple):
         """Return the status of a setting that is in use, and report MOM816 if it is not modelled."""
         setting = self.find(section, name)
         if setting is not None and setting.status == "not_modelled":
-            native.incomplete(at, f"momlint does not model `{name}`, which {setting.effect}", _HELP)
+            native.incomplete(at, phrase("unmodelled-setting", name=name, effect=setting.effect), _HELP)
         return setting.status if setting else None
 
 

@@ -8,6 +8,7 @@ from dataclasses import fields, replace
 from functools import cache
 from typing import Any
 
+from momlint.compat.wording import rewritten
 from momlint.findings import Finding, Problem, Report
 from momlint.report.masking.text import MASK, MaskedLines, map_strings, mask, mask_data, mask_lines
 
@@ -23,7 +24,7 @@ def mask_report(report: Report) -> None:
     cached = cache(mask)
     report.findings = [mask_finding(finding, report.sources, cached) for finding in report.findings]
     report.known = [mask_finding(finding, report.sources, cached) for finding in report.known]
-    report.failures = mask_data(report.failures)
+    report.failures = [rewritten(failure, mask) for failure in report.failures]
     report.proof.external = mask_data(report.proof.external)
     report.uncertified = mask_data(report.uncertified)
     report.sections = [
@@ -54,7 +55,7 @@ def mask_problem(problem: Problem, lines: Sequence[str]) -> Problem:
 def _common_fields(finding: Finding | Problem, clean: Callable[[str], str]) -> dict[str, Any]:
     """Return the masked values of the fields that findings and problems share."""
     return {
-        "message": clean(finding.message),
+        "message": rewritten(finding.phrase if isinstance(finding, Finding) else finding.message, clean),
         "help": clean(finding.help),
         "label": clean(finding.label),
         "data": map_strings(finding.data, clean),

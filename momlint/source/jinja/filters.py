@@ -13,6 +13,7 @@ from collections.abc import Callable, Iterable, Mapping
 from typing import Any
 
 from momlint.base.clock import limited
+from momlint.base.phrasing import phrase
 from momlint.source.jinja.limits import TooLarge, check_size
 from momlint.source.jinja.unknown import Missing, Undecided, Unknown, require
 
@@ -79,7 +80,7 @@ def _regex(action: str, pattern: str, *arguments: Any, ignorecase: bool = False,
     compiled = re.compile(pattern, re.IGNORECASE * ignorecase | re.MULTILINE * multiline)
     result = limited(_REGEX_SECONDS, lambda: [getattr(compiled, action)(*arguments)])
     if result is None:
-        raise TooLarge(f"a regular expression takes more than {_REGEX_SECONDS} s")
+        raise TooLarge(phrase("regex-timeout", limit=_REGEX_SECONDS))
     return result[0]
 
 

@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import time
 
+from momlint.base.phrasing import phrase
+
 #: The largest template, output or value, in characters and items.
 MAX_SIZE = 1_000_000
 #: The work allowed for one host. An expression costs one step, and so do 50 characters or items of its result.
@@ -28,9 +30,9 @@ class Budget:
         """Count work."""
         before, self.steps = self.steps, self.steps + steps
         if self.steps > MAX_STEPS:
-            raise TooLarge(f"rendering takes more than {MAX_STEPS:,} steps")
+            raise TooLarge(phrase("rendering-step-limit", limit=MAX_STEPS))
         if (not before or before // 64 != self.steps // 64) and time.process_time() > self._deadline:
-            raise TooLarge(f"rendering takes more than {MAX_SECONDS} s")
+            raise TooLarge(phrase("rendering-timeout", limit=MAX_SECONDS))
 
     def measure(self, value: object) -> int:
         """Return the size of a value, and count it as work. A shared part counts each time that it occurs."""
@@ -44,7 +46,7 @@ class Budget:
             if isinstance(item, str | dict | list | tuple):
                 size += len(item)
             elif isinstance(item, int) and item.bit_length() > 256:
-                raise TooLarge("a number has more than 256 bits")
+                raise TooLarge(phrase("number-too-wide"))
             check_size(size)
         self.spend(1 + size // 50)
         return size
@@ -53,4 +55,4 @@ class Budget:
 def check_size(size: float) -> None:
     """Raise `TooLarge` if a value of this size may not be built."""
     if size > MAX_SIZE:
-        raise TooLarge(f"it expands to more than {MAX_SIZE:,} characters")
+        raise TooLarge(phrase("expansion-limit", limit=MAX_SIZE))

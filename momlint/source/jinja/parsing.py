@@ -12,6 +12,7 @@ from jinja2 import Environment, TemplateSyntaxError, nodes
 from jinja2.lexer import TokenStream
 from jinja2.parser import Parser
 
+from momlint.base.phrasing import phrase
 from momlint.source.jinja.limits import check_size
 from momlint.source.values import Edit, Invalid, Scalar, Source
 
@@ -57,7 +58,7 @@ def parse(text: Scalar, options: Options = ()) -> Template:
     except _Malformed as error:
         offset = min(error.args[0], len(text.value) - 1)
         # Jinja's own message can quote a password.
-        raise Invalid(part_of(text, offset, offset + 1), "it is not valid Jinja") from error
+        raise Invalid(part_of(text, offset, offset + 1), phrase("invalid-jinja")) from error
 
 
 @lru_cache(maxsize=1024)

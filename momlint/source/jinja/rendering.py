@@ -12,6 +12,7 @@ from typing import Any, NamedTuple
 
 from jinja2 import nodes
 
+from momlint.base.phrasing import phrase
 from momlint.source.jinja.expressions import Evaluator, Lookup, Macro, Scope
 from momlint.source.jinja.limits import MAX_DEPTH, TooLarge, check_size
 from momlint.source.jinja.parsing import Options, Template, parse
@@ -72,7 +73,7 @@ class Renderer(Evaluator):
     def _block(self, body: Sequence[nodes.Node], template: Template, scope: Scope) -> Iterator[Piece]:
         self._depth += 1
         if self._depth > MAX_DEPTH:
-            raise TooLarge(f"it is nested more than {MAX_DEPTH} levels deep")
+            raise TooLarge(phrase("too-deep", limit=MAX_DEPTH))
         self.sandbox.budget.spend(1 + len(body))
         for node in body:
             yield from self._statement(node, template, scope)
@@ -217,5 +218,5 @@ def _joined(pieces: Iterable[Piece]) -> str:
 
 
 def _refusal(text: Scalar, error: Exception) -> Invalid:
-    why = str(error) if isinstance(error, TooLarge) else "it is nested too deeply"
+    why = str(error) if isinstance(error, TooLarge) else phrase("nested-too-deeply")
     return Invalid(text._replace(end=text.start), why)

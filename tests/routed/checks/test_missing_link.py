@@ -1,6 +1,6 @@
 """Test that the path in a MOM304 finding matches the direction in its message."""
 
-from momlint.compat import released_message
+from momlint.compat.wording import released
 from tests.routed.checks.test_damage import check
 
 #: Brokers b and c route to each other, but only a is linked to both. The route at b comes first.
@@ -28,4 +28,4 @@ def test_message_names_both_directions_if_only_the_reverse_is_used() -> None:
     assert finding.message == "brokers `b` and `c` send to each other, but no link joins them"
     assert (finding.witness.walk, finding.witness.destination) == (("c",), "b")
     assert finding.data == {"broker": "b", "via": "c", "rows": 2}
-    assert released_message("MOM304", finding.message) == B_TO_C
+    assert released("MOM304", finding.phrase).message == B_TO_C

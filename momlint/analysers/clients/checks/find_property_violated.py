@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import TYPE_CHECKING
 
-from momlint.base.phrasing import counted, joined
+from momlint.base.phrasing import counted, joined, phrase
 from momlint.findings import Draft, Place, RelatedDraft, Witness
 
 if TYPE_CHECKING:
@@ -19,11 +19,11 @@ def find(queries: ClientQueries) -> Iterator[Draft]:
         if answer.trace is None or replayed is None:
             continue
         clients, steps = len(replayed.clients), len(replayed.lines)
-        how = f"after {counted(steps, 'step')}" if steps else "from the start"
+        how = phrase("after-steps", steps=counted(steps, "step")) if steps else phrase("from-the-start")
         yield Draft(
             "MOM851",
             asked.place,
-            f"{asked.title} fails with {counted(clients, 'client')}, {how}",
+            phrase("property-fails", title=asked.title, clients=counted(clients, "client"), how=how),
             help="follow the trace; then change a step, its `if`, or how the broker delivers messages",
             witness=Witness(clients=replayed.clients, trace=replayed.lines),
             related=_taken(queries, replayed),

@@ -6,7 +6,7 @@ from collections.abc import Iterator
 from typing import TYPE_CHECKING
 
 from momlint.analysers.clients.form import Constant
-from momlint.base.phrasing import listed
+from momlint.base.phrasing import listed, phrase
 from momlint.findings import Draft, RelatedDraft
 from momlint.topology.nearest import did_you_mean
 
@@ -27,7 +27,7 @@ def find(queries: ClientQueries) -> Iterator[Draft]:
             yield Draft(
                 "MOM853",
                 role.steps[step].place,
-                f"step {step + 1} of role `{role.name}` is never taken: {reason}",
+                phrase("unreachable-step", step=step + 1, role=role.name, why=reason),
                 help=help_,
                 related=tuple(
                     RelatedDraft(role.steps[other].place, "this step is unreachable as a result")
@@ -89,7 +89,7 @@ def _why(role: Role, index: int, dead: list[int]) -> tuple[str, str]:
         known = [role.states[state] for state in sorted(reached)]
         hint = did_you_mean(role.states[min(step.sources)], known) if len(step.sources) == 1 else ""
         return (
-            f"no client is ever in {noun} {names}{hint}",
+            phrase("state-never-reached", noun=noun, names=names, hint=hint),
             "correct `from`, or add a step that reaches that state",
         )
     if step.verb == "on":
@@ -99,14 +99,14 @@ def _why(role: Role, index: int, dead: list[int]) -> tuple[str, str]:
             if other.verb == "on" and other.object == step.object and step.sources <= other.sources
         ]
         if earlier and role.steps[earlier[0]].condition == Constant(True):
-            return f"step {earlier[0] + 1} comes first and takes the message", "put the more specific step first"
-        return "the message never arrives there", "subscribe earlier, or add a step that publishes the message"
+            return phrase("earlier-step-wins", earlier=earlier[0] + 1), "put the more specific step first"
+        return phrase("message-never-arrives"), "subscribe earlier, or add a step that publishes the message"
     if step.condition != Constant(True):
-        return "its `if` never holds there", "correct `if`"
+        return phrase("condition-never-holds"), "correct `if`"
     return f"{_needs(step.verb)} in {names}", "correct `from`, or remove the step"
 
 
 def _needs(verb: str) -> str:
     if verb == "connect":
-        return "no client is ever offline"
-    return "no client is ever connected"
+        return phrase("never-offline")
+    return phrase("never-connected")

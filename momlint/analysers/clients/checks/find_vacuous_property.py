@@ -6,6 +6,7 @@ from collections.abc import Iterator
 from typing import TYPE_CHECKING
 
 from momlint.analysers.clients.form import All, Formula, Negation, Property, atoms
+from momlint.base.phrasing import phrase
 from momlint.findings import Draft
 
 if TYPE_CHECKING:
@@ -26,7 +27,7 @@ def find(queries: ClientQueries) -> Iterator[Draft]:
             yield Draft(
                 "MOM852",
                 asked.place,
-                f"{asked.title} holds vacuously: no client ever satisfies {found}",
+                phrase("vacuous-property", title=asked.title, formula=found),
                 help="correct the formula, or add a step that makes it true",
                 label="trivially true",
                 data={"property": asked.name},
@@ -54,7 +55,7 @@ def _written(text: str, part: Formula) -> str:
     """Return the source text of a subformula without its enclosing brackets."""
     places = [(atom.start, atom.end) for atom in atoms(part)]
     if not places:
-        return "a part of it"
+        return phrase("part-of-property")
     start, end = min(places)[0], max(end for _, end in places)
     written = text[start:end]
     return f"`not {written}`" if isinstance(part, Negation) and len(places) == 1 else f"`{written}`"

@@ -10,7 +10,7 @@ from momlint.analysers.routed.diagnosis.context import Context
 from momlint.analysers.routed.diagnosis.subjects import hop
 from momlint.analysers.routed.diagnosis.subjects import row as row_subject
 from momlint.analysers.routed.diagnosis.wording import colour_names, in_colours
-from momlint.base.phrasing import listed
+from momlint.base.phrasing import listed, phrase
 from momlint.findings import Draft, RelatedDraft
 
 #: The maximum number of conflicting routes to show.
@@ -41,7 +41,7 @@ def _tables(context: Context) -> Iterator[Draft]:
         yield Draft(
             "MOM404",
             context.row_place(later),
-            f"broker `{at}` has two routes for {listed(names)}, via `{to}` and via `{also}`",
+            phrase("two-routes", broker=at, names=listed(names), to=to, also=also),
             label=f"this route uses next hop `{also}`",
             help=f"list {listed(names)} in one of the two routes only",
             related=[RelatedDraft(context.row_place(earlier), f"the first route, via `{to}`, is the one used")],
@@ -65,11 +65,11 @@ def _recovery(context: Context) -> Iterator[Draft]:
         colours = np.intersect1d(table.colours_of(row), table.colours_of(other)).tolist()
         names = colour_names(context, colours or [ambiguity.colour])
         via, other_via = context.name(int(table.via[row])), context.name(int(table.via[other]))
-        apart = f"via `{via}` and via `{other_via}`" if via != other_via else f"both via `{via}`"
+        apart = phrase("via-both", via=via, other_via=other_via) if via != other_via else phrase("both-via", via=via)
         yield Draft(
             "MOM404",
             context.row_place(row),
-            f"broker `{broker}` has two routes for `{to}` in {in_colours(names)}, {apart}",
+            phrase("two-recovery-routes", broker=broker, to=to, colours=in_colours(names), apart=apart),
             label=f"this route uses next hop `{via}`",
             help="list each colour in only one route for a destination",
             witness=context.witness(keys)[0] if len(keys) else None,

@@ -14,7 +14,7 @@ from momlint.analysers.routed.overlay.keys import Packing
 from momlint.analysers.routed.overlay.latency import placed, with_failed_end
 from momlint.analysers.routed.overlay.ragged import distinct
 from momlint.analysers.routed.overlay.tables import NEVER
-from momlint.base.phrasing import counted, listed
+from momlint.base.phrasing import counted, listed, phrase
 from momlint.findings import Affected, Draft, Place, RelatedDraft, Witness
 
 #: The maximum number of related locations for brokers without a failover target. The message counts all of them.
@@ -42,7 +42,7 @@ def _own_target(context: Context) -> Iterator[Draft]:
             yield Draft(
                 "MOM409",
                 context.topology.takeover_places[failed],
-                f"broker `{context.name(failed)}` takes over from itself",
+                phrase("self-takeover", failed=context.name(failed)),
                 label="it cannot serve its clients while it is down",
                 help="name another broker",
                 data={"broker": context.name(failed), "adopter": context.name(failed)},
@@ -61,13 +61,15 @@ def _fails_with_targets(context: Context) -> Iterator[Draft]:
         colour = int(colours[0])
         all_down = context.names((failed, *targets))
         witness = Witness(context.colour_name(colour), cut=all_down)
-        who = "its failover target" if len(targets) == 1 else "its failover targets"
+        who = phrase("failover-target") if len(targets) == 1 else phrase("failover-targets")
         noun = "other colour" if int(colours[-1]) < context.named_colours else "other failure"
         more = f", and in {counted(len(colours) - 1, noun)}" if len(colours) > 1 else ""
         yield Draft(
             "MOM409",
             context.topology.takeover_places[failed],
-            f"broker `{all_down[0]}` and {who} {listed(all_down[1:])} fail together {context.when(colour)}",
+            phrase(
+                "fail-with-target", broker=all_down[0], who=who, targets=listed(all_down[1:]), when=context.when(colour)
+            ),
             label=f"its clients cannot fail over in this case{more}",
             help=f"name a broker that does not fail together with `{all_down[0]}`",
             data={"broker": all_down[0], "adopter": ", ".join(all_down[1:]), "colours": len(colours)},
@@ -89,7 +91,7 @@ def _never_recovers(context: Context) -> Iterator[Draft]:
             yield Draft(
                 "MOM409",
                 context.topology.takeover_places[failed],
-                f"broker `{context.name(failed)}` fails in every colour",
+                phrase("always-failed", failed=context.name(failed)),
                 label="its clients never return to it",
                 help=f"declare a colour in which `{context.name(failed)}` works, or move its clients permanently",
                 data={"broker": context.name(failed)},
@@ -127,7 +129,7 @@ def _missing(context: Context) -> Iterator[Draft]:
     yield Draft(
         "MOM409",
         topology.section_places["failures.takeover"],
-        f"no broker takes over the clients of {listed(names)}",
+        phrase("no-takeover", names=listed(names)),
         label=when,
         help=f"add {'an entry' if len(lost) == 1 else 'entries'} for {listed(names)}",
         data={"brokers": names},
@@ -208,12 +210,12 @@ def _draft(context: Context, culprit: int, lost: list[_Lost]) -> Draft:
     related: list[RelatedDraft] = []
     if first.now[1] not in reached_from(context.overlay, first.colour, first.now[0]):
         witness = Witness(colour, source, dest, cut=cut)
-        how = f"no path leads from `{source}` to `{dest}`"
+        how = phrase("no-path", source=source, dest=dest)
     else:
         found = walk(context.overlay, first.colour, *first.now)
         witness = Witness(colour, source, dest, context.names(found.brokers), cut)
-        ends = "loops" if found.end == "looped" else f"stops at `{witness.walk[-1]}`"
-        how = f"a message from `{source}` to `{dest}` {ends}"
+        ends = "loops" if found.end == "looped" else phrase("stops-at", broker=witness.walk[-1])
+        how = phrase("message-ends", source=source, dest=dest, ends=ends)
         related += _last_row(context, found)
     other = first.home[1] if culprit == first.home[0] else first.home[0]
     if context.overlay.failed_broker[first.colour, other]:
@@ -222,7 +224,7 @@ def _draft(context: Context, culprit: int, lost: list[_Lost]) -> Draft:
     return Draft(
         "MOM409",
         context.topology.takeover_places[culprit],
-        f"while `{context.name(target)}` takes over from `{context.name(culprit)}`, {how}",
+        phrase("takeover-fault", target=context.name(target), culprit=context.name(culprit), how=how),
         label=context.when(first.colour),
         help="choose a failover target that can reach the other clients of these topics, or add the missing links or "
         "routes",

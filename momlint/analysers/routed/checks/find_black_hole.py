@@ -25,7 +25,7 @@ from momlint.analysers.routed.diagnosis.wording import (
     them,
 )
 from momlint.analysers.routed.overlay.ragged import distinct
-from momlint.base.phrasing import listed
+from momlint.base.phrasing import listed, phrase
 from momlint.findings import LAST_RANK, Data, Draft, RelatedDraft
 
 if TYPE_CHECKING:
@@ -80,7 +80,7 @@ def _wrong_row(context: Context, cause: Cause) -> Draft:
     return Draft(
         "MOM303",
         context.row_place(row),
-        f"broker `{at}` sends messages for {listed(names)} to `{to}`, and {ends_at(to, stop)}",
+        phrase("route-ends", broker=at, names=listed(names), to=to, end=ends_at(to, stop), count=len(names)),
         about=rows_of(context, cause),
         rank=int(keys[0]),
         label=no_nearer(to, names),
@@ -106,7 +106,7 @@ def _static_row(context: Context, cause: Cause) -> Draft:
     return Draft(
         "MOM303",
         context.row_place(row),
-        f"broker `{at}` keeps sending messages for {listed(names)} to `{to}` after that hop has failed",
+        phrase("failed-hop-used", broker=at, names=listed(names), to=to),
         about=rows_of(context, cause),
         rank=int(keys[0]),
         label=f"this route stays active {context.when(colour)}",
@@ -188,7 +188,7 @@ def _missing_rows(context: Context, cause: Cause, parts: Iterable[_Part]) -> Dra
         related.append(RelatedDraft(context.row_place(walk.rows[-1]), f"this route forwards the message to `{end}`"))
     if cause.scope == "broker":
         broker = context.name(cause.subject[0])
-        message = f"broker `{broker}` is missing from the tables: no route uses its links"
+        message = phrase("broker-not-in-tables", broker=broker)
         place = context.tables_place(cause.subject[0])
         fix = f"add routes for broker `{broker}`, or route around it"
         data: Data = {"broker": broker}
@@ -197,9 +197,9 @@ def _missing_rows(context: Context, cause: Cause, parts: Iterable[_Part]) -> Dra
         both = {entry.location for entry in cause.entries} == set(cause.subject)
         names = destinations(context, cause)
         if both:
-            message = f"no route for {listed(names)} uses the link between `{at}` and `{to}` in either direction"
+            message = phrase("link-not-in-tables", names=listed(names), broker=at, to=to)
         else:
-            message = f"broker `{at}` has no next hop for {listed(names)}"
+            message = phrase("no-next-hop", broker=at, names=listed(names))
         place = context.tables_place(cause.entries[0].location)
         add = "add routes for {} to the table" if context.rows_are_recovery else "add {} to a route"
         fix = f"{add.format(listed(names))} of broker `{at}`; the shortest path is via `{to}`"

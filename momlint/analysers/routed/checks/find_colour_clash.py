@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from momlint.analysers.routed.diagnosis.context import Context
-from momlint.base.phrasing import listed
+from momlint.base.phrasing import listed, phrase
 from momlint.findings import Draft, RelatedDraft
 
 
@@ -20,7 +20,7 @@ def find(context: Context) -> Iterator[Draft]:
         yield Draft(
             "MOM401",
             colour.place,
-            f"colours `{other.name}` and `{colour.name}` both stand for {what}",
+            phrase("equal-colours", name=other.name, colour=colour.name, what=what),
             label="duplicate failure scenario",
             help="remove one of them: brokers that learn of a failure must all use the same routes",
             related=[RelatedDraft(other.place, f"colour `{other.name}` already covers this failure")],
@@ -32,7 +32,7 @@ def find(context: Context) -> Iterator[Draft]:
         yield Draft(
             "MOM401",
             colour.place,
-            f"colour `{colour.name}` merges {listed(parts)}, and each of them needs a colour of its own",
+            phrase("merged-colours", colour=colour.name, parts=listed(parts)),
             label="`tolerate` covers each of these failures separately",
             help="declare a colour for each of these failures",
             data={"colour": colour.name, "failures": parts},

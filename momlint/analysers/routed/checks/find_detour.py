@@ -13,7 +13,7 @@ from momlint.analysers.routed.overlay.detours import longer_entries, walks_throu
 from momlint.analysers.routed.overlay.form import NO_ROW
 from momlint.analysers.routed.overlay.ragged import distinct
 from momlint.analysers.routed.overlay.tables import next_hops
-from momlint.base.phrasing import arrow, listed
+from momlint.base.phrasing import arrow, listed, phrase
 from momlint.findings import Draft
 
 
@@ -56,8 +56,7 @@ def find(context: Context) -> Iterator[Draft]:
         yield Draft(
             "MOM305",
             context.row_place(row),
-            f"broker `{context.name(location)}` sends messages for {listed(names)} to `{to}`, a longer path than "
-            f"via `{context.name(via)}`",
+            phrase("detour", broker=context.name(location), names=listed(names), to=to, via=context.name(via)),
             label=f"the shortest path is {arrow(context.names(better))}",
             help=f"use `{context.name(via)}` as next hop, or set link costs that make this path the shortest",
             data={

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING
 
 from momlint.analysers.routed.diagnosis.context import Context
 from momlint.analysers.routed.recovery.colours import MAX_COLOURS, Failure, count_tolerated, groups_of, tolerated
-from momlint.base.phrasing import counted, joined
+from momlint.base.phrasing import counted, joined, phrase
 from momlint.findings import Draft
 from momlint.topology.resolved import Tolerate
 
@@ -76,7 +76,7 @@ def _unreported(context: Context, promise: Tolerate, is_reported: Callable[[Subj
         return Draft(
             "MOM402",
             topology.section_places["failures.colours"],
-            "no colour covers normal operation",
+            phrase("no-normal-colour"),
             label="each of these colours contains a failure",
             help="add a colour for normal operation (an empty list), and routes for it",
             data={"failures": names, "count": total},
@@ -84,7 +84,12 @@ def _unreported(context: Context, promise: Tolerate, is_reported: Callable[[Subj
     return Draft(
         "MOM402",
         context.tolerate_place.entry,
-        f"{counted(total, 'promised failure')} {'has' if total == 1 else 'have'} no colour: {joined(shown)}",
+        phrase(
+            "failures-without-colour",
+            failures=counted(total, "promised failure"),
+            verb="has" if total == 1 else "have",
+            shown=joined(shown),
+        ),
         label="required here",
         help="run `momlint plan` to generate the colours and their routes, or lower `tolerate`",
         data={"failures": names, "count": total},

@@ -7,7 +7,7 @@ from collections.abc import Iterator
 from momlint.analysers.routed.diagnosis.about import rows_of
 from momlint.analysers.routed.diagnosis.context import Context
 from momlint.analysers.routed.diagnosis.wording import OWN_NEXT_HOP, destinations, nearer_hop, no_nearer, other_faults
-from momlint.base.phrasing import listed
+from momlint.base.phrasing import listed, phrase
 from momlint.findings import Draft, RelatedDraft
 
 
@@ -36,9 +36,9 @@ def find(context: Context) -> Iterator[Draft]:
         at, to = context.name(entry.location), context.name(entry.hop)
         names = destinations(context, cause)
         if at == to:
-            message, label = f"broker `{at}` sends messages for {listed(names)} to itself", OWN_NEXT_HOP
+            message, label = phrase("route-to-self", broker=at, names=listed(names)), OWN_NEXT_HOP
         else:
-            message = f"broker `{at}` sends messages for {listed(names)} to `{to}`, and they loop"
+            message = phrase("forwarding-loop", broker=at, names=listed(names), to=to, count=len(names))
             label = no_nearer(to, names)
         yield Draft(
             "MOM302",

@@ -17,7 +17,7 @@ from momlint.analysers.routed.overlay.ragged import distinct, without
 from momlint.analysers.routed.overlay.tables import NEVER
 from momlint.analysers.routed.questions.question import Question
 from momlint.base.errors import ReplayError
-from momlint.base.phrasing import arrow, counted
+from momlint.base.phrasing import arrow, counted, phrase
 from momlint.findings import Affected, Draft, RelatedDraft, Witness
 
 if TYPE_CHECKING:
@@ -185,9 +185,15 @@ def _draft(context: Context, index: int, worst: _LongPath, count: int) -> Draft:
     return Draft(
         "MOM602",
         topic.hops_place,
-        f"topic `{topic.name}` allows {counted(topic.max_hops or 0, 'hop')}, and `{source}` to `{dest}` takes "
-        f"{worst.hops}",
-        label=f"exceeded{context.unnamed(worst.colour)}",
+        phrase(
+            "hop-budget",
+            topic=topic.name,
+            allowed=counted(topic.max_hops or 0, "hop"),
+            source=source,
+            dest=dest,
+            hops=worst.hops,
+        ),
+        label=phrase("hops-exceeded", when=context.unnamed(worst.colour)),
         help="allow more hops, or shorten the path",
         data={"topic": topic.name, "allowed_hops": topic.max_hops or 0, "takes_hops": worst.hops},
         witness=witness,

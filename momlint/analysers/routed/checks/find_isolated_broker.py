@@ -8,6 +8,7 @@ import numpy as np
 
 from momlint.analysers.routed.diagnosis.context import Context
 from momlint.analysers.routed.diagnosis.subjects import broker as broker_subject
+from momlint.base.phrasing import phrase
 from momlint.findings import Draft
 
 
@@ -22,7 +23,7 @@ def find(context: Context) -> Iterator[Draft]:
         yield Draft(
             "MOM203",
             context.broker_place(broker),
-            f"broker `{context.name(broker)}` has no link",
+            phrase("isolated-broker", broker=context.name(broker)),
             label="no message reaches it or leaves it",
             help="add a link to it, or remove it from `brokers`",
             data={"broker": context.name(broker)},

@@ -15,6 +15,7 @@ from momlint.analysers.routed.diagnosis.timing import moved, replayed, serving_b
 from momlint.analysers.routed.overlay.latency import Timings
 from momlint.analysers.routed.overlay.tables import NEVER
 from momlint.base.decimals import decimal_of, written
+from momlint.base.phrasing import phrase
 from momlint.findings import Affected, Draft, RelatedDraft, Witness
 
 
@@ -112,8 +113,14 @@ def _draft(context: Context, found: Timings, worst: _Worst, index: int, pair: in
     return Draft(
         "MOM601",
         topic.latency_place,
-        f"topic `{topic.name}` allows {budget} ms, and `{witness.source}` to `{witness.destination}` takes "
-        f"{written(total)} ms",
+        phrase(
+            "latency-budget",
+            topic=topic.name,
+            budget=budget,
+            source=witness.source,
+            destination=witness.destination,
+            total=written(total),
+        ),
         label=f"exceeded{context.unnamed(colour)}",
         help=f"allow more time or shorten the path: links take {written(split.links)} ms, brokers "
         f"{written(split.brokers)} ms",

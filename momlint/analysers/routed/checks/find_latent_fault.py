@@ -8,7 +8,7 @@ from momlint.analysers.routed.diagnosis.about import latent_of
 from momlint.analysers.routed.diagnosis.causes import Cause
 from momlint.analysers.routed.diagnosis.context import Context
 from momlint.analysers.routed.diagnosis.wording import OWN_NEXT_HOP, destinations, ends_at, no_nearer
-from momlint.base.phrasing import listed
+from momlint.base.phrasing import listed, phrase
 from momlint.findings import Draft
 
 
@@ -32,16 +32,19 @@ def _draft(context: Context, cause: Cause) -> Draft:
         place = context.row_place(cause.subject[0])
         advice = "correct the route before a topic needs it, or remove it"
     if cause.scope != "row":
-        what, label = f"broker `{at}` has no next hop for {listed(names)}", "the route is missing here"
+        what, label = phrase("no-next-hop", broker=at, names=listed(names)), "the route is missing here"
     else:
-        end = "they loop" if entry.end == "loop" else ends_at(to, context.name(entry.stop))
-        what, label = f"broker `{at}` sends messages for {listed(names)} to `{to}`, and {end}", no_nearer(to, names)
+        end = phrase("they-loop") if entry.end == "loop" else ends_at(to, context.name(entry.stop))
+        what, label = (
+            phrase("route-ends", broker=at, names=listed(names), to=to, end=end, count=len(names)),
+            no_nearer(to, names),
+        )
         if at == to:
-            what, label = f"broker `{at}` sends messages for {listed(names)} to itself", OWN_NEXT_HOP
+            what, label = phrase("route-to-self", broker=at, names=listed(names)), OWN_NEXT_HOP
     return Draft(
         "MOM306",
         place,
-        f"{what}; no topic needs it today",
+        phrase("latent-fault", what=what),
         label=label,
         help=advice,
         data={"broker": at, "via": to, "destinations": names},

@@ -8,7 +8,7 @@ from dataclasses import replace
 from momlint.analysers.routed.diagnosis.context import Context
 from momlint.analysers.routed.diagnosis.recovery_facts import Gap
 from momlint.analysers.routed.overlay.form import NO_HOP, NO_ROW
-from momlint.base.phrasing import counted, listed
+from momlint.base.phrasing import counted, listed, phrase
 from momlint.findings import Draft
 
 
@@ -39,7 +39,7 @@ def _gap(context: Context, gap: Gap, colour: str) -> Draft:
         return Draft(
             "MOM405",
             context.topology.colours[gap.colour].place,
-            f"no broker has a route for colour `{colour}`",
+            phrase("colour-without-routes", colour=colour),
             label="destinations are reachable in this colour, but no route leads to them",
             help="run `momlint plan` to generate the routes for this colour",
             data={"colour": colour},
@@ -59,7 +59,7 @@ def _gap(context: Context, gap: Gap, colour: str) -> Draft:
     return Draft(
         "MOM405",
         at,
-        f"broker `{broker}` has no route for {listed(names)} in colour `{colour}`",
+        phrase("missing-route", broker=broker, names=listed(names), colour=colour),
         label=where,
         help=f"add colour `{colour}` to a route for `{context.name(to)}`{way}",
         data={"broker": broker, "destinations": names, "colour": colour, "entries": entries},

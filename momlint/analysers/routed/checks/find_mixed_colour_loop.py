@@ -10,7 +10,7 @@ from momlint.analysers.routed.diagnosis.context import Context
 from momlint.analysers.routed.overlay.sweeps import loops_of
 from momlint.analysers.routed.overlay.transients import MixedLoops, closes
 from momlint.base.errors import ReplayError
-from momlint.base.phrasing import arrow, counted
+from momlint.base.phrasing import arrow, counted, phrase
 from momlint.findings import Draft, RelatedDraft, Witness
 
 #: The maximum number of colours listed as related locations. The finding counts all of them.
@@ -23,7 +23,7 @@ def find(context: Context) -> Iterator[Draft]:
     if place is None or not has_normal(context):
         return
     overlay = context.declared_overlay
-    loops = loops_of(overlay, context.swept("loops", overlay, "whether MOM407 applies"))
+    loops = loops_of(overlay, context.swept("loops", overlay, phrase("whether-mixed-colours-loop")))
     if not loops.size:
         return
     colours, first = np.unique(loops.colour, return_index=True)
@@ -46,7 +46,7 @@ def find(context: Context) -> Iterator[Draft]:
     yield Draft(
         "MOM407",
         place,
-        f"while brokers change to colour `{witness.colour}`, a message for `{witness.destination}` can loop",
+        phrase("mixed-colour-loop", colour=witness.colour, destination=witness.destination),
         label=f"loops are possible in {changing}, for {counted(loops.size, 'destination')} in total",
         help="run `momlint check --explain-transients` to search for an update order that avoids loops",
         data={
@@ -70,5 +70,5 @@ def replayed(context: Context, loops: MixedLoops, index: int) -> tuple[str, ...]
     """Return the broker names on cycle `index`. Raise `ReplayError` if a hop matches neither routing table."""
     cycle = loops.cycle(index)
     if not closes(context.declared_overlay, loops, index, cycle):
-        raise ReplayError(f"a reported transient loop does not occur on replay: {arrow(context.names(cycle))}")
+        raise ReplayError(phrase("transient-loop-not-replayed", walk=arrow(context.names(cycle))))
     return context.names(cycle)

@@ -10,7 +10,7 @@ from numpy.typing import NDArray
 from momlint.analysers.routed.diagnosis.about import rows_of
 from momlint.analysers.routed.diagnosis.causes import Cause
 from momlint.analysers.routed.diagnosis.context import Context
-from momlint.base.phrasing import counted
+from momlint.base.phrasing import counted, phrase
 from momlint.findings import Affected, Draft, RelatedDraft, Witness
 
 #: The maximum number of further routes listed as related locations. The finding counts all of them.
@@ -53,20 +53,20 @@ def _draft(context: Context, cause: Cause) -> Draft:
     at, to = context.name(location), context.name(via)
     if cause.scope == "broker":
         broker = context.name(cause.subject[0])
-        message = f"broker `{broker}` has no link to any next hop in its tables"
+        message = phrase("no-linked-hop", broker=broker)
         fix = f"declare the links of broker `{broker}`, or route around it"
     else:
         # This is the first route over the hop, and it may be unused by any topic.
-        message = f"broker `{at}` sends to `{to}`, but no link joins them"
+        message = phrase("hop-not-linked", broker=at, to=to)
         fix = f"declare a link between `{at}` and `{to}`, or use a neighbour of `{at}` as next hop"
     if context.causes.is_adjacent(location, via):
-        message = f"broker `{at}` routes messages through `{to}`, which does not forward them (`transit: false`)"
+        message = phrase("hop-without-transit", broker=at, to=to)
         fix = f"use a transit neighbour of `{at}` as next hop, or set `transit: true` on `{to}`"
         label = label or "the next hop is not a transit broker"
         if only_reverse:
             witness = None
     elif only_reverse:
-        message = f"brokers `{at}` and `{to}` send to each other, but no link joins them"
+        message = phrase("hops-not-linked", broker=at, to=to)
     related = [
         RelatedDraft(
             context.row_place(row),

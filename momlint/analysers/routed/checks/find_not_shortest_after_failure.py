@@ -8,7 +8,7 @@ from momlint.analysers.routed.diagnosis.context import Context
 from momlint.analysers.routed.diagnosis.subjects import row
 from momlint.analysers.routed.diagnosis.wording import colour_names, in_colours
 from momlint.analysers.routed.overlay.ragged import distinct
-from momlint.base.phrasing import arrow
+from momlint.base.phrasing import arrow, phrase
 from momlint.findings import Draft
 
 
@@ -36,8 +36,14 @@ def find(context: Context) -> Iterator[Draft]:
         yield Draft(
             "MOM406",
             context.row_place(fault.row),
-            f"broker `{context.name(at)}` sends messages for `{context.name(dest)}` to `{context.name(via)}` in "
-            f"{in_colours(names)}, a longer path than via `{better}`",
+            phrase(
+                "recovery-detour",
+                broker=context.name(at),
+                dest=context.name(dest),
+                via=context.name(via),
+                colours=in_colours(names),
+                better=better,
+            ),
             label=f"the shortest remaining path is {arrow(context.names(shortest))}",
             help=f"use `{better}` as next hop in {in_colours(names)}",
             data={

@@ -6,7 +6,7 @@ from collections.abc import Iterator
 
 from momlint.analysers.routed.diagnosis.context import Context
 from momlint.analysers.routed.diagnosis.topology import weak_parts
-from momlint.base.phrasing import counted, listed
+from momlint.base.phrasing import counted, listed, phrase
 from momlint.findings import Draft, RelatedDraft
 
 
@@ -30,7 +30,7 @@ def find(context: Context) -> Iterator[Draft]:
         yield Draft(
             "MOM204",
             context.broker_place(members[0]),
-            f"no path joins {listed(names)} to the largest part of the overlay ({counted(len(main), 'broker')})",
+            phrase("partitioned", names=listed(names), brokers=counted(len(main), "broker")),
             label=f"this part has {counted(len(members), 'broker')}",
             help="add a link between the parts, or describe them as two topologies",
             data={"brokers": names, "largest": len(main)},

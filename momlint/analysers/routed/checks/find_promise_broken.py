@@ -19,7 +19,7 @@ from momlint.analysers.routed.overlay.ragged import distinct
 from momlint.analysers.routed.questions.question import Question, Refuted
 from momlint.analysers.routed.requests import SmallestOf
 from momlint.base.errors import ReplayError
-from momlint.base.phrasing import arrow, counted, joined
+from momlint.base.phrasing import arrow, counted, joined, phrase
 from momlint.findings import Affected, Draft, Place, Witness
 from momlint.topology.resolved import Tolerate
 
@@ -109,7 +109,7 @@ def sets_together(context: Context, promise: Tolerate) -> list[tuple[int, ...]]:
     left = ~reported & pairs_of_unreported_topics(context, every, reported)
     sets: list[tuple[int, ...]] = []
     cut = np.zeros(len(every), np.bool_)
-    subject = f"whether the topology tolerates the failure of {promised(promise)}"
+    subject = phrase("whether-tolerates", failures=promised(promise))
     at_least, began = 2, time.monotonic()
     while left.any():
         asked = replace(overlay, pair_source=overlay.pair_source[left], pair_dest=overlay.pair_dest[left])
@@ -122,10 +122,10 @@ def sets_together(context: Context, promise: Tolerate) -> list[tuple[int, ...]]:
         sets.append(found.failed)
         # The next search covers a subset of these pairs, so its result cannot be smaller.
         at_least = len(found.failed)
-        subject = f"whether the remaining topics tolerate the failure of {promised(promise)}"
+        subject = phrase("whether-topics-tolerate", failures=promised(promise))
         new = cutting.pairs(found.failed) & ~reported
         if not (new & left).any():
-            raise ReplayError(f"the replay finds no disconnection when {cutting.words(found.failed)} fail")
+            raise ReplayError(phrase("failures-not-replayed", failed=cutting.words(found.failed)))
         cut |= new
         left &= ~cut & pairs_of_unreported_topics(context, every, reported | cut)
         if not context.topology.topics:
@@ -153,10 +153,10 @@ def _topological(
 ) -> Draft:
     cutting = context.cutting
     if len(failed) == 1:
-        how = f"if {cutting.words(failed)} fails"
+        how = phrase("if-fails", failed=cutting.words(failed))
         label, fix = "required here", "add a redundant path, or lower `tolerate`"
     else:
-        how = f"if {cutting.words(failed)} fail together"
+        how = phrase("if-fail-together", failed=cutting.words(failed))
         label, fix = (
             "no smaller set of failures violates this requirement",
             "add a redundant path, or lower `tolerate`",
@@ -166,7 +166,7 @@ def _topological(
     return Draft(
         "MOM502",
         _place(context),
-        f"{how}, no path leads from `{witness.source}` to `{witness.destination}`",
+        phrase("promise-broken", how=how, source=witness.source, destination=witness.destination),
         label=label,
         help=fix,
         data={"promised": promised(promise), "elements": witness.cut},
@@ -234,11 +234,11 @@ def static_route_failures(
     )
     more = len(distinct(lost.failure)) - 1
     others = f"; also violated by {counted(more, 'more failure')}" if more else ""
-    when = "it fails" if len(failed) == 1 else "they fail together"
+    when = phrase("it-fails") if len(failed) == 1 else phrase("they-fail")
     yield Draft(
         "MOM502",
         _place(context),
-        f"the static tables keep using {context.cutting.words(failed)} when {when}",
+        phrase("static-route-fails", failed=context.cutting.words(failed), when=when),
         label=f"required here{others}",
         help=_REACT,
         data={"promised": promised(promise), "failures": more + 1, **({"colours": named} if named else {})},
@@ -263,8 +263,12 @@ def _in_colours(context: Context, pairs: NDArray[np.int64], colours: int) -> Dra
     return Draft(
         "MOM502",
         place,
-        f"the static tables stay as they are in colour `{witness.colour}`, and a message for `{witness.destination}` "
-        f"ends at `{context.name(found.brokers[-1])}`",
+        phrase(
+            "static-tables-unchanged",
+            colour=witness.colour,
+            destination=witness.destination,
+            broker=context.name(found.brokers[-1]),
+        ),
         label=f"the routes do not adapt to this failure{others}",
         help=_REACT,
         data={"colours": colours},
@@ -288,7 +292,7 @@ def _lost_under_tolerated_failures(context: Context, promise: Tolerate) -> _Lost
     asked += _hops_taken(overlay, cutting.elements, promise)
     static = with_failures(overlay, cutting.elements, [(), *asked])
     colours = np.arange(static.colours, dtype=np.int32)
-    subject = "whether the static routes survive the failures that `tolerate` covers"
+    subject = phrase("whether-static-routes-survive")
     verdict = context.ask(static, Question("arrive", overlay.pair_source, overlay.pair_dest, colours), subject)
     if not isinstance(verdict, Refuted):
         return _Lost(asked, nothing, nothing)

@@ -14,7 +14,7 @@ from momlint.analysers.routed.diagnosis.subjects import hop
 from momlint.analysers.routed.diagnosis.wording import colour_names, in_colours
 from momlint.analysers.routed.overlay.elements import Elements
 from momlint.analysers.routed.overlay.ragged import distinct, without
-from momlint.base.phrasing import listed
+from momlint.base.phrasing import listed, phrase
 from momlint.findings import Draft
 
 if TYPE_CHECKING:
@@ -36,7 +36,7 @@ def find(context: Context) -> Iterator[Draft]:
         yield Draft(
             "MOM408",
             context.row_place(row),
-            f"broker `{broker}` never uses its route for `{to}`",
+            phrase("unused-route", broker=broker, to=to),
             label=why,
             help="remove the route",
             data={"broker": broker, "destinations": (to,)},
@@ -60,7 +60,7 @@ def _idle(context: Context, row: int, keys: NDArray[np.int64]) -> Draft:
     return Draft(
         "MOM408",
         context.row_place(row),
-        f"broker `{broker}` cannot use its route for `{to}` in {in_colours(names)}",
+        phrase("unusable-route", broker=broker, to=to, colours=in_colours(names)),
         label=f"`{to}` is unreachable after this failure",
         help=f"remove {listed(names)} from the route's colours",
         data={"broker": broker, "destinations": (to,), "colours": names},
@@ -108,7 +108,7 @@ def _dead_colours(context: Context) -> Iterator[Draft]:
             yield Draft(
                 "MOM408",
                 colour.place,
-                f"colour `{colour.name}` contains more failures than `tolerate` covers",
+                phrase("colour-beyond-tolerance", colour=colour.name),
                 label="never needed",
                 help="remove the colour, or raise `tolerate` to cover it",
                 data={"colour": colour.name},

@@ -10,7 +10,7 @@ from momlint.analysers.routed.diagnosis.context import Context
 from momlint.analysers.routed.diagnosis.subjects import hop, row
 from momlint.analysers.routed.diagnosis.wording import colour_names, in_colours, other_faults, them
 from momlint.analysers.routed.overlay.ragged import distinct
-from momlint.base.phrasing import listed
+from momlint.base.phrasing import listed, phrase
 from momlint.findings import LAST_RANK, Draft
 
 
@@ -30,9 +30,9 @@ def find(context: Context) -> Iterator[Draft]:
         at, to = int(facts.table.broker[fault.row]), int(facts.table.via[fault.row])
         dest = int(facts.table.to[fault.row])
         what = (
-            f"broker `{context.name(to)}` has failed"
+            phrase("broker-failed", broker=context.name(to))
             if o.failed_broker[first, to]
-            else f"the link between `{context.name(at)}` and `{context.name(to)}` has failed"
+            else phrase("link-between-failed", broker=context.name(at), to=context.name(to))
         )
         keys = np.array(sorted(lost.get(fault.row, [])), np.int64)
         witness, _ = context.witness(keys) if len(keys) else context.walk_of(fault.keys)
@@ -42,8 +42,14 @@ def find(context: Context) -> Iterator[Draft]:
         yield Draft(
             "MOM403",
             context.row_place(fault.row),
-            f"broker `{context.name(at)}` sends messages for `{context.name(dest)}` to `{context.name(to)}` in "
-            f"{in_colours(names)}, where {what}",
+            phrase(
+                "route-over-failure",
+                broker=context.name(at),
+                dest=context.name(dest),
+                to=context.name(to),
+                colours=in_colours(names),
+                what=what,
+            ),
             label="this hop has failed in the route's own colour",
             help=f"remove {listed(names)} from the route's colours; add a route with another next hop for "
             f"{them(names)}",

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from momlint.analysers.routed.diagnosis.context import Context
+from momlint.base.phrasing import phrase
 from momlint.findings import Draft
 
 _HELP = {
@@ -32,7 +33,12 @@ def find(context: Context) -> Iterator[Draft]:
         yield Draft(
             "MOM501",
             cutting.place(cut.element),
-            f"if {cutting.words(failed)} fails, no path leads from `{witness.source}` to `{witness.destination}`",
+            phrase(
+                "single-point-of-failure",
+                failed=cutting.words(failed),
+                source=witness.source,
+                destination=witness.destination,
+            ),
             label="single point of failure",
             help=_HELP[kind],
             data={"kind": kind, "element": cutting.name(cut.element)},

@@ -9,7 +9,7 @@ from momlint.analysers.routed.diagnosis.context import Context
 from momlint.analysers.routed.diagnosis.specifications import title
 from momlint.analysers.routed.overlay.following import walk
 from momlint.base.errors import ReplayError
-from momlint.base.phrasing import arrow
+from momlint.base.phrasing import arrow, phrase
 from momlint.findings import Draft, Witness
 
 if TYPE_CHECKING:
@@ -30,7 +30,9 @@ def find(context: Context) -> Iterator[Draft]:
 
     names, steps = names_of(topology), moves(context.declared_overlay)
     for spec in topology.specs:
-        found = context.ask.specification(context.declared_overlay, names, spec, f"whether {title(spec)} holds", steps)
+        found = context.ask.specification(
+            context.declared_overlay, names, spec, phrase("whether-holds", title=title(spec)), steps
+        )
         if isinstance(found, SpecFalse):
             trace = found.trace
             yield _message_finding(context, spec, trace) if trace.walk else _failover_finding(spec, trace)
@@ -47,11 +49,13 @@ def _message_finding(context: Context, spec: Spec, trace: Trace) -> Draft:
         context.names(trace.walk),
         trace=tuple(trace.lines()),
     )
-    topic = f" of topic `{context.topology.topics[trace.topic].name}`" if trace.topic is not None else ""
+    topic = phrase("of-topic", topic=context.topology.topics[trace.topic].name) if trace.topic is not None else ""
     return Draft(
         "MOM701",
         spec.formula_place(),
-        f"{title(spec)} does not hold for a message{topic} from `{witness.source}` to `{witness.destination}`",
+        phrase(
+            "path-spec-false", title=title(spec), topic=topic, source=witness.source, destination=witness.destination
+        ),
         label="false",
         help="correct the route that misdirects the message (`momlint trace` shows each route), or the specification",
         data={"specification": spec.name or ""},
@@ -61,11 +65,11 @@ def _message_finding(context: Context, spec: Spec, trace: Trace) -> Draft:
 
 
 def _failover_finding(spec: Spec, trace: Trace) -> Draft:
-    where = "at the start" if len(trace.states) == 1 else "once brokers fail"
+    where = phrase("at-the-start") if len(trace.states) == 1 else phrase("once-brokers-fail")
     return Draft(
         "MOM701",
         spec.formula_place(),
-        f"{title(spec)} does not hold {where}",
+        phrase("spec-false", title=title(spec), where=where),
         label="false",
         help="correct `takeover`, or the specification",
         data={"specification": spec.name or ""},
@@ -84,6 +88,10 @@ def _replay(context: Context, spec: Spec, trace: Trace) -> None:
     whole = trace.loop is not None
     if trace.walk != (brokers if whole else brokers[: len(trace.walk)]):
         raise ReplayError(
-            f"the trace of {title(spec)} is not a path in the overlay: {arrow(context.names(trace.walk))}, and "
-            f"the message goes {arrow(context.names(brokers))}"
+            phrase(
+                "spec-trace-not-replayed",
+                title=title(spec),
+                trace=arrow(context.names(trace.walk)),
+                walk=arrow(context.names(brokers)),
+            )
         )

@@ -7,6 +7,7 @@ from collections.abc import Iterator
 import numpy as np
 
 from momlint.analysers.routed.diagnosis.context import Context
+from momlint.base.phrasing import phrase
 from momlint.findings import Draft
 
 
@@ -18,7 +19,7 @@ def find(context: Context) -> Iterator[Draft]:
             yield Draft(
                 "MOM201",
                 context.topic_place(index),
-                f"topic `{topic.name}` has no subscriber",
+                phrase("no-subscriber", topic=topic.name),
                 label="messages on this topic are never received",
                 help="list the brokers that subscribe under `subscribers`, or remove the topic",
                 data={"topic": topic.name},

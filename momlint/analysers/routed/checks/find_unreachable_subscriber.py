@@ -14,6 +14,7 @@ from momlint.analysers.routed.diagnosis.context import Context
 from momlint.analysers.routed.diagnosis.subjects import hop
 from momlint.analysers.routed.diagnosis.topology import strong_parts
 from momlint.analysers.routed.overlay.ragged import without
+from momlint.base.phrasing import phrase
 from momlint.findings import Draft, Witness
 
 if TYPE_CHECKING:
@@ -69,7 +70,7 @@ def _draft(context: Context, keys: NDArray[np.int64]) -> Draft:
     return Draft(
         "MOM301",
         place,
-        f"no path leads from broker `{witness.source}` to broker `{witness.destination}`",
+        phrase("unreachable-subscriber", source=witness.source, destination=witness.destination),
         label=f"cannot be reached from `{witness.source}`",
         help=f"declare links that lead from `{witness.source}` to `{witness.destination}`"
         + (" (check the direction of one-way links)" if any(x.one_way for x in context.topology.links) else ""),

@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING
 
 from momlint.analysers.routed.query_runner import Disagreement
 from momlint.base.errors import ReplayError
+from momlint.base.phrasing import phrase
 from momlint.findings import Section
 
 if TYPE_CHECKING:
@@ -24,6 +25,6 @@ def section(name: str, context: Context, file: str) -> Section:
     try:
         lines = tuple(explain(context))
     except ReplayError as error:
-        context.ask.disagreements.append(Disagreement(f"the section {name}", str(error)))
+        context.ask.disagreements.append(Disagreement(phrase("section", name=name), str(error)))
         lines = ("omitted: see MOM902",)
     return Section(f"{module.TITLE} of {context.topology.name} ({file})", lines)

@@ -21,6 +21,7 @@ from momlint.analysers.routed.overlay.following import walk
 from momlint.analysers.routed.overlay.form import NO_HOP
 from momlint.analysers.routed.overlay.ragged import among, distinct, without
 from momlint.analysers.routed.questions.question import Question
+from momlint.base.phrasing import phrase
 from momlint.base.records import dataclass
 
 if TYPE_CHECKING:
@@ -338,7 +339,7 @@ class Causes:
             dest[unneeded].astype(np.int32),
             np.flatnonzero(context.without_failure).astype(np.int32) if context.keeps else context.all_colours,
         )
-        subject = "whether routes that no topic needs today lead to their destination"
+        subject = phrase("whether-unused-routes-arrive")
         broken = context.refuted(question, subject)
         if not broken.size:
             return []

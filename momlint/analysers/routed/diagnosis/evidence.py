@@ -16,6 +16,7 @@ from momlint.analysers.routed.overlay.needs import Needs
 from momlint.analysers.routed.overlay.ragged import among, distinct, without
 from momlint.analysers.routed.questions.question import Kind, Question, Refuted
 from momlint.base.errors import ReplayError
+from momlint.base.phrasing import phrase
 from momlint.findings import Affected, RelatedDraft, Witness
 
 if TYPE_CHECKING:
@@ -138,7 +139,7 @@ class Evidence(SourceMap):
 
     @cached_property
     def _not_arriving(self) -> NDArray[np.int64]:
-        return self.failing("arrive", "whether the routes deliver every required message")
+        return self.failing("arrive", phrase("whether-routes-deliver"))
 
     @cached_property
     def broken(self) -> NDArray[np.int64]:
@@ -172,7 +173,7 @@ class Evidence(SourceMap):
 
         Each delivery is encoded as ``(colour * n + dest) * n + source``.
         """
-        return self.failing("connected", "whether a path leads from every publisher to its subscribers")
+        return self.failing("connected", phrase("whether-paths-exist"))
 
     @cached_property
     def cut_without_failure(self) -> NDArray[np.int64]:
@@ -184,11 +185,7 @@ class Evidence(SourceMap):
         if self.without_failure.any() or not len(o.pair_source) or not len(self.all_colours):
             return self.cut[self.without_failure[o.keys.colour_of(self.cut)]]
         question = Question("connected", o.pair_source, o.pair_dest, np.zeros(1, np.int32))
-        verdict = self.ask(
-            self._without_failures,
-            question,
-            "whether a path leads from every publisher to its subscribers in normal operation",
-        )
+        verdict = self.ask(self._without_failures, question, phrase("whether-paths-exist-normally"))
         if not isinstance(verdict, Refuted):
             return np.empty(0, dtype=np.int64)
         found = self.cut[among(o.keys.cell_of(self.cut), verdict.failing)]
@@ -241,9 +238,9 @@ class Evidence(SourceMap):
         """
         witness, found = self.walk_of(keys)
         if found.end == "arrived":
+            colour = f" in colour {witness.colour}" if witness.colour is not None else ""
             raise ReplayError(
-                f"a message reported as lost arrives on replay: {witness.source} → {witness.destination}"
-                + (f" in colour {witness.colour}" if witness.colour is not None else "")
+                phrase("loss-not-replayed", source=witness.source, dest=witness.destination, colour=colour)
             )
         return witness, found
 
@@ -252,9 +249,7 @@ class Evidence(SourceMap):
         colour, dest, source = self.overlay.keys.split(key)
         overlay, colour = (self.overlay, colour) if self.without_failure.any() else (self._without_failures, 0)
         if dest in reached_from(overlay, colour, source):
-            raise ReplayError(
-                f"a reported disconnection is wrong: a path leads from {self.name(source)} to {self.name(dest)}"
-            )
+            raise ReplayError(phrase("disconnection-not-replayed", source=self.name(source), dest=self.name(dest)))
 
     def steps(self, found: Walk) -> list[RelatedDraft]:
         """Return a source location for each step of a path: the configured route, or else the broker."""

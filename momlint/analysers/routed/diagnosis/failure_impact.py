@@ -13,7 +13,7 @@ from momlint.analysers.routed.overlay.cuts import Graph
 from momlint.analysers.routed.overlay.elements import Elements, connected_pairs, cut_pairs, with_failures
 from momlint.analysers.routed.questions.failures import Cut, Survey
 from momlint.base.errors import ReplayError
-from momlint.base.phrasing import joined
+from momlint.base.phrasing import joined, phrase
 from momlint.findings import Affected, Place, RelatedDraft, Witness
 
 if TYPE_CHECKING:
@@ -43,12 +43,7 @@ class FailureImpact:
     def survey(self) -> Survey:
         """Return the single points of failure; empty if the query is undecided."""
         asked = range(len(self.elements))
-        return self.context.ask.survey(
-            self.context.overlay,
-            self.elements,
-            asked,
-            "which single failures disconnect a publisher from a subscriber",
-        )
+        return self.context.ask.survey(self.context.overlay, self.elements, asked, phrase("which-failures-disconnect"))
 
     @cached_property
     def cutting(self) -> dict[int, Cut]:
@@ -134,7 +129,7 @@ class FailureImpact:
         """Return an example of the disconnected pairs and the affected topics. Raise `ReplayError` if none exists."""
         which = np.flatnonzero(cut)
         if not which.size:
-            raise ReplayError(f"the replay finds no disconnection when {self.words(failed)} fails")
+            raise ReplayError(phrase("failure-not-replayed", failed=self.words(failed)))
         overlay, context = self.context.overlay, self.context
         pairs = overlay.keys.pair(overlay.pair_source[which], overlay.pair_dest[which])
         source, dest = overlay.keys.split_pair(int(pairs[0]))
@@ -153,7 +148,7 @@ class FailureImpact:
             return witness, affected
         # Without topics, all pairs are required. There may be a million, so verify only the witness.
         if self._is_joined(cut):
-            raise ReplayError(f"the replay still finds a path when {self.words(failed)} fails")
+            raise ReplayError(phrase("path-remains", failed=self.words(failed)))
         return self._witness(failed, cut.source, cut.dest), Affected((), cut.pairs)
 
     def _witness(self, failed: Sequence[int], source: int, dest: int) -> Witness:

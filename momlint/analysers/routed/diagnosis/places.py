@@ -10,7 +10,7 @@ import numpy as np
 
 from momlint.analysers.routed.overlay.elements import Elements
 from momlint.analysers.routed.overlay.form import NO_ROW
-from momlint.base.phrasing import joined
+from momlint.base.phrasing import joined, phrase
 from momlint.findings import Place
 
 if TYPE_CHECKING:
@@ -57,12 +57,16 @@ class SourceMap:
     def when(self, colour: int) -> str:
         """Describe a colour as a condition, such as ``in colour `x``` or ``when link `1--2` fails``."""
         if colour < self.named_colours:
-            return f"in colour `{self.colour_name(colour)}`"
+            return phrase("in-colour", colour=self.colour_name(colour))
         o = self.overlay
         links, brokers = (np.flatnonzero(failed[colour]).tolist() for failed in (o.failed_link, o.failed_broker))
         if not links and not brokers:
-            return "while nothing has failed"
-        return f"when {self.failure_words(links, brokers)} {'fails' if len(links + brokers) == 1 else 'fail'}"
+            return phrase("nothing-failed")
+        return phrase(
+            "when-failed",
+            failed=self.failure_words(links, brokers),
+            verb="fails" if len(links + brokers) == 1 else "fail",
+        )
 
     def unnamed(self, colour: int) -> str:
         """Describe the failure in a colour that momlint added, with a leading space; empty for other colours."""

@@ -24,6 +24,7 @@ from momlint.analysers.routed.overlay.form import NO_ROW
 from momlint.analysers.routed.overlay.keys import Packing
 from momlint.analysers.routed.overlay.ragged import among, distinct
 from momlint.analysers.routed.overlay.towards import Towards
+from momlint.base.phrasing import phrase
 from momlint.base.records import dataclass
 from momlint.findings import Affected
 
@@ -270,7 +271,7 @@ class RecoveryFacts:
     def dead(self) -> list[RouteFault]:
         """Return the routes that use a link or broker that has failed in their own colour."""
         o = self.overlay
-        parts = self.context.swept("dead", o, "whether MOM403 applies")
+        parts = self.context.swept("dead", o, phrase("whether-routes-use-failures"))
         keys, rows = np.concatenate([part.key for part in parts]), np.concatenate([part.row for part in parts])
         # An entry at or for a failed broker is never used. MOM408 reports it.
         colour, dest, loc = o.keys.split(keys)
@@ -284,7 +285,7 @@ class RecoveryFacts:
     def longer(self) -> list[RouteFault]:
         """Return the routes that deliver after a failure, but not by the shortest remaining path."""
         o, packing = self.overlay, self.overlay.keys
-        parts = self.context.swept("longer", o, "whether MOM406 applies")
+        parts = self.context.swept("longer", o, phrase("whether-recovery-detours"))
         suspects = np.sort(np.concatenate([part.key for part in parts]))
         colour = packing.colour_of(suspects)
         suspects = suspects[~self.context.without_failure[colour] & self.known[colour]]

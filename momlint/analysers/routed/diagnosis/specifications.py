@@ -6,6 +6,7 @@ from collections.abc import Iterator
 
 from momlint.analysers.routed.diagnosis.context import Context
 from momlint.analysers.routed.specs import names_of, spec_error
+from momlint.base.phrasing import phrase
 from momlint.findings import Draft
 from momlint.topology.resolved import Spec
 
@@ -28,6 +29,6 @@ def unreadable(context: Context) -> Iterator[Draft]:
             yield Draft(
                 "MOM102",
                 spec.formula_place((error.start, error.end)),
-                f"{title(spec)}: {error.message}",
+                phrase("spec-error", title=title(spec), message=error.message),
                 help="use NuSMV's syntax; docs/specifications.md lists the operators and names",
             )

@@ -21,6 +21,7 @@ from momlint.analysers.routed.overlay.latency import Timings, placed, timings
 from momlint.analysers.routed.overlay.ragged import without
 from momlint.base.decimals import decimal_of, written
 from momlint.base.errors import ReplayError
+from momlint.base.phrasing import phrase
 
 
 class Subscriptions(NamedTuple):
@@ -67,7 +68,7 @@ def timed(context: Context, pairs: NDArray[np.int64], overlay: Overlay | None = 
     if context.ask.spread is not None:
         parts = context.ask.spread.timings(o, processing, source, dest, takeover, unknown)
         if parts is not None:
-            context.ask.undecided += [("how long messages take", reason) for reason in parts.undecided]
+            context.ask.undecided += [(phrase("how-long-messages-take"), reason) for reason in parts.undecided]
             return parts.timings
     return timings(o, processing, source, dest, takeover, unknown)
 

@@ -6,7 +6,7 @@ from collections.abc import Iterable, Sequence
 
 from momlint.analysers.routed.diagnosis.causes import Cause, Kind
 from momlint.analysers.routed.diagnosis.context import Context
-from momlint.base.phrasing import listed
+from momlint.base.phrasing import listed, phrase
 from momlint.findings import RelatedDraft
 
 #: The label of a row that sends messages to the broker it belongs to.
@@ -25,7 +25,7 @@ def them(names: Sequence[str]) -> str:
 
 def ends_at(to: str, stop: str) -> str:
     """Describe where messages are dropped, given the next hop `to` and the last broker `stop`."""
-    return "they are dropped there" if to == stop else f"they are dropped at `{stop}`"
+    return phrase("dropped-there") if to == stop else phrase("dropped-at", stop=stop)
 
 
 def no_nearer(to: str, names: Sequence[str]) -> str:

@@ -12,6 +12,7 @@ from momlint.analysers.routed.flooding.replay import FinalState, ReplayedStep, r
 from momlint.analysers.routed.flooding.world import FAULTS, Bound, Counterexample, Fault, ProtocolOptions, World
 from momlint.base.clock import with_timer_paused
 from momlint.base.errors import ReplayError, UsageError
+from momlint.base.phrasing import phrase
 from momlint.findings import Place
 from momlint.solving.limits import GaveUp, SolverLimits
 
@@ -131,14 +132,14 @@ class ConvergenceCheck:
     def within(self) -> str:
         """Describe the search bound."""
         brokers, failures, losses = self.bound
-        where = "" if self.is_whole else f"in each subnetwork of up to {brokers:,} connected brokers, "
+        where = "" if self.is_whole else phrase("in-subnetworks", brokers=brokers)
         several = f"{failures:,} failure{'s' * (failures != 1)} or recover{'y' if failures == 1 else 'ies'}"
-        lost = f"{losses:,} lost message{'s' * (losses != 1)}" if losses else "no lost message"
-        return f"{where}with up to {several} and {lost}"
+        lost = f"{losses:,} lost message{'s' * (losses != 1)}" if losses else phrase("no-lost-message")
+        return phrase("recovery-bound", where=where, several=several, lost=lost)
 
     def subject(self) -> str:
         """Describe the query and its bound for MOM901 and MOM902."""
-        return f"whether the recovery protocol converges {self.within()}"
+        return phrase("whether-recovery-converges", within=self.within())
 
     def violations(self) -> list[Violation]:
         """Return the violations in the first failing subnetwork. The check runs on the first call."""
@@ -162,7 +163,7 @@ class ConvergenceCheck:
                 if self._violations:
                     break
         except OutOfTime:
-            self.undecided.append((self.subject(), f"it takes more than {seconds:g} s"))
+            self.undecided.append((self.subject(), phrase("time-limit", seconds=seconds)))
         except (GaveUp, UsageError) as error:
             self.undecided.append((self.subject(), str(error)))
 
@@ -191,7 +192,12 @@ class ConvergenceCheck:
         except OutOfTime:
             return solved
         if not found:
-            self.disagreements.append((self.subject(), f"{EXPLORER} finds nothing, {SOLVER} {_listed(solved)}"))
+            self.disagreements.append(
+                (
+                    self.subject(),
+                    phrase("explorer-finds-nothing", explorer=EXPLORER, solver=SOLVER, found=_listed(solved)),
+                )
+            )
         return found or solved
 
     def _solve(self, world: World, rlimit: int, deadline: float) -> dict[Fault, Counterexample]:
@@ -210,12 +216,16 @@ class ConvergenceCheck:
         self.decided_twice += 1
         if bool(other) != bool(found):
             here, there = _listed(found), _listed(other)
-            self.disagreements.append((self.subject(), f"{EXPLORER} finds {here}, {SOLVER} {there}"))
+            self.disagreements.append(
+                (self.subject(), phrase("engines-find", explorer=EXPLORER, here=here, solver=SOLVER, there=there))
+            )
         for trace in other.values():
             try:
                 replay(world, trace)
             except ReplayError as error:
-                self.disagreements.append((self.subject(), f"the trace of {SOLVER} does not replay: {error}"))
+                self.disagreements.append(
+                    (self.subject(), phrase("solver-trace-not-replayed", solver=SOLVER, why=error))
+                )
 
     def _replay_all(self, part: Part, found: dict[Fault, Counterexample]) -> list[Violation]:
         violations = []
@@ -223,7 +233,7 @@ class ConvergenceCheck:
             try:
                 replayed, ending = replay(part.world, trace)
             except ReplayError as error:
-                self.disagreements.append((self.subject(), f"the trace does not replay: {error}"))
+                self.disagreements.append((self.subject(), phrase("trace-not-replayed", why=error)))
                 continue
             violations.append(Violation(part, trace, tuple(replayed), ending))
         return violations

@@ -7,7 +7,7 @@ from collections.abc import Iterator
 from momlint.analysers.routed.flooding.queries import ConvergenceCheck, Violation
 from momlint.analysers.routed.flooding.replay import Notice, ReplayedStep
 from momlint.analysers.routed.flooding.world import LARGEST
-from momlint.base.phrasing import counted, listed
+from momlint.base.phrasing import counted, listed, phrase
 from momlint.findings import Draft, Place, RelatedDraft, Witness
 
 CODE = "MOM410"
@@ -35,7 +35,7 @@ class _FindingBuilder:
         )
         naive = case.setting.place
         trace = (*self._lines(), self._end())
-        message = f"the recovery protocol does not converge: {self._summary()}"
+        message = phrase("recovery-diverges", summary=self._summary())
         return Draft(
             CODE,
             naive or where,
@@ -95,11 +95,13 @@ class _FindingBuilder:
     def _summary(self) -> str:
         ending, who = self.violation.ending, self._concerned()
         if self.violation.trace.fault == "waiting":
-            return f"`{self.broker(who[0])}` waits forever for an acknowledgement from `{self.broker(who[1])}`"
-        held = [f"`{self.broker(one)}` in colour `{self._colour(ending.colours[one])}`" for one in who[:2]]
+            return phrase("waits-for-acknowledgement", broker=self.broker(who[0]), other_broker=self.broker(who[1]))
+        broker, colour = self.broker(who[0]), self._colour(ending.colours[who[0]])
         if len(who) > 1:
-            return f"{held[0]} and {held[1].replace('in colour ', 'in ')} never agree"
-        return f"{held[0]} never switches to `{self._colour(ending.right[who[0]])}`"
+            other, other_colour = self.broker(who[1]), self._colour(ending.colours[who[1]])
+            return phrase("colours-never-agree", broker=broker, colour=colour, other=other, other_colour=other_colour)
+        right = self._colour(ending.right[who[0]])
+        return phrase("colour-never-switches", broker=broker, colour=colour, right=right)
 
     def _end(self) -> str:
         ending = self.violation.ending

@@ -23,6 +23,7 @@ from momlint.analysers.routed.overlay.cuts import Forest, Graph, forest, strong_
 from momlint.analysers.routed.overlay.elements import ElementKind, Elements, connected_pairs, cut_pairs
 from momlint.analysers.routed.questions.failures import Cut, Smallest, Survey, Tolerated
 from momlint.analysers.routed.questions.question import Undecided
+from momlint.base.phrasing import phrase
 
 if TYPE_CHECKING:
     from numpy.typing import NDArray
@@ -144,10 +145,7 @@ def smallest(
                 if found is not None:
                     return Smallest(found)
     except _WorkLimitError:
-        return Undecided(
-            f"the graph engine would have to try too many failures of {size} elements at once; "
-            "try `--engine smt`, which need not list them"
-        )
+        return Undecided(phrase("too-many-failure-sets", size=size))
     return Tolerated()
 
 

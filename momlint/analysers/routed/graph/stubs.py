@@ -14,6 +14,7 @@ import numpy as np
 from momlint.analysers.routed.overlay.elements import Elements, connected_pairs, cut_pairs
 from momlint.analysers.routed.questions.failures import Cut, Smallest, Tolerated
 from momlint.analysers.routed.questions.question import Undecided
+from momlint.base.phrasing import phrase
 
 if TYPE_CHECKING:
     from momlint.analysers.routed.overlay.form import Overlay
@@ -48,5 +49,5 @@ def smallest(
                 return Smallest(failed)
             tried += 1
             if tried >= MAX_FAILURES:
-                return Undecided(f"more than {MAX_FAILURES:,} failures would have to be tried")
+                return Undecided(phrase("too-many-failures", limit=MAX_FAILURES))
     return Tolerated()

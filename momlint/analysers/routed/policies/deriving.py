@@ -9,6 +9,7 @@ from momlint.analysers.routed.diagnosis.context import Context
 from momlint.analysers.routed.overlay.build import build
 from momlint.analysers.routed.overlay.needs import Needs
 from momlint.analysers.routed.recovery.implied import implied_failures
+from momlint.base.phrasing import phrase
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
@@ -55,14 +56,14 @@ def derived(
     implied, beyond = implied_failures(topology, walks=walks)
     overlay, entries = build(topology, needs, implied)
     if beyond:
-        reason = f"there are {beyond:,} failures to look at, which is too many"
+        reason = phrase("too-many-rule-failures", count=beyond)
         context.ask.undecided.append((subject(policy), reason))
     return Context(topology, overlay, context.ask, entries, needs)
 
 
 def subject(policy: Policy) -> str:
     """Describe the policy's query for an "undecided" finding."""
-    return f"whether {policy.code} ({policy.rule.id}) holds"
+    return phrase("whether-rule-holds", code=policy.code, rule=policy.rule.id)
 
 
 def place_of(context: Context, name: str | None) -> Place:

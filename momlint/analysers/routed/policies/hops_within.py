@@ -11,7 +11,7 @@ import numpy as np
 from momlint.analysers.routed.checks import find_hop_budget_exceeded
 from momlint.analysers.routed.overlay.needs import Needs
 from momlint.analysers.routed.policies.deriving import chosen, derived, place_of
-from momlint.base.phrasing import counted
+from momlint.base.phrasing import counted, fields_of, phrase
 from momlint.findings import Affected, Draft
 from momlint.topology.resolved import Topic
 
@@ -37,14 +37,21 @@ def find(policy: Policy, context: Context) -> Iterator[Draft]:
         assert draft.affected is not None
         name = str(draft.data["topic"])
         source, dest = draft.witness.source, draft.witness.destination
-        of = f"topic `{name}` takes" if name else "a message takes"
+        of = phrase("topic-takes", name=name) if name else phrase("message-takes")
         yield replace(
             draft,
             code=policy.code,
             place=place_of(own, name) if name else topology.place,
-            message=f"{of} {draft.data['takes_hops']} hops from `{source}` to `{dest}`; {policy.rule.id} allows "
-            f"{policy.at_most}",
-            label=draft.label.replace("exceeded", f"at most {counted(policy.at_most, 'hop')}", 1),
+            message=phrase(
+                "hop-rule-exceeded",
+                subject=of,
+                hops=draft.data["takes_hops"],
+                source=source,
+                dest=dest,
+                rule=policy.rule.id,
+                at_most=policy.at_most,
+            ),
+            label=f"at most {counted(policy.at_most, 'hop')}{fields_of(draft.label)['when']}",
             help=policy.rule.remedy or "shorten the path",
             data={key: value for key, value in draft.data.items() if key != "topic" or name},
             affected=draft.affected if name else Affected((), draft.affected.pairs),

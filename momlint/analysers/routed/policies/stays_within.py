@@ -23,6 +23,7 @@ from momlint.analysers.routed.overlay.tables import NEVER
 from momlint.analysers.routed.policies.deriving import chosen, derived, place_of, subject
 from momlint.analysers.routed.questions.question import Question, Refuted
 from momlint.base.errors import ReplayError
+from momlint.base.phrasing import phrase
 from momlint.findings import Affected, Draft, Place, RelatedDraft, Witness
 
 if TYPE_CHECKING:
@@ -111,7 +112,7 @@ def _walks(policy: Policy, own: Context, outside: NDArray[np.bool_]) -> _Walks:
     first = first_outside(o, colour, source, dest, outside)
     lost = np.flatnonzero(first < 0)
     if (measure(o, colour[lost], source[lost], dest[lost]).hops != NEVER).any():
-        raise ReplayError(f"{policy.code}: a message reported to reach a disallowed broker does not reach it on replay")
+        raise ReplayError(phrase("rule-witness-not-replayed", code=policy.code))
     come = np.flatnonzero(first >= 0)
     pair = o.keys.pair(source[come], dest[come])
     return _Walks(first[come], colour[come], pair, pair)
@@ -195,7 +196,7 @@ def _draft(policy: Policy, own: Context, broker: int, client: _Client | None, ca
         return Draft(
             policy.code,
             client.place,
-            f"topic `{client.topic}` {client.does} at `{name}`, outside the {where}",
+            phrase("client-outside", topic=client.topic, does=client.does, name=name, allowed=where),
             label="outside",
             help=policy.rule.remedy or "move the client, or allow this broker in the rule",
             data={"topic": client.topic, "broker": name},
@@ -206,7 +207,7 @@ def _draft(policy: Policy, own: Context, broker: int, client: _Client | None, ca
     now, home = (o.keys.split_pair(int(column[0])) for column in (came.now, came.home))
     found = walk(o, colour, *now)
     if broker not in found.brokers and now[1] != broker:
-        raise ReplayError(f"{policy.code}: on replay, the path to {own.name(now[1])} does not reach {name}")
+        raise ReplayError(phrase("rule-path-not-replayed", code=policy.code, dest=own.name(now[1]), name=name))
     source, dest = own.names(now)
     witness = Witness(own.colour_name(colour), source, dest, own.names(found.brokers), cut=own.failed_names(colour))
     related += [
@@ -216,11 +217,11 @@ def _draft(policy: Policy, own: Context, broker: int, client: _Client | None, ca
         for one in moved(own, colour, home)
     ]
     first = topics[0] if topics else None
-    of = f"topic `{first}` reaches" if first is not None else "messages reach"
+    of = phrase("topic-reaches", topic=first) if first is not None else phrase("messages-reach")
     return Draft(
         policy.code,
         place_of(own, first),
-        f"{of} `{name}`, outside the {where}",
+        phrase("reaches-outside", what=of, name=name, allowed=where),
         label=f"leaves the allowed brokers{own.unnamed(colour)}",
         help=policy.rule.remedy or "make a path through allowed brokers cheaper, or allow this broker in the rule",
         data={**({"topic": first} if first is not None else {}), "broker": name},

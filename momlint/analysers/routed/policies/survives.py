@@ -10,7 +10,7 @@ import numpy as np
 from momlint.analysers.routed.checks import find_failure_without_colour, find_promise_broken
 from momlint.analysers.routed.overlay.ragged import among, distinct, without
 from momlint.analysers.routed.policies.deriving import chosen, derived, place_of
-from momlint.base.phrasing import counted
+from momlint.base.phrasing import counted, phrase
 from momlint.findings import Affected, Draft
 from momlint.topology.resolved import Tolerate
 
@@ -64,7 +64,13 @@ def _cut(policy: Policy, own: Context, promise: Tolerate, words: str) -> Iterato
         yield Draft(
             policy.code,
             place_of(own, affected.topics[0] if affected.topics else None),
-            f"if {cutting.words(failed)} {fail}, no path leads from `{witness.source}` to `{witness.destination}`",
+            phrase(
+                "failure-disconnects",
+                failed=cutting.words(failed),
+                verb=fail,
+                source=witness.source,
+                destination=witness.destination,
+            ),
             label=f"must survive the failure of {words}",
             help=policy.rule.remedy or "add a redundant path, or relax the rule",
             data={"promised": words, "elements": witness.cut},
@@ -106,11 +112,11 @@ def _lost(policy: Policy, own: Context, promise: Tolerate, words: str) -> Iterat
     first = lost[np.lexsort((dest, source, colour))[0]]
     if among(np.array([first]), missing)[0]:
         own.confirm_cut(int(first))
-        message = f"no path leads from `{witness.source}` to `{witness.destination}`, even without failures"
+        message = phrase("never-connected-pair", source=witness.source, destination=witness.destination)
     else:
         witness, _ = own.witness(lost)
         when = own.when(int(colour.min()))
-        message = f"a message from `{witness.source}` to `{witness.destination}` does not arrive {when}"
+        message = phrase("does-not-arrive", source=witness.source, destination=witness.destination, when=when)
     yield Draft(
         policy.code,
         place_of(own, affected.topics[0] if affected.topics else None),

@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from typing import Final
 
+from momlint.base.phrasing import phrase
+
 #: The advice to show if pyarrow is missing.
 INSTALL: Final = "run `pip install '.[parquet]'` in the momlint checkout"
 
@@ -19,8 +21,8 @@ def why_no_parquet() -> str | None:
         import pyarrow.parquet  # noqa: F401
     except ModuleNotFoundError as error:
         if (error.name or "").partition(".")[0] == "pyarrow":
-            return "Parquet needs pyarrow, which is not installed"
-        return f"Parquet needs pyarrow, which cannot be loaded: {error}"
+            return phrase("pyarrow-missing")
+        return phrase("pyarrow-broken", why=error)
     except ImportError as error:
-        return f"Parquet needs pyarrow, which cannot be loaded: {error}"
+        return phrase("pyarrow-broken", why=error)
     return None

@@ -9,6 +9,7 @@ from momlint.analysers.routed.overlay.super_tables import FileRows
 from momlint.analysers.routed.recovery.parquet import Fetched, PieceReader
 from momlint.analysers.routed.recovery.read import Recovery, read_fetched, read_recovery
 from momlint.base.access import read_regular
+from momlint.base.phrasing import phrase
 from momlint.findings import Draft, Problem
 from momlint.source import Source
 from momlint.source.decoding import decode
@@ -39,7 +40,7 @@ def attach_recovery(
     path = topology.recovery_file
     if not topology.colours_declared:
         place = topology.section_places["failures.recovery"]
-        message = "`recovery` names colours, but the topology declares none"
+        message = phrase("recovery-names-colours")
         help_ = "list each colour and its failures under `failures.colours`; `momlint plan` prints them"
         loaded.problems.append(loaded.problem(Draft("MOM102", place, message, help_)))
         topology.incomplete |= {"failures.recovery"}
@@ -65,7 +66,7 @@ def attach_recovery(
     for problem in found.problems:
         message = problem.message
         if problem.places > 1:
-            message += f" (in {problem.places} {found.unit}s)"
+            message = phrase("in-several-rows", message=message, count=problem.places, unit=found.unit)
         if problem.position is None:
             place = topology.section_places["failures.recovery.file"]
             loaded.problems.append(loaded.problem(Draft(problem.code, place, message, problem.help)))

@@ -29,6 +29,7 @@ from momlint.analysers.routed.recovery.parts import (
 )
 from momlint.analysers.routed.recovery.quoting import cell_name, split_names
 from momlint.base.access import Access, open_regular, too_large
+from momlint.base.phrasing import phrase
 
 #: The header must be within this many lines of the top.
 _HEADER_LINES = 20
@@ -54,7 +55,7 @@ def read_csv(path: str, names: Names, access: Access) -> Iterator[Rows]:
                 raise too_large(access.most)
             yield from _csv_parts(stream, names)
     except UnicodeDecodeError as error:
-        raise Unreadable(f"`{path}` is not UTF-8", "save it as UTF-8") from error
+        raise Unreadable(phrase("not-utf8", path=path), "save it as UTF-8") from error
     finally:
         csv.field_size_limit(limit)
         if collecting:
@@ -109,7 +110,7 @@ def _csv_parts(stream: Iterable[str], names: Names) -> Iterator[Rows]:
                 continue
             if len(record) != len(columns):
                 stopped = Unreadable(
-                    f"this line has {len(record)} fields, but the header has {len(columns)}",
+                    phrase("csv-field-count", fields=len(record), columns=len(columns)),
                     "put double quotes around any field that contains a comma",
                     line,
                 )
@@ -120,7 +121,7 @@ def _csv_parts(stream: Iterable[str], names: Names) -> Iterator[Rows]:
                 yield _csv_part(batch, at, names)
                 batch, held = [], 0
     except csv.Error as error:
-        stopped = Unreadable(f"this is not CSV: {error}", "", skipped + reader.line_num)
+        stopped = Unreadable(phrase("invalid-csv", why=error), "", skipped + reader.line_num)
     if batch:
         yield _csv_part(batch, at, names)
     if stopped is not None:

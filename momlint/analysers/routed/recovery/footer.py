@@ -11,6 +11,8 @@ from collections.abc import Iterator, Sequence
 from io import BufferedReader
 from typing import NamedTuple
 
+from momlint.base.phrasing import phrase
+
 _MAGIC = b"PAR1"
 #: The maximum footer size in bytes.
 _MAX_BYTES = 64_000_000
@@ -41,10 +43,10 @@ def group_sizes(stream: BufferedReader) -> list[GroupSize]:
     stream.seek(max(0, size - 8))
     tail = stream.read(8)
     if len(tail) < 8 or tail[4:] != _MAGIC:
-        raise NoFooterError("it has no Parquet footer")
+        raise NoFooterError(phrase("no-footer"))
     length = int.from_bytes(tail[:4], "little")
     if length > min(size - 8, _MAX_BYTES):
-        raise NoFooterError(f"its footer declares an invalid length of {length:,} bytes")
+        raise NoFooterError(phrase("footer-length", length=length))
     stream.seek(size - 8 - length)
     reader = _Reader(stream.read(length))
     try:
@@ -55,11 +57,11 @@ def group_sizes(stream: BufferedReader) -> list[GroupSize]:
             else:
                 reader.skip(kind)
     except (IndexError, RecursionError, UnicodeDecodeError):
-        raise NoFooterError("its footer is broken") from None
+        raise NoFooterError(phrase("broken-footer")) from None
     finally:
         stream.seek(0)
     if any(group.rows < 0 or any(values < 0 for _, values in group.values) for group in groups):
-        raise NoFooterError("its footer declares a negative count")
+        raise NoFooterError(phrase("negative-count"))
     return groups
 
 
@@ -110,7 +112,7 @@ class _Reader:
         """Yield the id and type of each field of a structure. The caller must read or skip each value."""
         self._depth += 1
         if self._depth > _MAX_DEPTH:
-            raise NoFooterError("its footer is too deep")
+            raise NoFooterError(phrase("footer-too-deep"))
         number = 0
         while (head := self._byte()) & 0x0F != _STOP:
             number = number + (head >> 4) if head >> 4 else self.number()
@@ -120,10 +122,10 @@ class _Reader:
     def items(self, kind: int, of: int) -> range:
         """Read the header of a list whose items must have the type `of`, and return a range over the items."""
         if kind not in (_LIST, _SET):
-            raise NoFooterError("its footer is broken")
+            raise NoFooterError(phrase("broken-footer"))
         count, found = self._list()
         if found != of and count:
-            raise NoFooterError("its footer is broken")
+            raise NoFooterError(phrase("broken-footer"))
         return range(count)
 
     def number(self) -> int:
@@ -165,7 +167,7 @@ class _Reader:
             for _, inner in self.fields():
                 self.skip(inner)
         else:
-            raise NoFooterError("its footer is broken")
+            raise NoFooterError(phrase("broken-footer"))
 
     def _skip_item(self, kind: int) -> None:
         # In a list, even a Boolean takes one byte. A list therefore cannot have more items than the footer has bytes.
@@ -180,7 +182,7 @@ class _Reader:
         if count == 0x0F:
             count = self._varint()
         if count > len(self._data):
-            raise NoFooterError("its footer is broken")
+            raise NoFooterError(phrase("broken-footer"))
         return count, head & 0x0F
 
     def _varint(self) -> int:
@@ -192,7 +194,7 @@ class _Reader:
                 return found
             shift += 7
             if shift > 63:
-                raise NoFooterError("its footer is broken")
+                raise NoFooterError(phrase("broken-footer"))
 
     def _byte(self) -> int:
         byte = self._data[self._at]

@@ -26,6 +26,7 @@ from momlint.analysers.routed.recovery.parts import (
 )
 from momlint.analysers.routed.recovery.quoting import split_names
 from momlint.base.access import open_regular
+from momlint.base.phrasing import phrase
 from momlint.base.records import dataclass
 
 #: Rows per file and values per row group that are always accepted. A large topology raises these limits.
@@ -93,7 +94,7 @@ def read_parquet(path: str, names: Names, read_pieces: PieceReader | None = None
     """
     reason = why_no_parquet()
     if reason is not None:
-        raise Unreadable(f"`{path}` cannot be read: {reason}", INSTALL)
+        raise Unreadable(phrase("unreadable-file", file=path, why=reason), INSTALL)
     if read_pieces is not None:
         found = read_pieces(path, pieces_of(path), names.brokers, names.colours)
         if found is not None:
@@ -191,7 +192,7 @@ def _put_together(pieces: Sequence[PieceRows], names: Names) -> Iterator[Rows]:
             names.problems.append(
                 RecoveryProblem(
                     "MOM901",
-                    f"undecided: table rows {before + 1:,} to {before + piece.rows:,} were not read: {piece.undecided}",
+                    phrase("rows-not-read", first=before + 1, last=before + piece.rows, why=piece.undecided),
                     "raise `--shard-seconds` or `--shard-memory`",
                 )
             )
@@ -205,9 +206,7 @@ def _files_of(path: str) -> list[str]:
         return [path]
     found = sorted(name for name in os.listdir(path) if name.endswith(_PARQUET) and name[0] not in "._")
     if not found:
-        raise Unreadable(
-            f"the folder `{path}` contains no .parquet files", "`momlint plan --spark --output` writes them"
-        )
+        raise Unreadable(phrase("no-parquet-files", path=path), "`momlint plan --spark --output` writes them")
     return [os.path.join(path, name) for name in found]
 
 
@@ -240,17 +239,19 @@ def _read_parquet_file(path: str, names: Names, before: int, only: int = WHOLE) 
                     piece = file.read_row_group(group, columns=wanted)
                 declared = groups[group].rows
                 if piece.num_rows != declared:
-                    raise Unreadable(f"`{path}` declares {declared:,} rows but holds {piece.num_rows:,}", _WRITE_AGAIN)
+                    raise Unreadable(
+                        phrase("row-count-differs", path=path, declared=declared, rows=piece.num_rows), _WRITE_AGAIN
+                    )
                 yield _parquet_part(piece, before, names)
                 before += piece.num_rows
     except NoFooterError as error:
-        raise Unreadable(f"`{path}` is not valid Parquet: {error}", _WRITE_AGAIN) from error
+        raise Unreadable(phrase("invalid-parquet", path=path, why=error), _WRITE_AGAIN) from error
     except UnicodeDecodeError as error:
-        raise Unreadable(f"`{path}` holds text that is not UTF-8", "write its names as UTF-8") from error
+        raise Unreadable(phrase("text-not-utf8", path=path), "write its names as UTF-8") from error
     except (pa.ArrowException, IndexError, OverflowError) as error:
         # Arrow does not reliably detect an index that is outside its dictionary.
         reason = str(error).splitlines()[0] if str(error) else type(error).__name__
-        raise Unreadable(f"`{path}` is not valid Parquet: {reason}") from error
+        raise Unreadable(phrase("invalid-parquet", path=path, why=reason)) from error
     return before
 
 
@@ -263,17 +264,17 @@ def _check_size(groups: Sequence[GroupSize], declared: int, wanted: Sequence[str
     rows = sum(group.rows for group in groups)
     if rows > max(FEW_ROWS, n * n * colours):
         raise Unreadable(
-            f"`{path}` has {rows:,} rows, more than {n:,} brokers and {colours:,} colours can use",
+            phrase("too-many-rows", path=path, rows=rows, brokers=n, colours=colours),
             f"remove rows that repeat others; up to {FEW_ROWS:,} rows are always read",
         )
     if rows != declared:
-        raise Unreadable(f"`{path}` declares {declared:,} rows but its row groups have {rows:,}", _WRITE_AGAIN)
+        raise Unreadable(phrase("row-groups-differ", path=path, declared=declared, rows=rows), _WRITE_AGAIN)
     for group in groups:
         values = sum(count for field, count in group.values if field in wanted)
         most = max(FEW_VALUES, 4 * group.rows, group.rows * (3 + 2 * colours))
         if values > min(most, MAX_VALUES):
             raise Unreadable(
-                f"`{path}` has a row group with {values:,} values, more than momlint reads at once",
+                phrase("row-group-too-large", path=path, values=values),
                 "write it in smaller row groups, and remove repeated colours",
             )
 
@@ -282,11 +283,11 @@ def read_stream(address: str, fetched: Fetched | None, names: Names) -> Iterator
     import pyarrow as pa
 
     if fetched is None:
-        raise Unreadable(
-            f"`{address}` is a remote address, which only Spark reads", "check it with `--spark`, or use a local file"
-        )
+        raise Unreadable(phrase("remote-table", address=address), "check it with `--spark`, or use a local file")
     if fetched.fault:
-        raise Unreadable(f"`{address}` cannot be read: {fetched.fault}", "Spark must reach it, and it must be Parquet")
+        raise Unreadable(
+            phrase("unreadable-file", file=address, why=fetched.fault), "Spark must reach it, and it must be Parquet"
+        )
     before = 0
     with pa.ipc.open_stream(fetched.data) as stream:
         check_columns(list(stream.schema.names), None)
@@ -350,7 +351,7 @@ def _sets(piece: Any, column: str, before: int, names: Names) -> _Sets:
         elif pa.types.is_null(kind):
             lengths, flat = np.zeros(len(chunk), np.int64), pa.array([], pa.string())
         else:
-            raise Unreadable(f"column `{column}` holds {kind}, not a list of colours", "make it a list of strings")
+            raise Unreadable(phrase("column-not-colours", column=column, kind=kind), "make it a list of strings")
         listed, texts = _ids(flat, column, names.colour_ids)
         bad = np.flatnonzero(listed < 0)
         first = before + 1 + sum(part.given.size for part in parts)
@@ -384,7 +385,7 @@ def _ids(
         array = array.dictionary_encode()
     kind = array.type.value_type
     if not (_is_text(kind) or pa.types.is_integer(kind) or pa.types.is_null(kind)):
-        raise Unreadable(f"column `{column}` holds {kind}, not names", "make it a column of strings")
+        raise Unreadable(phrase("column-not-names", column=column, kind=kind), "make it a column of strings")
     distinct = array.dictionary.cast(pa.string()).to_pylist()
     # The extra last element is for nulls.
     ids = np.array([known.get(text, -1) for text in distinct] + [-1], np.int32)

@@ -6,6 +6,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import field
 
 from momlint.base.access import Refused
+from momlint.base.phrasing import phrase
 from momlint.base.records import dataclass
 from momlint.topology.nearest import did_you_mean
 
@@ -46,12 +47,14 @@ def problem_of(error: Unreadable | OSError | ValueError, path: str) -> RecoveryP
     if isinstance(error, Unreadable):
         return RecoveryProblem("MOM102", error.message, error.help, error.position)
     if isinstance(error, Refused):
-        return RecoveryProblem("MOM102", f"`{path}` cannot be read: {error.strerror}", error.help)
+        return RecoveryProblem("MOM102", phrase("unreadable-file", file=path, why=error.strerror), error.help)
     if not isinstance(error, OSError):
-        return RecoveryProblem("MOM102", f"`{path}` is not a path", "the path is relative to the file that names it")
+        return RecoveryProblem(
+            "MOM102", phrase("not-a-path", path=path), "the path is relative to the file that names it"
+        )
     return RecoveryProblem(
         "MOM102",
-        f"`{path}` cannot be read: {(error.strerror or str(error) or type(error).__name__).lower()}",
+        phrase("unreadable-file", file=path, why=(error.strerror or str(error) or type(error).__name__).lower()),
         "the path is relative to the file that names it",
     )
 
@@ -88,12 +91,16 @@ class Names:
                 hint = did_you_mean(name, self.broker_ids if what == "broker" else self.colour_ids)
                 hints += 1
             if what == "broker":
-                code, message, help_ = "MOM104", f"broker `{name}` is not declared{hint}", "declare it under `brokers:`"
+                code, message, help_ = (
+                    "MOM104",
+                    phrase("undeclared-broker", name=name, hint=hint),
+                    "declare it under `brokers:`",
+                )
             elif what == "colour":
-                code, message = "MOM102", f"colour `{name}` is not declared{hint}"
+                code, message = "MOM102", phrase("undeclared-colour", name=name, hint=hint)
                 help_ = "declare it under `failures.colours`"
             else:
-                code, message, help_ = "MOM102", f"this {unit} has nothing under `{name}`", "fill in the value"
+                code, message, help_ = "MOM102", phrase("empty-cell", unit=unit, name=name), "fill in the value"
             self.problems.append(RecoveryProblem(code, message, help_, position, places))
         return sorted(self.problems, key=lambda problem: (problem.position or 0, problem.code, problem.message))
 
@@ -101,7 +108,7 @@ class Names:
 def both_given(position: int) -> RecoveryProblem:
     return RecoveryProblem(
         "MOM102",
-        "a row must have `colours` or `except`, not both",
+        phrase("colours-and-except"),
         "keep one: the colours in which the row is used, or those in which it is not",
         position,
     )
@@ -116,10 +123,10 @@ def check_columns(found: Sequence[str], position: int | None) -> None:
         have = ", ".join(f"`{name}`" for name in found) or "none"
         lacks = ", ".join(f"`{name}`" for name in lacking)
         raise Unreadable(
-            f"recovery rows lack {lacks}; the columns here are {have}",
+            phrase("missing-columns", lacks=lacks, have=have),
             "the columns are broker, to, via, colours and, optionally, except",
             position,
         )
     for name in (*COLUMNS, EXCEPT):
         if found.count(name) > 1:
-            raise Unreadable(f"there are two columns `{name}`", "keep one of them", position)
+            raise Unreadable(phrase("duplicate-column", name=name), "keep one of them", position)

@@ -23,6 +23,7 @@ from momlint.analysers.routed.recovery.parts import (
     problem_of,
 )
 from momlint.base.access import Access
+from momlint.base.phrasing import phrase
 from momlint.base.records import dataclass
 
 
@@ -90,5 +91,5 @@ def _recovery(path: str, reader: Iterator[Rows], unit: Literal["line", "row"], n
 
 
 def _read_nothing(path: str) -> Iterator[Rows]:
-    raise Unreadable(f"`{path}` is neither .csv nor .parquet", "`momlint plan --output` writes both")
+    raise Unreadable(phrase("unknown-table-format", path=path), "`momlint plan --output` writes both")
     yield  # makes this function a generator

@@ -17,6 +17,7 @@ from momlint.analysers.routed.questions.failures import Cut, Smallest, Survey, T
 from momlint.analysers.routed.questions.question import Question, Undecided
 from momlint.analysers.routed.smt.encode import Cuts, Starts, cuts, products
 from momlint.analysers.routed.smt.solve import disconnected_pairs
+from momlint.base.phrasing import phrase
 from momlint.base.records import dataclass
 from momlint.solving.limits import GaveUp
 from momlint.solving.session import Some
@@ -65,7 +66,7 @@ def survey(
             for found in disconnected_pairs(section, open_session(section), by_failure=True, guesses=likely):
                 models += 1
                 if traps is not None and models > traps:
-                    return Undecided(f"more than {traps} disconnections were found, so the search stopped")
+                    return Undecided(phrase("too-many-disconnections", limit=traps))
                 for apart in found:
                     here = apart.sources[0], apart.dests[0]
                     for colour in apart.colours:

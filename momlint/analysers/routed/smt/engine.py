@@ -10,6 +10,7 @@ import numpy as np
 from momlint.analysers.routed.overlay.ragged import distinct
 from momlint.analysers.routed.questions.question import Proved, Refuted, Undecided
 from momlint.analysers.routed.smt.solve import failing
+from momlint.base.phrasing import phrase
 from momlint.solving.choose import DEFAULT, open_session
 from momlint.solving.limits import GaveUp, SolverLimits
 
@@ -87,7 +88,7 @@ class SmtEngine:
                 for found in failing(overlay.n, section, session):
                     models += 1
                     if self._traps is not None and models > self._traps:
-                        return Undecided(f"more than {self._traps} routing faults were found, so the search stopped")
+                        return Undecided(phrase("too-many-routing-faults", limit=self._traps))
                     keys.append(found)
         except GaveUp as reason:
             return Undecided(str(reason))

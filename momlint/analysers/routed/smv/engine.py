@@ -12,6 +12,7 @@ from momlint.analysers.routed.questions.question import Proved, Refuted, Undecid
 from momlint.analysers.routed.smv.models import Model
 from momlint.analysers.routed.specs.vocabulary import Names
 from momlint.base.errors import InternalError
+from momlint.base.phrasing import phrase
 from momlint.base.rendering import template
 from momlint.solving.limits import GaveUp
 from momlint.solving.nusmv import DEFAULT_MEMORY, Checked, find_nusmv, run
@@ -46,7 +47,7 @@ class SmvEngine:
         `InternalError` if NuSMV rejects the model or a counterexample does not replay.
         """
         if question.kind != "arrive":
-            return Undecided(f"the NuSMV engine answers whether messages arrive, not `{question.kind}`")
+            return Undecided(phrase("not-for-nusmv", kind=question.kind))
         if not question.sources.size or not question.colours.size:
             return Proved()
         try:
@@ -63,12 +64,12 @@ class SmvEngine:
             if deadline is not None:
                 left = deadline - time.monotonic()
                 if left <= 0:
-                    raise GaveUp(f"NuSMV did not answer within {self._timeout:g} s")
+                    raise GaveUp(phrase("nusmv-timeout", timeout=self._timeout))
             try:
                 return run(self._program, model, traces=traces, timeout=left, memory=self._memory)
             except GaveUp:
                 if deadline is not None and time.monotonic() >= deadline:
-                    raise GaveUp(f"NuSMV did not answer within {self._timeout:g} s") from None
+                    raise GaveUp(phrase("nusmv-timeout", timeout=self._timeout)) from None
                 raise
 
         return ask

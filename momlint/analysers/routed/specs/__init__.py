@@ -24,6 +24,7 @@ from momlint.analysers.routed.specs.result import (
     Trace,
 )
 from momlint.analysers.routed.specs.vocabulary import Names, TopicEnds, names_of
+from momlint.base.phrasing import phrase
 
 if TYPE_CHECKING:
     from momlint.analysers.routed.overlay.form import Overlay
@@ -95,12 +96,7 @@ def _read(names: Names, text: str, logic: Literal["ctl", "ltl"]) -> Resolved | S
         return SpecError(error.message, error.start, error.end)
     past = operators(read.formula) & PAST
     if read.model == "overlay" and past:
-        return SpecError(
-            f"past-time operators ({', '.join(sorted(past))}) apply only to failover specifications, not to a "
-            "message's path",
-            tree.start,
-            tree.end,
-        )
+        return SpecError(phrase("past-time-operators", operators=", ".join(sorted(past))), tree.start, tree.end)
     return read
 
 

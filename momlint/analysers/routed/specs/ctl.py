@@ -38,6 +38,7 @@ from momlint.analysers.routed.specs.formula import (
 )
 from momlint.analysers.routed.specs.result import SpecFalse, SpecResult, SpecTrue, Trace
 from momlint.base.errors import ReplayError
+from momlint.base.phrasing import phrase
 from momlint.solving.limits import GaveUp
 
 if TYPE_CHECKING:
@@ -217,7 +218,7 @@ class _Search:
 
     def _check_time(self) -> None:
         if self.deadline is not None and time.monotonic() > self.deadline:
-            raise GaveUp("the time limit was reached")
+            raise GaveUp(phrase("time-limit-reached"))
 
     # The counterexample
 

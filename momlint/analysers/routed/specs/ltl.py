@@ -30,6 +30,7 @@ from momlint.analysers.routed.specs.formula import (
 )
 from momlint.analysers.routed.specs.result import SpecFalse, SpecResult, SpecTrue
 from momlint.analysers.routed.specs.takeover import State, Takeover
+from momlint.base.phrasing import phrase
 from momlint.solving.limits import GaveUp
 
 if TYPE_CHECKING:
@@ -111,7 +112,7 @@ class _Product:
         self.members = self._classes(formula)
         r, e = len(self.members), len(self.bits)
         if r * r << e > MAX_STATES:
-            raise GaveUp(f"the specification is too large: {e} temporal operators over {r} kinds of brokers")
+            raise GaveUp(phrase("spec-too-large", operators=e, kinds=r))
         self.r, self.e = r, e
         self.shape = (r, r, 1 << e)
         self.memo: dict[Formula, NDArray[np.bool_]] = {}
@@ -199,7 +200,7 @@ class _Product:
     def _some(self, z: NDArray[np.bool_]) -> NDArray[np.bool_]:
         """Return the states from which one step can lead into the set `z` (the CTL operator EX)."""
         if self.deadline is not None and time.monotonic() > self.deadline:
-            raise GaveUp("the time limit was reached")
+            raise GaveUp(phrase("time-limit-reached"))
         count = np.concatenate(([0], np.cumsum(z[self.order])))
         result: NDArray[np.bool_] = count[self.last] > count[self.first]
         return result

@@ -18,6 +18,7 @@ from collections.abc import Sequence
 from typing import Literal, NamedTuple, NoReturn, TypeAlias
 
 from momlint.analysers.routed.specs.syntax import Binary, Constant, FormulaError, Name, Node, Set, Unary
+from momlint.base.phrasing import phrase
 
 Logic: TypeAlias = Literal["ctl", "ltl"]
 
@@ -226,7 +227,7 @@ class _Reader:
 
     def open(self, opening: _Pending, bracket: _Token) -> None:
         if len(self.brackets) == MAX_DEPTH:
-            raise FormulaError(f"the formula is nested deeper than {MAX_DEPTH} brackets", bracket.start, bracket.end)
+            raise FormulaError(phrase("too-many-brackets", limit=MAX_DEPTH), bracket.start, bracket.end)
         self.brackets.append(len(self.pending))
         self.pending.append(opening)
 
@@ -239,11 +240,7 @@ class _Reader:
         """Return the nesting depth of an operator with these operands. Raises `FormulaError` at `MAX_HEIGHT`."""
         height = 1 + max(part.height for part in parts)
         if height >= MAX_HEIGHT:
-            raise FormulaError(
-                f"the formula is nested deeper than {MAX_HEIGHT} operators; for many brokers, write `loc in {{…}}`",
-                token.start,
-                token.end,
-            )
+            raise FormulaError(phrase("too-many-operators", limit=MAX_HEIGHT), token.start, token.end)
         return height
 
     def opens_set(self) -> bool:
@@ -262,10 +259,13 @@ class _Reader:
 
     def refuse(self, token: _Token, expected: list[str]) -> NoReturn:
         """Raise a `FormulaError` that names the unexpected token and the valid alternatives."""
-        words = "; expected " + " or ".join([", ".join(expected[:-1]), expected[-1]] if expected[1:] else expected)
+        words = phrase(
+            "expected-instead",
+            expected=" or ".join([", ".join(expected[:-1]), expected[-1]] if expected[1:] else expected),
+        )
         if token.kind == "end":
             at = len(self.text.rstrip())
-            raise FormulaError("the formula ends too soon" + words, at, at + 1)
+            raise FormulaError(phrase("spec-ends-early", expected=words), at, at + 1)
         raise _unexpected(self.text, token.text, token.start, words, self.logic)
 
 
@@ -278,22 +278,22 @@ def _unexpected(text: str, word: str, start: int, expected: str, logic: Logic) -
         start, end = around.start(), start + symbol.end()
         whole = text[start:end]
         if whole in _FOREIGN:
-            return FormulaError(f"`{whole}` is written `{_FOREIGN[whole]}` here", start, end)
+            return FormulaError(phrase("foreign-operator", name=whole, instead=_FOREIGN[whole]), start, end)
         if re.fullmatch(r"[<>]=?", whole):
-            return FormulaError(f"names have no order, so there is no `{whole}`; write `in {{…}}`", start, end)
+            return FormulaError(phrase("names-unordered", operator=whole), start, end)
         start, end = end - symbol.end(), end - symbol.end() + len(word)
     before = re.search(r"(\w+)\s*$", text[:start])
     if before and before.group(1) in _FOREIGN:
         other = before.group(1)
         return FormulaError(
-            f"`{other}` is written `{_FOREIGN[other]}` here", before.start(), before.start() + len(other)
+            phrase("foreign-operator", name=other, instead=_FOREIGN[other]), before.start(), before.start() + len(other)
         )
     if word in _FOREIGN:
-        return FormulaError(f"`{word}` is written `{_FOREIGN[word]}` here", start, end)
+        return FormulaError(phrase("foreign-operator", name=word, instead=_FOREIGN[word]), start, end)
     if word == ";":
-        return FormulaError("a specification must not end with `;`", start, end)
+        return FormulaError(phrase("trailing-semicolon"), start, end)
     if word in ('"', "'"):
-        return FormulaError("this quotation mark is not closed", start, end)
+        return FormulaError(phrase("unclosed-spec-quote"), start, end)
     temporal = {
         "ctl": ("X", "F", "G", "U", "Y", "Z", "O", "H", "S"),
         "ltl": ("EX", "EF", "EG", "AX", "AF", "AG", "E", "A"),
@@ -303,8 +303,8 @@ def _unexpected(text: str, word: str, start: int, expected: str, logic: Logic) -
             other = "LTL" if logic == "ctl" else "CTL"
             at = before.start() if before and candidate != word else start
             return FormulaError(
-                f"`{candidate}` is an operator of {other}, and this specification is in {logic.upper()}",
+                phrase("operator-of-other-logic", operator=candidate, other=other, logic=logic.upper()),
                 at,
                 at + len(candidate),
             )
-    return FormulaError(f"`{word}` is not allowed here" + expected, start, end)
+    return FormulaError(phrase("unexpected-spec-word", word=word, expected=expected), start, end)

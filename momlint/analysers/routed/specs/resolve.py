@@ -25,6 +25,7 @@ from momlint.analysers.routed.specs.formula import (
     VariableIn,
 )
 from momlint.analysers.routed.specs.syntax import Binary, Constant, FormulaError, Name, Node, Set, Unary
+from momlint.base.phrasing import phrase
 from momlint.topology.nearest import did_you_mean
 
 if TYPE_CHECKING:
@@ -94,10 +95,7 @@ class _Resolver:
         if self.walks is not None and self.attaches is not None:
             later = max(self.walks, self.attaches, key=lambda name: name.start)
             raise FormulaError(
-                f"`{self.walks.text}` belongs to the path model and `{self.attaches.text}` to the failover "
-                "model; a specification can use only one model",
-                later.start,
-                later.end,
+                phrase("mixed-models", walks=self.walks.text, attaches=self.attaches.text), later.start, later.end
             )
         model: ModelName = "overlay"
         if self.attaches is not None or (self.walks is None and self.names.takeover):
@@ -114,12 +112,7 @@ class _Resolver:
                 return self.named_condition(node)
             case Unary("!", operand):
                 if isinstance(operand, Name) and self.is_value(operand):
-                    raise FormulaError(
-                        f"`!` needs a condition, but `{operand.text}` is a value (`!` binds tighter than `=`: write "
-                        f"`{operand.text} != …`, or `!({operand.text} = …)`)",
-                        node.start,
-                        node.end,
-                    )
+                    raise FormulaError(phrase("negated-value", operand=operand.text), node.start, node.end)
                 return Not(self.condition(operand))
             case Unary(operator, operand):
                 return Path(operator, self.condition(operand))
@@ -132,7 +125,7 @@ class _Resolver:
                 junction = cast(Literal["&", "|", "xor", "xnor", "->"], word)
                 return Junction(junction, self.condition(left), self.condition(right))
             case Set():
-                raise FormulaError("a set is not a condition; write `loc in {…}`", node.start, node.end)
+                raise FormulaError(phrase("set-as-condition"), node.start, node.end)
         raise AssertionError(node)
 
     def is_value(self, node: Node) -> bool:
@@ -146,9 +139,7 @@ class _Resolver:
         if found is not None:
             return found
         if not node.quoted and self.variable(node) is not None:
-            raise FormulaError(
-                f"`{node.text}` is not a condition; compare it with a value: `{node.text} = …`", node.start, node.end
-            )
+            raise FormulaError(phrase("value-as-condition", name=node.text), node.start, node.end)
         self.explain_unknown_part(node)
         raise self.unknown_variable(node)
 
@@ -182,13 +173,15 @@ class _Resolver:
                 every = [end.name for end in self.ends.nodes if end.role == parts["role"]]
                 name = parts["role"] + parts["label"]
                 raise FormulaError(
-                    f"there is no {parts['role']} `{name}`{did_you_mean(name, every)}",
+                    phrase("unknown-name", what=parts["role"], name=name, hint=did_you_mean(name, every)),
                     node.start,
                     node.start + len(name),
                 )
             if parts["part"] != parts["role"][:3]:
                 raise FormulaError(
-                    f"a {parts['role']} has `{parts['role'][:3]}_…`, not `{parts['part']}_…`", node.start, node.end
+                    phrase("wrong-client-variable", role=parts["role"], prefix=parts["role"][:3], part=parts["part"]),
+                    node.start,
+                    node.end,
                 )
             if "broker" in parts:
                 self.no_broker(parts["broker"], node.end - len(parts["broker"]), node.end)
@@ -198,10 +191,14 @@ class _Resolver:
 
     def unknown_variable(self, node: Name) -> FormulaError:
         hint = did_you_mean(node.text, self.variables())
-        return FormulaError(f"unknown variable `{node.text}`{hint}; {self.known_variables()}", node.start, node.end)
+        return FormulaError(
+            phrase("unknown-variable", name=node.text, hint=hint, known=self.known_variables()), node.start, node.end
+        )
 
     def no_broker(self, text: str, start: int, end: int) -> None:
-        raise FormulaError(f"unknown broker `{text}`{did_you_mean(text, self.names.brokers)}", start, end)
+        raise FormulaError(
+            phrase("unknown-spec-broker", name=text, hint=did_you_mean(text, self.names.brokers)), start, end
+        )
 
     # Values
 
@@ -213,11 +210,11 @@ class _Resolver:
         if node.operator != "in":
             for side in (left, right):
                 if isinstance(side, Set):
-                    raise FormulaError("a set is compared with `in`: `loc in {…}`", node.start, node.end)
+                    raise FormulaError(phrase("set-compared"), node.start, node.end)
             found = self.equal(self.term(left), self.term(right), node)
         else:
             if not self.is_value(left) or isinstance(left, Set):
-                raise FormulaError("`in` needs a variable on its left", left.start, left.end)
+                raise FormulaError(phrase("in-without-variable"), left.start, left.end)
             items = right.items if isinstance(right, Set) else (right,)
             term = self.term(left)
             found = FALSE
@@ -237,11 +234,12 @@ class _Resolver:
                     self.condition(other)
                 if isinstance(side, Name) and not side.quoted and self.variable(side) is None:
                     self.named_condition(side)
-                raise FormulaError(f"`{word}` is a value and cannot be compared with a condition", node.start, node.end)
+                raise FormulaError(phrase("value-compared-with-condition", word=word), node.start, node.end)
             if self.is_temporal(side):
                 raise FormulaError(
-                    f"`{node.operator}` compares values; between temporal formulas write "
-                    f"`{'<->' if node.operator == '=' else 'xor'}`",
+                    phrase(
+                        "temporal-comparison", operator=node.operator, instead="<->" if node.operator == "=" else "xor"
+                    ),
                     node.start,
                     node.end,
                 )
@@ -260,7 +258,7 @@ class _Resolver:
     def term(self, node: Node) -> _Term:
         if isinstance(node, Name):
             return (None if node.quoted else self.variable(node)) or _Value(node)
-        raise FormulaError("a variable or a name belongs here", node.start, node.end)
+        raise FormulaError(phrase("variable-expected"), node.start, node.end)
 
     def variable(self, node: Name) -> _Variable | _EndTopic | None:
         if node.text in BROKER_VARIABLES:
@@ -268,9 +266,9 @@ class _Resolver:
             return _Variable("broker", node.text)
         if node.text in ("colour", "topic"):
             if node.text == "colour" and not self.colours:
-                raise FormulaError("this topology declares no colours, so there is no `colour`", node.start, node.end)
+                raise FormulaError(phrase("spec-without-colours"), node.start, node.end)
             if node.text == "topic" and not self.topics:
-                raise FormulaError("this topology declares no topics, so there is no `topic`", node.start, node.end)
+                raise FormulaError(phrase("spec-without-topics"), node.start, node.end)
             self.walks = self.walks or node
             return _Variable(cast(Kind, node.text), cast(Variable, node.text))
         found = _TOPIC.fullmatch(node.text)
@@ -296,17 +294,12 @@ class _Resolver:
             table = {"broker": self.names.brokers, "colour": self.names.colours}.get(left.kind) or tuple(self.topics)
             return VariableIn(left.name, frozenset({self.value(left.kind, right.node, table)}))
         if left.kind != right.kind:
-            raise FormulaError(f"a {left.kind} is compared with a {right.kind} here", node.start, node.end)
+            raise FormulaError(phrase("kinds-compared", kind=left.kind, other_kind=right.kind), node.start, node.end)
         if isinstance(left, _EndTopic) and isinstance(right, _EndTopic):
             return SameTopic(left.end, right.end)
         if isinstance(left, _Variable) and isinstance(right, _Variable):
             return Fixed(True) if left == right else Same(left.name, right.name)
-        raise FormulaError(
-            "`topic` belongs to the path model and a client's topic to the failover model; a "
-            "specification can use only one model",
-            node.start,
-            node.end,
-        )
+        raise FormulaError(phrase("mixed-topic-models"), node.start, node.end)
 
     def value(self, kind: Kind, node: Name, table: Sequence[str]) -> int:
         if kind == "broker":
@@ -318,7 +311,11 @@ class _Resolver:
         if found is None:
             if not node.quoted:
                 self.explain_unknown_part(node)
-            raise FormulaError(f"unknown {kind} `{node.text}`{did_you_mean(node.text, table)}", node.start, node.end)
+            raise FormulaError(
+                phrase("unknown-spec-value", kind=kind, name=node.text, hint=did_you_mean(node.text, table)),
+                node.start,
+                node.end,
+            )
         return found
 
     # Error text
@@ -333,4 +330,4 @@ class _Resolver:
 
     def known_variables(self) -> str:
         *some, last = [f"`{name}`" for name in self.variables()]
-        return f"the variables are {', '.join(some)} and {last}, and `broker….state`"
+        return phrase("known-variables", some=", ".join(some), last=last)

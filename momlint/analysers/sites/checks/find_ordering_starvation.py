@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import TYPE_CHECKING
 
+from momlint.base.phrasing import phrase
 from momlint.findings import Draft, RelatedDraft, Witness
 from momlint.topology import delivery_places
 
@@ -27,7 +28,7 @@ def find(case: Case) -> Iterator[Draft]:
         yield Draft(
             "MOM822",
             subscriber.place.key,
-            f"subscriber `{subscriber.name}` can wait forever for the sequence number of an event on `{missing}`",
+            phrase("ordering-starvation", subscriber=subscriber.name, topic=missing),
             help=_HELP[settings.numbering],
             witness=Witness(trace=tuple(_trace(case, found))),
             related=tuple(_related(found)),

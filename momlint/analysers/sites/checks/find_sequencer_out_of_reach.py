@@ -6,7 +6,7 @@ from collections.abc import Iterator
 from itertools import pairwise
 from typing import TYPE_CHECKING, NamedTuple
 
-from momlint.base.phrasing import counted, listed
+from momlint.base.phrasing import counted, listed, phrase
 from momlint.findings import Draft, RelatedDraft, Witness
 from momlint.topology import delivery_places
 
@@ -60,18 +60,27 @@ def find(case: Case) -> Iterator[Draft]:
         failed: tuple[str, ...]
         if cut.is_link:
             failed = (f"{site.name}--{site.parent_name}",)
-            what = f"the link `{failed[0]}` has failed"
+            what = phrase("link-failed", link=failed[0])
             help_ = "remove `links` from `tolerate`: a tree has only one path between two sites"
         else:
             failed = site.brokers
-            what = f"site `{site.name}` has lost {'its only broker' if cut.cost == 1 else f'its {cut.cost} brokers'}"
+            what = phrase(
+                "site-lost",
+                site=site.name,
+                brokers=phrase("only-broker") if cut.cost == 1 else phrase("all-brokers", count=cut.cost),
+            )
             help_ = f"give site `{site.name}` another broker, or lower `brokers` in `tolerate`"
         names = tuple(publisher.name for publisher in publishers)
         yield Draft(
             "MOM823",
             publishers[0].place.key,
-            f"{counted(len(names), 'publisher')} cannot ask the sequencer at `{tree.sites[sequencer].name}` for "
-            f"numbers when {what}: {listed(names)}",
+            phrase(
+                "sequencer-unreachable",
+                publishers=counted(len(names), "publisher"),
+                site=tree.sites[sequencer].name,
+                what=what,
+                names=listed(names),
+            ),
             help=help_,
             witness=Witness(
                 walk=tuple(tree.sites[number].name for number in tree.path(publishers[0].site, sequencer)), cut=failed

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import TYPE_CHECKING
 
-from momlint.base.phrasing import arrow
+from momlint.base.phrasing import arrow, phrase
 from momlint.findings import Draft, Place, RelatedDraft, Witness
 from momlint.topology import delivery_places
 from momlint.topology.nearest import did_you_mean
@@ -27,8 +27,12 @@ def find(case: Case) -> Iterator[Draft]:
             yield Draft(
                 "MOM821",
                 _parent(site),
-                f"the parent of site `{site.name}`, `{site.parent_name}`, is not a declared site"
-                f"{did_you_mean(site.parent_name, names)}",
+                phrase(
+                    "undeclared-parent",
+                    site=site.name,
+                    parent=site.parent_name,
+                    hint=did_you_mean(site.parent_name, names),
+                ),
                 help="declare it under `sites`, or correct the name",
                 label="this site is not connected to the root",
                 data={"site": site.name, "parent": site.parent_name},
@@ -38,9 +42,9 @@ def find(case: Case) -> Iterator[Draft]:
         yield Draft(
             "MOM821",
             _parent(sites[cycle[0]]),
-            f"the parents of {len(cycle)} sites form a cycle: {arrow(walk)}"
+            phrase("site-cycle", count=len(cycle), walk=arrow(walk))
             if len(cycle) > 1
-            else f"site `{walk[0]}` is its own parent",
+            else phrase("own-parent", site=walk[0]),
             help="remove `parent` from the root site, or choose a parent closer to the root",
             witness=Witness(walk=walk),
             related=[RelatedDraft(_parent(sites[number]), "part of the cycle") for number in cycle[1:]],
@@ -50,7 +54,7 @@ def find(case: Case) -> Iterator[Draft]:
         yield Draft(
             "MOM821",
             root.place.key,
-            f"site `{root.name}` is a second root: no event gets from it to `{roots[0].name}`",
+            phrase("second-root", root=root.name, other_root=roots[0].name),
             help="give all sites but one a `parent`",
             related=[RelatedDraft(roots[0].place.key, "the first root")],
             data={"site": root.name, "root": roots[0].name},

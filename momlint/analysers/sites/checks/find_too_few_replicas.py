@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import TYPE_CHECKING
 
-from momlint.base.phrasing import counted
+from momlint.base.phrasing import counted, phrase
 from momlint.findings import Draft, RelatedDraft, Witness
 
 if TYPE_CHECKING:
@@ -23,8 +23,7 @@ def find(case: Case) -> Iterator[Draft]:
             yield Draft(
                 "MOM825",
                 site.place.key,
-                f"site `{site.name}` has {counted(has, 'broker')} and may lose {tolerance.brokers:,}: "
-                "no broker remains",
+                phrase("too-few-replicas", site=site.name, brokers=counted(has, "broker"), lost=tolerance.brokers),
                 help=f"give the site at least {counted(tolerance.brokers + 1, 'broker')}",
                 witness=Witness(cut=site.brokers),
                 related=[RelatedDraft(tolerance.place, "each site must tolerate these failures")],

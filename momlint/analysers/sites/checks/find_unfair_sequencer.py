@@ -6,6 +6,7 @@ from collections.abc import Iterator
 from typing import TYPE_CHECKING
 
 from momlint.base.decimals import written
+from momlint.base.phrasing import phrase
 from momlint.findings import Draft, Witness
 from momlint.topology import delivery_places
 
@@ -29,8 +30,14 @@ def find(case: Case) -> Iterator[Draft]:
     yield Draft(
         "MOM824",
         delivery_places.entry(settings.place, "order" if settings.sequencer is None else "sequencer"),
-        f"the sequencer at `{here}` is up to {written(worst[sequencer])} {unit} from a publisher; at `{better}` it "
-        f"would be {written(worst[best])} at most",
+        phrase(
+            "unfair-sequencer",
+            here=here,
+            worst=written(worst[sequencer]),
+            unit=unit,
+            better=better,
+            best=written(worst[best]),
+        ),
         help=f"write `sequencer: {better}`",
         witness=Witness(
             trace=tuple(

@@ -8,6 +8,7 @@ from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 
+from momlint.base.phrasing import phrase
 from momlint.formats.known_products import Products
 from momlint.formats.kubernetes import STORES
 from momlint.formats.kubernetes.commands.kubectl import Application, Commands, is_document
@@ -58,13 +59,13 @@ def deployed(
         if is_example:
             result.examples |= {*supplied.replaced.values(), *supplied.parameters.values()} - {*variables.values()}
     if len(uses) > MAX_INSTANCES:
-        message = f"only the first {MAX_INSTANCES} instances of this manifest are checked"
+        message = phrase("instance-limit", limit=MAX_INSTANCES)
         result.problems.append(Scalar("", manifest.source).problem(message, "check the finished manifests"))
     return result
 
 
 def _with_gap(manifest: Manifest, help_: str) -> Manifest:
-    message = "some values that the deployment commands supply to this manifest are unknown"
+    message = phrase("manifest-values-unknown")
     problem = Scalar("", manifest.source).problem(message, help_)
     return replace(manifest, problems=[*manifest.problems, problem])
 

@@ -7,6 +7,7 @@ from collections.abc import Mapping
 from dataclasses import replace
 from functools import partial
 
+from momlint.base.phrasing import phrase
 from momlint.findings import Problem
 from momlint.formats.filesystem import open_source
 from momlint.formats.kubernetes import WORKLOADS
@@ -70,7 +71,7 @@ class Build:
             else:
                 resources += self._objects(self._tree.targets[path])
             if len(resources) > MAX_OBJECTS:
-                raise Invalid(path, f"it expands to more than {MAX_OBJECTS:,} objects")
+                raise Invalid(path, phrase("too-many-objects", limit=MAX_OBJECTS))
         for field, kind in GENERATORS.items():
             for entry in tables(body, field):
                 generate(self._tree, kind, entry, resources)

@@ -6,6 +6,7 @@ import posixpath
 import re
 from collections.abc import Iterator
 
+from momlint.base.phrasing import phrase
 from momlint.formats.filesystem import open_source
 from momlint.formats.kubernetes.kustomize.tree import Tree, file_of
 from momlint.formats.kubernetes.objects import KubernetesObject, store_of, unknown
@@ -25,7 +26,7 @@ def generate(tree: Tree, kind: str, entry: Table, resources: list[KubernetesObje
         same = [one for one in resources if (one.kind, one.name.value) == (kind, name.value)]
         same = [one for one in same if namespace in ("", one.namespace)]
         if len(same) != 1:
-            raise Invalid(name, f"its bases do not have exactly one {kind} with this name")
+            raise Invalid(name, phrase("no-single-base", kind=kind))
         resources.remove(same[0])
         namespace = same[0].namespace if same[0].has_namespace else ""
         values |= same[0].data if behaviour == "merge" else {}

@@ -7,6 +7,7 @@ import re
 from collections.abc import Mapping, Sequence
 
 from momlint.base.access import Access
+from momlint.base.phrasing import phrase
 from momlint.formats.filesystem import ContainerFiles, open_source
 from momlint.formats.known_products import Products
 from momlint.formats.kubernetes.assembly import assemble
@@ -77,7 +78,7 @@ def _project(tree: Tree, variables: Mapping[str, str], render: bool) -> Project:
             _render(project, tree, field, variables)
             return project
         else:
-            message = f"this overlay was not rendered, and its `{field.value}` may change the brokers"
+            message = phrase("overlay-not-rendered", field=field.value)
             project.problems.append(field.problem(message, "pass `--render` to run `kustomize build`"))
     except Invalid as error:
         project.problems.append(error.problem)
@@ -99,7 +100,7 @@ def _render(project: Project, tree: Tree, at: Scalar, variables: Mapping[str, st
     try:
         output = run(["kustomize", "build", folder], {tree.relative(file): data for file, data in files.items()})
     except RenderError as error:
-        project.problems.append(at.problem(f"this overlay was not rendered: {error}", error.help))
+        project.problems.append(at.problem(phrase("overlay-failed", why=error), error.help))
     else:
         add_rendered(project, output, {}, tree.access, variables, tree.products)
 

@@ -7,6 +7,7 @@ import re
 from collections.abc import Iterator
 
 from momlint.base.access import Access
+from momlint.base.phrasing import phrase
 from momlint.findings import Problem
 from momlint.formats.filesystem import exists, open_source
 from momlint.formats.known_products import Products
@@ -56,7 +57,7 @@ class Tree:
             (body,) = self.documents[file] = parse(open_source(file, self.access), unique_keys=False)[:1] or [Table()]
             for key in body:
                 if body[key] and key not in (*_FILE_LISTS, *_WITH_PATH, *GENERATORS, *_SETTINGS):
-                    self.problems.append(body.at[key].problem(f"momlint does not run Kustomize with `{key}`", _SAVE))
+                    self.problems.append(body.at[key].problem(phrase("kustomize-key", key=key), _SAVE))
             for field, path in sorted(_paths(body), key=lambda entry: entry[0] in _BASES):
                 target = self._open(path)
                 if target is None:
@@ -65,7 +66,7 @@ class Tree:
                     self._load_transformers(path, target)
                 elif os.path.basename(target) in KUSTOMIZATIONS:
                     if target in parents or len(parents) >= MAX_DEPTH:
-                        raise Invalid(path, f"its bases form a cycle or are more than {MAX_DEPTH} levels deep")
+                        raise Invalid(path, phrase("bases-limit", limit=MAX_DEPTH))
                     if target not in self.documents:
                         self._load(target, (*parents, target))
         except Invalid as error:
@@ -77,26 +78,26 @@ class Tree:
         if os.path.basename(file) not in KUSTOMIZATIONS and all(re.fullmatch(_TRANSFORMER, kind) for kind in kinds):
             self.documents[file] = documents
         else:
-            self.problems.append(path.problem("momlint does not run this Kustomize transformer", _SAVE))
+            self.problems.append(path.problem(phrase("kustomize-transformer"), _SAVE))
 
     def _open(self, path: Scalar) -> str | None:
         file = path.path()
         help_ = "copy it into the repository"
         if re.match(_REMOTE, path.value):
-            why = "momlint downloads nothing"
+            why = phrase("no-downloads")
         elif file is None or join(self.relative(path.source.folder), path.value).split("/")[0] == os.pardir:
-            why, help_ = "it is outside the root", "check a parent folder, or allow one with `--root`"
+            why, help_ = phrase("outside-root"), "check a parent folder, or allow one with `--root`"
         else:
             names = [join(file, name) for name in KUSTOMIZATIONS] if os.path.isdir(file) else [file]
             file = next((name for name in names if exists(self.access, name)), names[0])
             try:
                 self.files[file] = self.access.read(file)
             except OSError as error:
-                why = "it does not exist" if isinstance(error, FileNotFoundError) else error.strerror or str(error)
+                why = phrase("does-not-exist") if isinstance(error, FileNotFoundError) else error.strerror or str(error)
             else:
                 self.targets[path] = file
                 return file
-        self.missing[path] = path.problem(f"this part of the kustomization was not read: {why}", help_)
+        self.missing[path] = path.problem(phrase("kustomization-not-read", why=why), help_)
         return None
 
 

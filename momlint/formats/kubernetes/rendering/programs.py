@@ -14,6 +14,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from pathlib import Path
 
 from momlint.base.clock import with_timer_paused
+from momlint.base.phrasing import phrase
 from momlint.base.read_cache import once_per_run
 from momlint.report.masking.text import MASK, find_secrets
 
@@ -46,7 +47,7 @@ def _run_once(command: tuple[str, ...], files: tuple[tuple[str, bytes], ...]) ->
     name = command[0]
     program = _installed(name)
     if program is None:
-        return RenderError(f"`{name}` is not installed", f"install `{name}` and add it to PATH")
+        return RenderError(phrase("not-installed", name=name), f"install `{name}` and add it to PATH")
     try:
         with tempfile.TemporaryDirectory(prefix="momlint-") as temporary:
             home = Path(temporary).resolve()
@@ -57,9 +58,11 @@ def _run_once(command: tuple[str, ...], files: tuple[tuple[str, bytes], ...]) ->
             if _execute([program, *command[1:]], home) == 0:
                 return (home / "output").read_bytes()
             errors = (home / "errors").read_text("utf-8", "replace").replace(f"{home / 'input'}{os.sep}", "")
-            return RenderError(f"`{name}` failed: {_reason(errors, (data for _, data in files))}")
+            return RenderError(phrase("program-failed", name=name, why=_reason(errors, (data for _, data in files))))
     except OSError as error:
-        return RenderError(f"`{name}` could not run: {error.strerror}", f"check the installation of `{name}`")
+        return RenderError(
+            phrase("program-not-run", name=name, why=error.strerror), f"check the installation of `{name}`"
+        )
     except RenderError as error:
         return error
 
@@ -86,10 +89,10 @@ def _execute(command: Sequence[str], home: Path) -> int:
                 with contextlib.suppress(subprocess.TimeoutExpired):
                     process.wait(_POLL_SECONDS)
                 if sum(os.fstat(one.fileno()).st_size for one in (output, errors)) > MAX_OUTPUT:
-                    raise RenderError(f"the output is larger than {MAX_OUTPUT:,} bytes")
+                    raise RenderError(phrase("output-too-large", limit=MAX_OUTPUT))
                 if process.returncode is not None:
                     return process.returncode
-            raise RenderError(f"rendering takes longer than {MAX_SECONDS:g} s")
+            raise RenderError(phrase("renderer-timeout", limit=MAX_SECONDS))
         finally:
             process.kill()
             process.wait()
@@ -108,7 +111,7 @@ def _limit_memory(pid: int) -> None:
 def _reason(errors: str, inputs: Iterable[bytes]) -> str:
     """Shorten an error message. Remove the data structures and the secrets that it quotes."""
     if re.search("out of memory|cannot allocate memory", errors):
-        return "it ran out of memory"
+        return phrase("out-of-memory")
     reason = errors.split("Error: ", 1)[-1].partition("\n\n")[0][:10_000]
     for data in inputs:
         text = data.decode("utf-8", "replace")
@@ -116,4 +119,4 @@ def _reason(errors: str, inputs: Iterable[bytes]) -> str:
             if secret and secret in reason:
                 reason = re.sub(rf"(?<![\w/]){re.escape(secret)}(?![\w/])", MASK, reason)
     reason = re.split(r"\{|\[(?!no)", " ".join(reason.split()))[0]
-    return reason[:_MAX_REASON].strip() or "it gave no reason"
+    return reason[:_MAX_REASON].strip() or phrase("no-reason-given")

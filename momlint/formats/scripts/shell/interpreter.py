@@ -9,6 +9,7 @@ from contextlib import contextmanager
 from functools import partial
 from itertools import takewhile
 
+from momlint.base.phrasing import phrase
 from momlint.formats.scripts.shell import branches, programs
 from momlint.formats.scripts.shell.assignments import DECLARATIONS, assign, declare, is_assignment
 from momlint.formats.scripts.shell.builtins import BUILTINS, run_test
@@ -50,7 +51,7 @@ class Interpreter(Shell):
             return self.subshell(partial(self.invoke, words))
         except RecursionError:
             # Statements, expansions and conditions have separate limits, and a script can combine them.
-            raise Invalid(self.at.scalar(), "it is nested too deeply") from None
+            raise Invalid(self.at.scalar(), phrase("nested-too-deeply")) from None
 
     def evaluate(self, script: Str) -> Status:
         """Evaluate text in this shell."""
@@ -110,7 +111,7 @@ class Interpreter(Shell):
     def _nested(self) -> Iterator[None]:
         self.spend()
         if self._depth >= MAX_CALL_DEPTH:
-            raise Invalid(self.at.scalar(), f"its calls are nested more than {MAX_CALL_DEPTH} levels deep")
+            raise Invalid(self.at.scalar(), phrase("calls-too-deep", limit=MAX_CALL_DEPTH))
         self._depth += 1
         try:
             yield

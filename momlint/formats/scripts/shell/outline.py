@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import re
 
+from momlint.base.phrasing import phrase
 from momlint.formats.scripts.shell.syntax import Part, Redirect, ShellSyntaxError, Statement, Word
 from momlint.formats.scripts.shell.words import Scanner
 
@@ -40,7 +41,7 @@ class Outline:
 
     def _emit(self, text: str, start: int, *, ends_statement: bool = False) -> Statement:
         if len(self.tokens) > MAX_TOKENS:
-            raise ShellSyntaxError(start, f"it has more than {MAX_TOKENS:,} commands and operators")
+            raise ShellSyntaxError(start, phrase("too-many-commands", limit=MAX_TOKENS))
         token = self.tokens[len(self.text)] = Statement("command", start)
         self.text += f"{text} ".encode()
         self._is_open = ends_statement
@@ -64,7 +65,7 @@ class Outline:
             self._wants_pattern = False
             self._redirects(self._emit(match[0], start, ends_statement=True))
         elif scanner.peek(";;?&"):
-            raise ShellSyntaxError(start, "momlint does not support `case` branches that fall through")
+            raise ShellSyntaxError(start, phrase("case-falls-through"))
         elif match := scanner.take(r";;|&&|\|\||\|&?|;|&(?!>)"):
             self._emit(match[0], start)
             self._wants_pattern = match[0] == ";;"

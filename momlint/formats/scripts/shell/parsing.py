@@ -6,6 +6,7 @@ from collections.abc import Sequence
 from functools import lru_cache
 from typing import TYPE_CHECKING
 
+from momlint.base.phrasing import phrase
 from momlint.formats.scripts.shell.outline import Outline
 from momlint.formats.scripts.shell.syntax import MAX_DEPTH, ShellSyntaxError, Statement
 from momlint.formats.scripts.shell.words import Scanner
@@ -46,7 +47,7 @@ class _Converter:
     def block(self, nodes: Sequence[Node], start: int) -> Statement:
         self._depth += 1
         if self._depth > MAX_DEPTH:
-            raise ShellSyntaxError(start, f"it is nested more than {MAX_DEPTH} levels deep")
+            raise ShellSyntaxError(start, phrase("too-deep", limit=MAX_DEPTH))
         children: list[Statement] = []
         for node in nodes:
             if node.is_named:

@@ -8,6 +8,7 @@ from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 from typing import NamedTuple
 
+from momlint.base.phrasing import phrase
 from momlint.formats.filesystem import below, container_path
 from momlint.formats.scripts.shell.disk import ABRIDGED, REMOTE, Disk
 from momlint.formats.scripts.shell.strings import UNKNOWN, UNSET, Str
@@ -195,7 +196,7 @@ class Shell(ABC):
         """Count work, including the work of copying `text`. Raise `Invalid` at the limit."""
         self._steps += steps + (len(text.value) // 200 + len(text.pieces) // 50 if text else 0)
         if self._steps > MAX_STEPS:
-            raise Invalid(self.at.scalar(), f"it takes more than {MAX_STEPS:,} steps to evaluate")
+            raise Invalid(self.at.scalar(), phrase("script-step-limit", limit=MAX_STEPS))
 
     def get(self, name: str) -> Str | None:
         """Return a variable's value, or None if it is not set."""

@@ -9,6 +9,7 @@ from functools import cached_property
 from itertools import accumulate
 from typing import NamedTuple
 
+from momlint.base.phrasing import phrase
 from momlint.source.values import Edit, Invalid, Scalar, Source
 
 #: The longest script, value or written file, in characters.
@@ -112,7 +113,7 @@ class Str:
             pieces += [piece for piece in part.pieces if piece.text]
             doubt, length = doubt or part.doubt, length + len(part.value)
             if length > MAX_CHARACTERS:
-                raise Invalid(self.scalar(), f"it expands to more than {MAX_CHARACTERS:,} characters")
+                raise Invalid(self.scalar(), phrase("expansion-limit", limit=MAX_CHARACTERS))
         return Str(pieces or self.with_value("").pieces, doubt)
 
     def sub(self, pattern: str | re.Pattern[str], replace: Callable[[re.Match[str]], str | Str], count: int = 0) -> Str:

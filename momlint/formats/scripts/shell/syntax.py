@@ -5,6 +5,8 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 from typing import TypeAlias
 
+from momlint.base.phrasing import phrase
+
 #: The deepest nesting of statements and expansions.
 MAX_DEPTH = 40
 
@@ -12,7 +14,7 @@ MAX_DEPTH = 40
 class ShellSyntaxError(Exception):
     """Stops parsing at an offset."""
 
-    def __init__(self, offset: int, why: str = "it is not valid shell syntax") -> None:
+    def __init__(self, offset: int, why: str = phrase("invalid-shell")) -> None:
         super().__init__(why)
         self.offset = offset
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 from collections.abc import Callable
 
+from momlint.base.phrasing import phrase
 from momlint.formats.scripts.shell.syntax import MAX_DEPTH, Parameter, Part, ShellSyntaxError, Statement, Word
 
 DELIMITERS = " \t\n;&|<>()"
@@ -44,13 +45,13 @@ class Scanner:
         """Take the end of the construct that starts at `opened`."""
         if match := self.take(pattern):
             return match
-        raise ShellSyntaxError(opened, "a quote, bracket or expansion is not closed")
+        raise ShellSyntaxError(opened, phrase("unclosed-shell-word"))
 
     def word(self, stop: str = DELIMITERS, *, quoted: bool = False, quotes: str = "'\"") -> Word:
         """Scan up to one of the characters in `stop`. Only the characters in `quotes` start a quotation."""
         self._depth += 1
         if self._depth > MAX_DEPTH:
-            raise ShellSyntaxError(self.at, f"it is nested more than {MAX_DEPTH} levels deep")
+            raise ShellSyntaxError(self.at, phrase("too-deep", limit=MAX_DEPTH))
         word = Word([], self.at, self.at)
         plain = f"[^{re.escape(stop + quotes)}$`\\\\]+"
         escaped = rf"\\([$`\\\n{re.escape(stop + quotes)}])" if quoted else r"(?s)\\(.)"
@@ -95,7 +96,7 @@ class Scanner:
         """Parse the commands after an opening bracket."""
         self._depth += 1
         if self._depth > MAX_DEPTH:
-            raise ShellSyntaxError(self.at, f"it is nested more than {MAX_DEPTH} levels deep")
+            raise ShellSyntaxError(self.at, phrase("too-deep", limit=MAX_DEPTH))
         body = self._statements(self)
         self.expect(r"\)", opened)
         self._depth -= 1

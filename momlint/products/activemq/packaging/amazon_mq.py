@@ -7,6 +7,7 @@ from collections.abc import Sequence
 from typing import NamedTuple
 
 from momlint.base.access import Access
+from momlint.base.phrasing import phrase
 from momlint.formats.config_services import AMAZON_MQ_DOMAIN, add_service, rendered_mount, with_symbolic_hosts
 from momlint.formats.model import Project
 from momlint.formats.strings import Located, concatenate, inserted, unknown_value
@@ -50,11 +51,11 @@ def add_brokers(project: Project, brokers: Sequence[Broker], unused: Sequence[Br
             project, broker.name, "activemq", [mount], broker.hosts or [f"{broker.name.value}.unassociated"], access
         )
         if len(brokers) + len(unused) > 1 and (match := _ASSIGNED_HOST.search(_without_comments(config))):
-            message = "Amazon MQ assigned this host name, so momlint does not know which broker has it"
+            message = phrase("assigned-host-name")
             help_ = "refer to the broker's endpoint attribute, or suppress this note if the broker is external"
             project.problems.append(config.cut(*match.span()).pieces[0].problem(message, help_))
     for one in unused if brokers else ():
-        message = "no broker refers to this configuration, so it is checked as a separate broker"
+        message = phrase("unused-configuration")
         project.problems.append(one.name.problem(message, "associate it with its broker"))
 
 

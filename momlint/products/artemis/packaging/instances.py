@@ -8,6 +8,7 @@ from collections import defaultdict
 from collections.abc import Iterator, Sequence
 
 from momlint.base.labels import reserve
+from momlint.base.phrasing import phrase
 from momlint.formats.containers import Container
 from momlint.formats.known_products import Products
 from momlint.formats.model import Project, Service
@@ -51,7 +52,7 @@ def _instance(
     written = moved(state.files, folder, folder)
     overlay(project, service, shell.disk.files, written, state.folder, shell.products)
     if any(one.value != content.value for _, one in versions):
-        message = "the script may change this broker's configuration after its first start"
+        message = phrase("changed-after-start")
         service.problems.append(shell.writers[path].scalar().problem(message, "make all edits before the start"))
     call = origin.call
     call = call._replace(guards=[one for one in call.guards if not is_first_start(one, call.state, folder)])

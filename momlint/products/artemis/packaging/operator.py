@@ -6,6 +6,7 @@ import re
 from collections.abc import Iterator
 from typing import Final
 
+from momlint.base.phrasing import phrase
 from momlint.formats.kubernetes.cluster import Cluster, Pod
 from momlint.formats.kubernetes.objects import KubernetesObject, labels, tables
 from momlint.formats.kubernetes.outer_names import route_host
@@ -36,7 +37,7 @@ def _size(resource: KubernetesObject, cluster: Cluster) -> int:
         cluster.project.problems.append(unknown_value(size, "the number of brokers", size.unset))
         return 1
     if not re.fullmatch("[0-9]{1,9}", size.value) or int(size.value) > MAX_SIZE:
-        raise Invalid(size, f"`size` must be a number up to {MAX_SIZE}")
+        raise Invalid(size, phrase("invalid-size", limit=MAX_SIZE))
     return int(size.value)
 
 
@@ -63,7 +64,7 @@ def _pod(resource: KubernetesObject, cluster: Cluster, ordinal: int, size: int) 
     pod.files = {f"{_FOLDER}{number:04}.properties": layer for number, layer in enumerate(layers)}
     if (init := plan.scalar("initImage")) and init.value and not _STOCK_INIT.search(init.value):
         help_ = "keep connections in `brokerProperties`, and then suppress this note"
-        pod.problems.append(init.problem("a custom init image can change the broker's configuration", help_))
+        pod.problems.append(init.problem(phrase("custom-init-image"), help_))
     return pod
 
 
@@ -141,7 +142,7 @@ def _mounted(pod: Pod, cluster: Cluster, ordinal: int) -> Iterator[Scalar]:
         data = cluster.data("Secret", name.value, pod.owner.namespace) if name.value.endswith("-bp") else {}
         if data is None:
             help_ = "add the Secret to the repository, or keep connections in `brokerProperties`"
-            pod.problems.append(name.problem(f"the broker properties in `{name.value[:80]}` are unknown", help_))
+            pod.problems.append(name.problem(phrase("broker-properties-unknown", name=name.value[:80]), help_))
             continue
         for key in sorted(data, key=lambda key: (bool(_ORDINAL.match(key)), key)):
             prefix = _ORDINAL.match(key)

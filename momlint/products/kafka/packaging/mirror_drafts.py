@@ -8,6 +8,7 @@ from collections.abc import Iterator, Sequence
 from glob import escape
 from typing import NamedTuple
 
+from momlint.base.phrasing import phrase
 from momlint.findings import Problem
 from momlint.formats.filesystem import open_source
 from momlint.formats.kubernetes import KUSTOMIZATIONS
@@ -38,7 +39,7 @@ def draft_problems(pods: Sequence[Pod], cluster: Cluster) -> Iterator[tuple[Pod,
     for pod, own in mirrors.items():
         twin = paired.get((own[0].servers, own[0].topics)) if len(own) == 1 and own[0][:2] not in reverse else None
         if twin is not None and twin.owner.file != pod.owner.file and _has_other_version(pod.owner, cluster):
-            message = f"this mirror was not checked, because it may be a draft of `{twin.name}` with other aliases"
+            message = phrase("draft-mirror", twin=twin.name)
             help_ = "exclude the files that are not deployed; if both mirrors run, their aliases can cause a loop"
             yield pod, pod.owner.name.problem(message, help_)
 

@@ -6,6 +6,7 @@ import os
 import re
 from glob import escape
 
+from momlint.base.phrasing import phrase
 from momlint.findings import Problem
 from momlint.formats.filesystem import open_source
 from momlint.formats.kubernetes.cluster import Cluster
@@ -28,7 +29,6 @@ def replacement_problem(resource: KubernetesObject, cluster: Cluster) -> Problem
         if stopped and resource.name.value not in stopped:
             cluster.project.texts[file] = source.text
             return resource.name.problem(
-                f"this mirror was not checked, because it may run only while `{stopped[0]}` is stopped",
-                "check a copy of the manifests that run at the same time",
+                phrase("standby-mirror", stopped=stopped[0]), "check a copy of the manifests that run at the same time"
             )
     return None

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import Final
 
+from momlint.base.phrasing import phrase
 from momlint.findings import Severity
 from momlint.formats.kubernetes.cluster import Pod
 from momlint.formats.kubernetes.objects import tables
@@ -45,8 +46,7 @@ class Workers:
         first, others = self._groups.setdefault((own.string("alias"), servers, group), (pod, sources))
         if first is not pod and sources.isdisjoint(others):
             problem = pod.owner.name.problem(
-                f"`{pod.name}` and `{first.name}` share the Connect group `{group[:80]}`, "
-                "so the operator deletes the connectors of each in turn",
+                phrase("shared-connect-group", pod=pod.name, name=first.name, group=group[:80]),
                 "list both mirrors in one resource, or give each resource its own group id and storage topics",
             )
             pod.problems.append(as_fault(problem, "MOM809", severity=Severity.WARNING, label="shared group"))
@@ -60,7 +60,7 @@ def _check_target(pod: Pod, mirror: Table, alias: Scalar, own: Table, target: Ta
     actual, intended = _servers(pod, own), _servers(pod, target)
     if actual and intended and actual.isdisjoint(intended):
         problem = alias.problem(
-            f"the target `{alias.value[:80]}` is not the `connectCluster`; Strimzi 0.41 and later refuse this resource",
+            phrase("not-connect-cluster", alias=alias.value[:80]),
             "use one resource for each target cluster, and set its `connectCluster` to that target",
         )
         pod.problems.append(as_fault(problem, "MOM813", label="not the Connect cluster"))

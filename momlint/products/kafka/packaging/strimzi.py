@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from momlint.base.phrasing import phrase
 from momlint.formats.containers import Request
 from momlint.formats.kubernetes.cluster import Cluster, Pod
 from momlint.formats.kubernetes.objects import KubernetesObject, tables
@@ -55,7 +56,7 @@ def _legacy(resource: KubernetesObject) -> Pod:
     spec = resource.spec
     topics = spec.scalar("include") or spec.scalar("whitelist")
     if topics is None or not topics.value:
-        raise Invalid(resource.name, "it needs `include` or `whitelist`")
+        raise Invalid(resource.name, phrase("no-include-list"))
     pod = _worker(resource, spec)
     pod.environment[f"{STRIMZI}include"] = topics
     for name in ("consumer", "producer"):
@@ -117,11 +118,11 @@ def _mirror(mirror: Table, pod: Pod) -> Iterator[Request]:
 def _listed(alias: Scalar | None, mirror: Scalar, pod: Pod) -> Table | None:
     """Return the entry of `clusters` that has an alias, as API versions before v1 need. Report a missing one."""
     if alias is None:
-        raise Invalid(mirror, "a mirror needs a source and a target cluster")
+        raise Invalid(mirror, phrase("mirror-without-clusters"))
     clusters = {one.string("alias"): one for one in tables(pod.owner.spec, "clusters")}
     if alias.value not in clusters:
         problem = alias.problem(
-            f"`{alias.value[:80]}` is not an alias in `clusters`", "correct the alias, or add the cluster"
+            phrase("unknown-alias", alias=alias.value[:80]), "correct the alias, or add the cluster"
         )
         is_certain = not unknown_names(" ".join([alias.value, *clusters]))
         pod.problems.append(as_fault(problem, "MOM808") if is_certain else problem)

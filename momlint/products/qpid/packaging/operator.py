@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Final
 
+from momlint.base.phrasing import phrase
 from momlint.formats.kubernetes.cluster import Cluster, Pod
 from momlint.formats.kubernetes.mappings import pick
 from momlint.formats.kubernetes.objects import KubernetesObject, number, tables
@@ -33,7 +34,7 @@ def read(cluster: Cluster) -> None:
             size = resource.spec.table("deploymentPlan").scalar("size") or resource.name.with_value("1")
             count = number(size.value)
             if count is None or count > MAX_REPLICAS:
-                raise Invalid(size, f"`size` must be a number up to {MAX_REPLICAS}")
+                raise Invalid(size, phrase("invalid-size", limit=MAX_REPLICAS))
             name = resource.name.value
             pods = [_pod(resource, f"{name}-{one}" if count > 1 else name) for one in range(count or 1)]
             pods[0].services, pods[0].routes = [name], [*_routes(resource)]

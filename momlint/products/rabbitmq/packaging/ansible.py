@@ -6,6 +6,7 @@ import json
 import re
 from typing import Any
 
+from momlint.base.phrasing import phrase
 from momlint.formats.ansible.model import Task, undecided
 from momlint.formats.containers import Request
 from momlint.source.jinja.filters import to_bool
@@ -90,7 +91,7 @@ def _structure(task: Task, name: str) -> Value:
     except (ValueError, RecursionError) as error:
         if unknown := unknown_name(value):
             raise Undecided(unknown) from error
-        raise Invalid(at, f"`{name}` is not valid JSON") from error
+        raise Invalid(at, phrase("value-not-json", name=name)) from error
 
 
 def _located(value: Any, written: Value, at: Scalar) -> Value:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from dataclasses import replace
 
+from momlint.base.phrasing import phrase
 from momlint.formats.kubernetes.cluster import Cluster, Pod, dns_names
 from momlint.formats.kubernetes.objects import KubernetesObject, tables
 from momlint.formats.setups import Setup
@@ -43,7 +44,9 @@ def read(cluster: Cluster) -> None:
                 broker.requests += requests_of(resource, cluster)
             except Invalid as error:
                 # As a problem of the broker, this prevents findings about the missing object.
-                broker.problems.append(replace(error.problem, message=f"this {resource.kind} was not read: {error}"))
+                broker.problems.append(
+                    replace(error.problem, message=phrase("resource-not-read", kind=resource.kind, why=error))
+                )
 
 
 def _objects(cluster: Cluster, *kinds: str) -> list[KubernetesObject]:
@@ -80,7 +83,7 @@ def _reference(resource: KubernetesObject, cluster: Cluster) -> Setup:
     secret = reference.table("connectionSecret").scalar("name")
     name = reference.scalar("name") or secret
     if name is None:
-        raise Invalid(resource.name, "it has no `rabbitmqClusterReference`")
+        raise Invalid(resource.name, phrase("no-cluster-reference"))
     namespace = reference.string("namespace") or resource.namespace
     uri = secret and cluster.value("Secret", secret.value, namespace, "uri")
     address = read_address(uri.value, TOP) if uri else None

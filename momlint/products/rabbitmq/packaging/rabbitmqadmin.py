@@ -10,6 +10,7 @@ from collections.abc import Mapping, Sequence
 from typing import Final
 from urllib.parse import quote
 
+from momlint.base.phrasing import phrase
 from momlint.formats.setups import Setup
 from momlint.network.addresses import read_address, read_port
 from momlint.network.locations import TOP
@@ -86,7 +87,7 @@ def _translate(call: Call, read: Read) -> None:
     _dispatch(call, read)
     if call.setup.requests and not has_config and not call.setup.host:
         call.setup.requests.clear()
-        raise Invalid(call.at, "the configuration file that names its broker was not found")
+        raise Invalid(call.at, phrase("admin-config-not-found"))
 
 
 def _dispatch(call: Call, read: Read) -> None:
@@ -101,7 +102,7 @@ def _dispatch(call: Call, read: Read) -> None:
         _require_known(call.arguments[2:])
         _change(call, verb, noun)
     elif noun in _OBJECTS and _UNSUPPORTED.fullmatch(verb):
-        raise Invalid(call.arguments[1], f"momlint does not support `{verb}`")
+        raise Invalid(call.arguments[1], phrase("unsupported-verb", verb=verb))
     elif not any(one.value in ("list", "show", "get", "publish", "export", "purge") for one in call.arguments):
         _require_known(call.arguments[:2])
 
@@ -109,7 +110,7 @@ def _dispatch(call: Call, read: Read) -> None:
 def _require_known(words: Sequence[Scalar]) -> None:
     for word in words:
         if word.value.startswith("${"):
-            raise Invalid(word, f"`{word.unset}` has no value")
+            raise Invalid(word, phrase("no-value", name=word.unset))
 
 
 def _add_config(call: Call, read: Read) -> bool:
@@ -163,7 +164,7 @@ def _segment(part: str, options: Mapping[str, Scalar], at: Scalar) -> Scalar | s
     if not part.startswith("{"):
         return part
     if part[1:-1] not in options:
-        raise Invalid(at, f"it has no `{part[1:-1]}`")
+        raise Invalid(at, phrase("missing-part", name=part[1:-1]))
     return options[part[1:-1]]
 
 

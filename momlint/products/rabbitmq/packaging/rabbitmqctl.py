@@ -7,6 +7,7 @@ from collections.abc import Sequence
 from typing import Final, NamedTuple
 
 from momlint.base.hosts import is_loopback
+from momlint.base.phrasing import phrase
 from momlint.formats.setups import Setup
 from momlint.products.rabbitmq.packaging.tool_calls import Call, Read, literal
 from momlint.source.json_values import parse_json
@@ -67,20 +68,20 @@ def _translate(call: Call, read: Read) -> None:
     verb, *arguments = call.arguments
     may_route = any(one.value in _COMMANDS or re.search("shovel$|federation-upstream", one.value) for one in arguments)
     if verb.unset and (may_route or not arguments):
-        raise Invalid(verb, f"`{verb.unset}` has no value")
+        raise Invalid(verb, phrase("no-value", name=verb.unset))
     if verb.value == "import_definitions":
         call.import_file(next(iter(arguments), None), read)
     elif verb.value in ("eval", "eval_file"):
         source = next(iter(arguments), verb.with_value("-"))
         code = source if arguments and verb.value == "eval" else read(source)
         if code is None or _CHANGES.search(code.value):
-            raise Invalid(verb, "it runs Erlang code that may change routing")
+            raise Invalid(verb, phrase("erlang-code"))
     elif command := _COMMANDS.get(verb.value):
         names = command.arguments.split()
         if len(arguments) == len(names):
             _request(call, command, dict(zip(names, arguments, strict=True)))
         elif not _AUXILIARY.search(verb.value):
-            raise Invalid(verb, f"`{verb.value}` takes {len(names)} arguments, but has {len(arguments)}")
+            raise Invalid(verb, phrase("argument-count", verb=verb.value, expected=len(names), given=len(arguments)))
 
 
 def _request(call: Call, command: _Command, arguments: dict[str, Scalar]) -> None:

@@ -7,6 +7,7 @@ from collections.abc import Sequence
 from typing import Any
 
 from momlint.base.hosts import is_loopback
+from momlint.base.phrasing import phrase
 from momlint.formats.config_services import with_symbolic_hosts
 from momlint.formats.setups import Setup
 from momlint.formats.strings import concatenate, unknown_value
@@ -82,7 +83,7 @@ def _setup(name: str, provider: Body | None, resource: Instance, records: Sequen
 def _add(setup: Setup, resource: Instance) -> None:
     at = resource.block.at
     if resource.type not in RESOURCES:
-        message = f"momlint does not read `{resource.type}` resources"
+        message = phrase("resource-type-not-read", type=resource.type)
         setup.problems.append(at.problem(message, "use the resources of the `cyrilgdn/rabbitmq` provider"))
     elif resource.uncertain:
         if resource.type not in _OPTIONAL:
@@ -93,4 +94,6 @@ def _add(setup: Setup, resource: Instance) -> None:
         except NotKnown as missing:
             setup.problems.append(unknown_value(at, "this resource", missing.name))
         except Failure as failure:
-            setup.problems.append(at.problem(f"this resource was not read: {failure}", "run `terraform validate`"))
+            setup.problems.append(
+                at.problem(phrase("terraform-resource-not-read", why=failure), "run `terraform validate`")
+            )

@@ -6,6 +6,7 @@ import re
 from collections.abc import Iterator
 from typing import Any
 
+from momlint.base.phrasing import phrase
 from momlint.formats.config_services import with_symbolic_hosts
 from momlint.formats.containers import Request
 from momlint.formats.strings import Located
@@ -49,7 +50,7 @@ def requests_of(resource: Instance) -> Iterator[Request]:
         _segment(resource, word[1:]) if word[0] == ":" else at.with_value(word) for word in template.split("/")
     )
     if section and not (present(resource.given(section)) and resource.blocks(section)):
-        raise Failure(f"it has no `{section}` block")
+        raise Failure(phrase("missing-block", section=section))
     for block in resource.blocks(section) if section else [resource]:
         body = _body(resource.type, block)
         if template.startswith("parameters"):
@@ -61,10 +62,10 @@ def requests_of(resource: Instance) -> Iterator[Request]:
 def _segment(resource: Instance, name: str) -> Scalar:
     value = resource[name]
     if resource.given(name) is None and isinstance(value, Unknown):
-        raise Failure(f"it has no `{name}`")
+        raise Failure(phrase("missing-part", name=name))
     if name == "destination_type":
         if present(value) not in ("queue", "exchange"):
-            raise Failure("`destination_type` is neither `queue` nor `exchange`")
+            raise Failure(phrase("invalid-destination-type"))
         value = value[0]
     return to_scalar(value, resource.at(name))._replace(plain=False)
 

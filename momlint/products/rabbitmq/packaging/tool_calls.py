@@ -6,6 +6,7 @@ from collections.abc import Callable, Collection, Mapping, Sequence
 from dataclasses import replace
 from typing import TypeAlias
 
+from momlint.base.phrasing import phrase
 from momlint.formats.containers import Request
 from momlint.formats.setups import Setup
 from momlint.products.rabbitmq.packaging.api import API
@@ -63,7 +64,7 @@ class Call:
         path = path or self.at.with_value("-")
         content = read(path)
         if content is None:
-            raise Invalid(path, "the definitions that it imports were not found")
+            raise Invalid(path, phrase("definitions-not-found"))
         self.request("POST", ["definitions", *filter(None, [vhost])], parse_json(content))
 
     def result(self, translate: Callable[[], None]) -> Setup | None:
@@ -74,7 +75,7 @@ class Call:
             translate()
         except Invalid as error:
             problem = error.problem
-            message = f"this RabbitMQ command was not evaluated: {error}"
+            message = phrase("command-not-evaluated", why=error)
             self.setup.problems.append(replace(problem, message=message, help=_EXPORT))
         return self.setup if self.setup.requests or self.setup.problems else None
 

@@ -6,6 +6,7 @@ import re
 from collections.abc import Iterator
 from typing import Final, NamedTuple
 
+from momlint.base.phrasing import phrase
 from momlint.formats.containers import Request
 from momlint.formats.kubernetes.cluster import Cluster
 from momlint.formats.kubernetes.objects import KubernetesObject, unknown
@@ -82,7 +83,7 @@ def _segment(part: str, resource: KubernetesObject, cluster: Cluster) -> Scalar:
         user = cluster.find("User", resource.spec.table("userReference").string("name"), resource.namespace)
         secret = user.spec.table("importCredentialsSecret").string("name") if user else ""
         return cluster.value("Secret", secret, resource.namespace, "username") or unknown(resource.name, "username")
-    raise Invalid(resource.name, f"it has no `spec.{field}`")
+    raise Invalid(resource.name, phrase("no-spec-field", field=field))
 
 
 def _uris(resource: KubernetesObject, cluster: Cluster, key: str, causes: dict[str, str]) -> list[Value]:
@@ -92,7 +93,7 @@ def _uris(resource: KubernetesObject, cluster: Cluster, key: str, causes: dict[s
     """
     name = resource.spec.table("uriSecret").scalar("name")
     if name is None:
-        raise Invalid(resource.name, "it has no `spec.uriSecret`")
+        raise Invalid(resource.name, phrase("no-uri-secret"))
     value = cluster.value("Secret", name.value, resource.namespace, key)
     if value and ("://" in value.value or value.unset):
         return [name.with_value(uri.strip()) for uri in re.split(r",(?=\s*amqp)", value.value)]
@@ -109,7 +110,7 @@ def _partitions(resource: KubernetesObject, vhost: Scalar, name: Scalar) -> Iter
     """Yield the streams of a super stream, and their bindings to its direct exchange."""
     word, count = name.with_value, resource.spec.string("partitions") or "3"
     if not re.fullmatch("[0-9]{1,3}", count):
-        raise Invalid(resource.spec.at["partitions"], f"`partitions` must be a number up to {_MAX_PARTITIONS}")
+        raise Invalid(resource.spec.at["partitions"], phrase("invalid-partitions", limit=_MAX_PARTITIONS))
     for key in resource.spec.scalars("routingKeys") or [word(str(number)) for number in range(int(count))]:
         stream = word(f"{resource.name.value}-{key.value}")
         yield Request("PUT", (word("queues"), vhost, stream), table_of(type=word("stream")), name)

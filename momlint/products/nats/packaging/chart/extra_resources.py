@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 
+from momlint.base.phrasing import phrase
 from momlint.findings import Problem
 from momlint.formats.kubernetes.objects import tables
 from momlint.source.values import Table, walk
@@ -25,7 +26,7 @@ def read_extra_resources(values: Table, config: Table) -> tuple[list[str], list[
         if hosts is not None:
             names += hosts
         elif at := next((one for path, one in walk(entry) if _ROUTING.search(f"{'.'.join(path)}={one.value}")), None):
-            message = "this entry of `extraResources` may affect routing and is not read"
+            message = phrase("extra-resource")
             problems.append(at._replace(end=at.start).problem(message, "check the output of `helm template` instead"))
     return names, problems
 

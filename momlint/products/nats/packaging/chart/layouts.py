@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 from typing import NamedTuple
 
+from momlint.base.phrasing import phrase
 from momlint.formats.kubernetes.mappings import build, is_on, merged, pick, section
 from momlint.formats.kubernetes.objects import rewritten
 from momlint.products.nats.packaging.chart.patches import customised
@@ -113,7 +114,7 @@ def legacy(values: Table, name: str, namespace: str, at: Scalar, chart: str) -> 
         if isinstance(entry, Table) and (file := entry.scalar("name")):
             root.put(file.with_value(f"{file.value}$include"), file.with_value(f"./{file.value}/{file.value}.conf"))
     if custom := nats.table("customConfigSecret").scalar("name"):
-        raise Invalid(custom, "a Secret replaces the chart's configuration")
+        raise Invalid(custom, phrase("secret-replaces-config"))
     # The 0.x templates write ports without quotes.
     root = rewritten(root, lambda key, one: one._replace(plain=True) if key == "port" else one)
     return Servers(root, name, replicas, name, name, nats.string("serverNamePrefix"), domain)
@@ -144,7 +145,7 @@ def _replicas(cluster: Table) -> int:
     if not is_on(cluster):
         return 1
     if count and not (re.fullmatch("[0-9]{1,3}", count.value) and int(count.value) <= MAX_REPLICAS):
-        raise Invalid(count, f"`replicas` must be a number up to {MAX_REPLICAS}")
+        raise Invalid(count, phrase("invalid-replicas", limit=MAX_REPLICAS))
     return int(count.value) if count else 3
 
 

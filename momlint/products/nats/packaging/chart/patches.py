@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 from functools import reduce
 
+from momlint.base.phrasing import phrase
 from momlint.formats.kubernetes.mappings import merged
 from momlint.source.values import Invalid, Scalar, Table, Value
 
@@ -14,7 +15,7 @@ def customised(defaults: Table, values: Table) -> Table:
     document: Value = merged(defaults, values.table("merge"))
     for operation in values.entries("patch"):
         if isinstance(operation, Scalar) or not (path := operation.scalar("path")):
-            raise Invalid(values.at["patch"], "each patch needs a `path`")
+            raise Invalid(values.at["patch"], phrase("patch-without-path"))
         kind, value = operation.string("op"), operation.get("value")
         if kind in ("copy", "move"):
             source = operation.scalar("from") or path
@@ -38,7 +39,7 @@ def _steps(path: Scalar) -> list[Scalar]:
 
 def _index(items: list[Value], step: Scalar) -> int:
     if step.value != "-" and not (re.fullmatch("[0-9]{1,9}", step.value) and int(step.value) <= len(items)):
-        raise Invalid(step, "this path names a list item that does not exist")
+        raise Invalid(step, phrase("patch-item-missing"))
     return len(items) if step.value == "-" else int(step.value)
 
 

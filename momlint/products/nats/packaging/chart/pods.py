@@ -7,6 +7,7 @@ import re
 from dataclasses import replace
 from typing import NamedTuple
 
+from momlint.base.phrasing import phrase
 from momlint.findings import Problem
 from momlint.formats.kubernetes.cluster import Pod
 from momlint.formats.kubernetes.mappings import build, merged
@@ -51,7 +52,7 @@ def pods_of(release: Release, owner: KubernetesObject, problems: list[Problem]) 
     container, spec = _container(values, at), customised(Table(), values.table("podTemplate")).table("spec")
     store = values.table("configMap")
     if "data" in store.table("merge") or store.get("patch"):
-        raise Invalid(values.at["configMap"], "it changes the chart's ConfigMap, which needs `--render`")
+        raise Invalid(values.at["configMap"], phrase("config-map-changed"))
     writer = _Writer(at)
     writer.entries(servers.config, 0)
     names, unread = read_extra_resources(values, servers.config)
@@ -119,7 +120,7 @@ class _Writer:
     def _value(self, value: Value, at: Scalar, depth: int) -> None:
         self._count += 1
         if self._count > MAX_VALUES or depth > 64:
-            raise Invalid(at, f"the configuration has more than {MAX_VALUES:,} values or 64 levels")
+            raise Invalid(at, phrase("chart-config-too-large", limit=MAX_VALUES))
         if isinstance(value, Table) and len(value) == 1 and (key := next(iter(value))).startswith("$tplYaml"):
             self.builder.add("{{ a Helm template }}", value.at[key])
         elif isinstance(value, Table):

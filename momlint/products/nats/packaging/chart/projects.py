@@ -7,6 +7,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from glob import escape
 
 from momlint.base.access import Access
+from momlint.base.phrasing import phrase
 from momlint.findings import Problem
 from momlint.formats import unread
 from momlint.formats.filesystem import exists, open_source
@@ -136,7 +137,7 @@ class _Reader:
             if "bitnami" not in dependency.string("repository"):
                 yield dependency.string("alias") or "nats", dependency.string("version") if is_enabled else None
             elif is_enabled:
-                message = "only the official NATS chart is read without rendering"
+                message = phrase("unofficial-chart")
                 self.project.problems.append(dependency.at["repository"].problem(message, "pass `--render`"))
 
     def _report_other_sections(self, file: str, sections: Mapping[str, object]) -> None:

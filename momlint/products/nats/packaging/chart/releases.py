@@ -6,6 +6,7 @@ import re
 from collections.abc import Iterator
 from pathlib import PurePath
 
+from momlint.base.phrasing import phrase
 from momlint.formats.filesystem import exists, open_source
 from momlint.formats.kubernetes.cluster import Cluster
 from momlint.formats.kubernetes.mappings import is_on, merged, section
@@ -42,11 +43,7 @@ def _flux(cluster: Cluster, resource: KubernetesObject) -> Iterator[Release]:
             values = merged(values, _inline(cluster, content))
         else:
             at = entry.scalar("name") or resource.name
-            cluster.project.problems.append(
-                at.problem(
-                    "the ConfigMap or Secret with these Helm values is not in the repository", "add its manifest"
-                )
-            )
+            cluster.project.problems.append(at.problem(phrase("values-source-missing"), "add its manifest"))
     values = merged(values, spec.table("values"))
     for target, value in settings:
         values = with_setting(values, target, value)
@@ -98,5 +95,5 @@ def _values_file(cluster: Cluster, path: Scalar, helm: Table) -> Table:
             cluster.project.covers.add(file)
             return merged(*parse(source, unique_keys=False))
     if not is_on(helm, "ignoreMissingValueFiles"):
-        raise Invalid(path, "this values file is not in the checked folder")
+        raise Invalid(path, phrase("values-file-missing"))
     return Table()

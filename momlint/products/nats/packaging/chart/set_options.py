@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 from collections.abc import Iterator, Sequence
 
+from momlint.base.phrasing import phrase
 from momlint.findings import Problem
 from momlint.products.nats.packaging.chart.patches import with_setting
 from momlint.source.values import Scalar, Table, Value
@@ -26,7 +27,7 @@ def apply_options(values: Table, commands: Sequence[Scalar], problems: list[Prob
     for kind, option in options:
         path, _, text = option.value.partition("=")
         if kind in ("-json", "-file") or "${" in path:
-            problems.append(option.problem("this `--set` option may affect routing and is not read", help_))
+            problems.append(option.problem(phrase("set-option-not-read"), help_))
             continue
         value: Value = None if text == "null" else option.with_value(text)._replace(plain=not kind)
         if text.startswith("{"):
@@ -34,7 +35,7 @@ def apply_options(values: Table, commands: Sequence[Scalar], problems: list[Prob
         values = with_setting(values, option.with_value(path), value)
     for command in commands[1:]:
         if {one.value for _, one in _options(command)} != {one.value for _, one in options}:
-            message = "this command installs the same values with other `--set` options, and is not checked"
+            message = phrase("other-set-options")
             problems.append(command._replace(end=command.start).problem(message, help_))
     return values
 

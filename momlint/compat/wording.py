@@ -1,0 +1,168 @@
+"""Renders a finding's reason and fields in the wording of earlier releases.
+
+Baselines, fingerprints and ``ignore: about:`` entries store that wording. The tables in ``wordings/`` are frozen:
+
+- ``0.2.0.json`` maps each reason of that release to its template. A later reason is rendered as its name and fields.
+- ``0.1.0.json`` maps rule codes to the reasons that 0.1.0 reported, and those to templates. ``parts`` holds the phrases
+  that occur inside messages. A template may be an object that maps conditions to templates. A condition joins terms
+  with ``&``, and a term is ``field=value`` or the reason of a nested phrase. The first true condition applies.
+"""
+
+from __future__ import annotations
+
+import os
+import re
+from collections.abc import Callable, Iterable, Iterator, Mapping
+from functools import cache, lru_cache
+from string import Formatter
+from typing import Any, NamedTuple
+
+from momlint.base.phrasing import Phrase
+
+#: A rule that took over the findings that 0.1.0 reported under another rule -> that other rule.
+_FORMER_CODES = {"MOM816": "MOM814"}
+#: A finding in an imported topology starts with its location in the original config file.
+_LOCATION = re.compile(r"(?:[^`\n]{1,1000}?:[0-9]{1,9}:[0-9]{1,9}: )?")
+#: The deepest nesting of phrases in a recorded text.
+_MAX_DEPTH = 3
+
+
+class Wording(NamedTuple):
+    """The code and message of a finding in one release."""
+
+    code: str
+    message: str
+
+
+def released(code: str, message: str) -> Wording:
+    """Return the code and message that identify a finding. They do not change when its template does."""
+    return wordings(code, message)[0]
+
+
+def wordings(code: str, message: str) -> list[Wording]:
+    """Return each form of a finding that a release may have stored, starting with the one that identifies it."""
+    latest = Wording(code, _render(message, {}))
+    own, nested = _first_templates(code)
+    location, found = "", message if isinstance(message, Phrase) and message.recorded is None else None
+    if found is None:
+        location = _LOCATION.findall(latest.message[:1100])[0]
+        found = _recognise(latest.message[len(location) :], own, nested, _MAX_DEPTH)
+    if found is None:
+        return [latest]
+    first = Wording(_FORMER_CODES.get(code, code), location + _render(found, nested))
+    if _select(found, own):
+        return [first, latest]
+    return [latest] if first.message == latest.message else [latest, first]
+
+
+def rewritten(message: str, change: Callable[[str], str]) -> str:
+    """Apply `change` to a message and to its released wording. Drop its fields if they may hold what `change` hides."""
+    text = change(message)
+    if not isinstance(message, Phrase):
+        return text
+    values = [value for part in _phrases(message) for value in part.fields.values() if isinstance(value, str)]
+    if text == message and message.recorded is None and all(value in message for value in values):
+        return message
+    latest = _render(message, {})
+    changed = change(latest)
+    return message if (text, changed) == (message, latest) else Phrase(text, message.reason, {}, changed)
+
+
+def without_lines(message: str) -> str:
+    """Remove the line numbers from a released wording, because they change when lines are inserted above."""
+    return re.sub(r"\b(lines?) [0-9]+(?:(?:, | and )[0-9]+)*", r"\1", message)
+
+
+@cache
+def table(release: str) -> dict[str, Any]:
+    """Return the frozen table of a release."""
+    import json  # imported late to keep start-up fast
+
+    with open(os.path.join(os.path.dirname(__file__), "wordings", f"{release}.json"), "rb") as stream:
+        return dict(json.load(stream))
+
+
+@lru_cache(maxsize=256)
+def _first_templates(code: str) -> tuple[Mapping[str, Any], Mapping[str, Any]]:
+    """Return the 0.1.0 templates of a rule's messages, and of the phrases that may occur in them."""
+    own = table("0.1.0").get(code if code.startswith("MOM") else "custom", {})
+    return own, table("0.1.0")["parts"] | own
+
+
+class _Formatter(Formatter):
+    def format_field(self, value: object, format_spec: str) -> str:
+        """Format a value. A number from a recorded text is a string that is formatted already."""
+        return value if isinstance(value, str) else format(value, format_spec)
+
+
+def _render(message: str, earlier: Mapping[str, Any]) -> str:
+    """Render a message with the templates of 0.2.0, except for those that `earlier` replaces."""
+    if not isinstance(message, Phrase):
+        return message
+    if message.recorded is not None:
+        return message.recorded
+    template, fields = _select(message, earlier) or (table("0.2.0").get(message.reason), message.fields)
+    values = {name: _render(value, earlier) if isinstance(value, str) else value for name, value in fields.items()}
+    if template is None:
+        named = ", ".join(f"{name}: {values[name]}" for name in sorted(values) if name != "line")
+        return f"{message.reason}({named})"
+    return _Formatter().vformat(template, (), values)
+
+
+def _select(message: Phrase, templates: Mapping[str, Any]) -> tuple[str, Mapping[str, Any]] | None:
+    """Return the template that applies and its fields, which include those of the phrases that its condition names."""
+    entry = templates.get(message.reason, {})
+    if isinstance(entry, str):
+        return entry, message.fields
+    facts: dict[str, Mapping[str, Any]] = {part.reason: part.fields for part in _phrases(message)}
+    facts |= {"": {}} | {f"{name}={value}": {} for name, value in message.fields.items()}
+    for condition, template in entry.items():
+        if facts.keys() >= set(terms := condition.split("&")):
+            return template, {name: value for term in terms for name, value in facts[term].items()} | {**message.fields}
+    return None
+
+
+def _phrases(message: Phrase) -> Iterator[Phrase]:
+    yield message
+    for value in message.fields.values():
+        if isinstance(value, Phrase):
+            yield from _phrases(value)
+
+
+def _recognise(text: str, own: Mapping[str, Any], nested: Mapping[str, Any], depth: int) -> Phrase | None:
+    """Recover the reason and fields of a text in the wording of 0.2.0, if `own` has a template for them.
+
+    Imported topologies store only the text of a finding, and a masked finding keeps only its text.
+    """
+    splits = ((reason, _split(text, _pieces(reason))) for reason in own)
+    matches = [(reason, values) for reason, values in splits if values is not None]
+    for reason, values in sorted(matches, key=lambda match: sum(map(len, match[1].values()))):
+        if depth and text not in values.values():
+            values.update({name: _recognise(part, nested, nested, depth - 1) or part for name, part in values.items()})
+            if _select(found := Phrase(text, reason, values), own) or own is nested:
+                return found
+    return None
+
+
+@cache
+def _pieces(reason: str) -> list[tuple[str, str | None]]:
+    """Return each literal text of a 0.2.0 template with the field that precedes it."""
+    pieces: list[tuple[str, str | None]] = [("", None)]
+    for literal, name, _, _ in Formatter().parse(table("0.2.0")[reason]):
+        pieces[-1] = pieces[-1][0] + literal, pieces[-1][1]
+        pieces += [("", name)] if name else []
+    return pieces
+
+
+def _split(text: str, pieces: Iterable[tuple[str, str | None]]) -> dict[str, str] | None:
+    """Return the field values in `text`, or None if it does not fit. Each field ends as early as it can."""
+    (start, _), *rest = pieces
+    if not text.startswith(start) or (not rest and text != start):
+        return None
+    values, position = {}, len(start)
+    for number, (literal, name) in enumerate(rest, 1):
+        end = text.find(literal, max(position, len(text) - len(literal)) if number == len(rest) else position)
+        if end < 0:
+            return None
+        values[name or ""], position = text[position:end], end + len(literal)
+    return values
