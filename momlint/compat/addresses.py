@@ -42,7 +42,7 @@ def _normalise_word(word: str) -> str:
     scheme, separator, rest = word.partition("://")
     if not separator:
         user, _, host = word.rpartition("@")
-        return host if ":" in user else word  # a node name such as rabbit@host is not a credential
+        return host if ":" in user else word  # an Erlang node name such as node@host is not a credential
     parts = rest.split("@")
     host = next((part for part in parts if _QUERY.match(part)), parts[-1])
     return f"{scheme}://{re.split('[?;]', host)[0]}"

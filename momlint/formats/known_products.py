@@ -2,14 +2,17 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from functools import cached_property
-from typing import NamedTuple
+from typing import Final, NamedTuple
 
 from momlint.formats.containers import Container
 from momlint.formats.packaging import Generator, Packaging
 from momlint.source.files import Files
+
+_QUERY_FLAGS: Final = frozenset(("-t", "--test-config", "-sl", "--signal", "-h", "--help", "--version"))
 
 
 class BrokerSummary(NamedTuple):
@@ -38,9 +41,6 @@ class Products(Packaging):
     without_template_suffix: Callable[[str], str]
     #: Returns the name that a broker takes from its file.
     stem_of: Callable[[str], str]
-    starts_broker: Callable[[Sequence[str]], bool]
-    #: Returns whether a program neither starts a broker nor changes a config.
-    is_harmless: Callable[[str], bool]
     #: Reads a container with its files. Returns None if it runs no broker.
     broker_in: Callable[[Container, Files], BrokerSummary | None]
 
@@ -53,6 +53,11 @@ class Products(Packaging):
     def tool_pattern(self) -> str:
         """Return a pattern for the programs that configure a running broker."""
         return "|".join(self.scripts.tools) or "(?!)"
+
+    def starts_broker(self, words: Sequence[str]) -> bool:
+        """Return whether a command starts a product."""
+        pattern = rf"(?:\S*/)?(?:bitnami/scripts/\w+/run\.sh|{self.scripts.starts})(?!\S)"
+        return re.match(pattern, " ".join(words)) is not None and _QUERY_FLAGS.isdisjoint(words)
 
     def generator_of(self, text: str) -> Generator | None:
         """Return the generator that has written a text, if the text is an outline."""

@@ -113,7 +113,9 @@ class Scripts(NamedTuple):
     tools: Mapping[str, Reference] = {}
     #: The `Api` objects that ``curl`` and ``wget`` may call.
     apis: tuple[Reference, ...] = ()
-    #: By program.
+    #: The commands that start a broker, without the folder of the program.
+    starts: str = ""
+    #: Those of their programs that a script may run on the user's machine.
     servers: Mapping[str, Server] = {}
     generators: tuple[Generator, ...] = ()
     #: The product's own launchers. A repository may hold a copy of one, which is not evaluated.

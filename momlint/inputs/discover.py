@@ -18,7 +18,6 @@ from momlint.base.read_cache import keep_content, real_path
 from momlint.inputs.ignored import HOW_TO_CHECK, IGNORED, ignored_configs
 from momlint.inputs.kinds import TOPOLOGY, TOPOLOGY_SUFFIXES, UNREAD, classify, has_topology_name, may_be_input
 from momlint.inputs.walking import Walk, slashed
-from momlint.products.nats import may_be_config
 from momlint.products.registry import PRODUCTS, kind_of, may_be_native
 
 #: The path that stands for standard input.
@@ -29,6 +28,7 @@ NOTHING_FOUND = (
     "topology.yaml and YAML files with the top-level key `momlint`"
 )
 
+_INCLUDING = [product for product in PRODUCTS.values() if product.include]
 _MAX_INCLUDES = 10
 _BATCH_BYTES = 500_000
 
@@ -102,29 +102,32 @@ def kind_on_disk(path: str, most: int = MAX_MEGABYTES * MEGABYTE) -> str | None:
 def fallback_kind(path: str, most: int) -> str:
     """Return the kind of a file that the user names and that a search would skip."""
     with contextlib.suppress(OSError):  # Checking the file reports the error.
-        if os.path.isfile(path) and may_be_config(path, read_start(path, most)):
-            return "nats"
+        for product in PRODUCTS.values() if os.path.isfile(path) else ():
+            if product.may_be_named and product.may_be_named(path, read_start(path, most)):
+                return product.kind
     return TOPOLOGY
 
 
 def _kind(path: str, data: bytes, most: int) -> str | None:
-    kind = classify(path, data) or ("nats" if _includes_nats(path, data, most) else None)
+    kind = classify(path, data) or _included_kind(path, data, most)
     # A configuration file that is no input on its own may be a fragment of one.
     if len(data) < most and (kind is not None or path.endswith(".conf")):
         keep_content(path, data)
     return kind
 
 
-def _includes_nats(path: str, data: bytes, most: int) -> bool:
-    """Return whether a file includes nats-server settings from its own folder or below, and so configures a server."""
-    if not path.endswith(PRODUCTS["nats"].suffixes) or b"include" not in data:
-        return False
-    folder = os.path.dirname(path) or os.curdir
-    for name in re.findall(rb"""(?m)^include +["']?([\w./-]+)["']?[ \r]*$""", data)[:_MAX_INCLUDES]:
-        with contextlib.suppress(OSError):  # A missing include does not identify a product.
-            if kind_of(name.decode(), Access(folder, most).read(os.path.join(folder, name.decode()))) == "nats":
-                return True
-    return False
+def _included_kind(path: str, data: bytes, most: int) -> str | None:
+    """Return the product whose settings a file includes from its own folder or below."""
+    for product in _INCLUDING:
+        for name in re.findall(product.include, data)[:_MAX_INCLUDES] if path.endswith(product.suffixes) else ():
+            folder = os.path.dirname(path) or os.curdir
+            with contextlib.suppress(OSError):  # A missing include does not identify a product.
+                if (
+                    kind_of(name.decode(), Access(folder, most).read(os.path.join(folder, name.decode())))
+                    == product.kind
+                ):
+                    return product.kind
+    return None
 
 
 def looked_at(paths: Sequence[str]) -> Iterator[str]:

@@ -9,7 +9,7 @@ from typing import Final
 from momlint.base.loading import load
 from momlint.formats.registry import DOCUMENT_SUFFIXES, FORMATS
 from momlint.inputs.packagings import known_products
-from momlint.products.registry import kind_of, may_be_native
+from momlint.products.registry import PRODUCTS, kind_of, may_be_native
 from momlint.source.utf8 import as_utf8
 
 TOPOLOGY: Final = "topology"
@@ -28,8 +28,6 @@ TOPOLOGY_SUFFIXES = (".mom.yaml", ".mom.yml")
 _FIRST = re.compile(rb"^([ ]*)(?!---(?:\s|$)|%|#)[^\s#]", re.MULTILINE)
 _KEY = rb"(?:momlint|'momlint'|\"momlint\")[ \t]*:(?:\s|$)"
 _SECTION = rb"['\"]?(?:momlint|brokers|links|topics|routing|failures|groups|specs|include)['\"]?[ \t]*:(?:\s|$)"
-#: Comments and then a setting. A script or document that only quotes a server's configuration starts differently.
-_STARTS_LIKE_NATS = rb"(?!#!)(?:\s|#.*)*+(?:server_name|listen|port|host|cluster|leafnodes|gateway) *[:={]"
 
 
 def may_be_input(path: str) -> bool:
@@ -53,8 +51,9 @@ def classify(path: str, data: bytes) -> str | None:
         return TOPOLOGY
     if may_be_native(name) and (kind := kind_of(path, data)) is not None:
         return kind
-    if "." not in os.path.basename(name) and re.match(_STARTS_LIKE_NATS, data) and kind_of(path, data) == "nats":
-        return "nats"
+    for product in () if "." in os.path.basename(name) else PRODUCTS.values():
+        if product.start and re.match(product.start, data) and kind_of(path, data) == product.kind:
+            return product.kind
     products = known_products()
     for kind, format_ in FORMATS.items():
         if name.endswith(format_.suffixes) and load(format_.detect)(path, data, products):

@@ -16,7 +16,6 @@ if TYPE_CHECKING:
 @cache
 def known_products() -> Products:
     """Return what the formats know about the products."""
-    from momlint.formats import commands
     from momlint.formats.known_products import Products
     from momlint.formats.packaging import merged
     from momlint.products import naming, registry
@@ -31,8 +30,6 @@ def known_products() -> Products:
         may_be_config=registry.may_be_native,
         without_template_suffix=registry.without_template_suffix,
         stem_of=naming.stem_of,
-        starts_broker=commands.starts_broker,
-        is_harmless=commands.is_harmless,
         broker_in=_broker_in,
     )
 

@@ -25,7 +25,7 @@ class TooMany(Exception):
 
 
 def words_of(key: str) -> Words:
-    """Split a binding key into words. As in RabbitMQ, an empty key has no words."""
+    """Split a binding key into words. An empty key has no words."""
     return normal(key.split(".")) if key else ()
 
 

@@ -35,6 +35,12 @@ class Product(NamedTuple):
     packaging: str = ""
     #: Names the subclass of `momlint.source.writer.Writer` with which `momlint fix` edits the product's files.
     writer: str | None = None
+    #: Matches the start of a config file that has no suffix.
+    start: bytes = b""
+    #: Finds the file names in include directives. A file that includes the product's settings belongs to it.
+    include: bytes = b""
+    #: Returns whether a file that the user names, and that nothing detects, may belong to the product.
+    may_be_named: Callable[[str, bytes], bool] | None = None
 
 
 def has(data: bytes, pattern: bytes) -> bool:

@@ -60,7 +60,7 @@ def launch(line: str, files: Strings, environment: Strings, *opaque: str) -> Bro
 def test_the_configuration_is_found(line: str, files: Strings, environment: Strings) -> None:
     native = launch(line, files, environment)
     assert native is not None
-    assert (codes(native), len(native.links), native.id) == (set(), 1, "a")
+    assert (codes(native), len(native.routes), native.id) == (set(), 1, "a")
 
 
 @pytest.mark.parametrize(

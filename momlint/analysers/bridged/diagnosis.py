@@ -23,7 +23,7 @@ from momlint.analysers.bridged.outcomes import AnalysedClass, Outcomes
 from momlint.base.phrasing import arrow, counted, listed, phrase
 from momlint.findings import Draft, Place, RelatedDraft, Witness
 
-#: RabbitMQ's default exchange, which routes directly to queues.
+#: The default exchange of AMQP 0-9-1, which routes directly to queues.
 _DEFAULT_EXCHANGE = "amq.default"
 #: The maximum number of findings of one kind for a topology.
 MOST = 100
@@ -256,7 +256,7 @@ def _has_dedicated_limit(relay: Relay, step: Passed) -> bool:
 
 
 def _is_queue_federation(cycle: _Cycle) -> bool:
-    """Return whether the cycle consists of RabbitMQ federated queues, which move messages and do not copy them."""
+    """Return whether the cycle consists of federated queues, which move messages and do not copy them."""
     return cycle.relay.language.syntax == "amqp" and cycle.topic.startswith(f"{_DEFAULT_EXCHANGE}.")
 
 

@@ -58,7 +58,7 @@ def dead_filters(outcomes: Outcomes, locate: Callable[[Place], object] = lambda 
                     data={"filter": entry.given.filter},
                 )
             elif arc.tail in standing_by or (relay.language.syntax == "amqp" and not usage.has_messages(arc.tail)):
-                continue  # a standby receives messages after failover; RabbitMQ files have no filters
+                continue  # a standby receives messages after failover; AMQP definitions have no filters
             elif arc.max_hops is not None and usage.matches_any(arc.tail, entry.pattern):
                 continue  # the hop limit blocks the messages, not the filter
             elif relay.declared and not relay.publishes_anything:

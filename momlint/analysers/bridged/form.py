@@ -199,7 +199,7 @@ class Relay:
     def subscriptions_unknown(self, broker: int) -> bool:
         """Return whether the subscriptions of `broker` are undeclared, so that it may subscribe to anything.
 
-        Subscriptions read from RabbitMQ files (`Need.local`) say nothing about MQTT brokers in the same topology.
+        Subscriptions read from AMQP definitions (`Need.local`) say nothing about MQTT brokers in the same topology.
         """
         if not self._of_files_alone:
             return not self.wanted

@@ -15,8 +15,12 @@ from momlint.formats.containers import Container
 from momlint.formats.filesystem import ContainerFiles, Mount, below
 from momlint.formats.known_products import Products
 from momlint.formats.model import Project, Service
+from momlint.formats.packaging import Installation
 from momlint.source.generated import TextBuilder
 from momlint.source.jinja.parsing import part_of
+
+#: The main file of a product that describes no installation is read directly.
+_UNKNOWN = Installation("", "/etc")
 
 
 def add_services(project: Project, name: str, host: Host, access: Access, products: Products) -> None:
@@ -30,7 +34,7 @@ def add_services(project: Project, name: str, host: Host, access: Access, produc
     addresses = {name.lower(), *host.addresses}
     addresses |= {one.partition(".")[0] for one in addresses if one[:1].isalpha()}
     for index, (kind, main) in enumerate(brokers):
-        image, standard, command = products.ansible.installations[kind][:3]
+        image, standard, command = products.ansible.installations.get(kind, _UNKNOWN)[:3]
         requests = host.requests[kind]
         at = files[main].at if main in files else requests[0].at
         folder = posixpath.dirname(main).removesuffix("/conf.d")
@@ -40,7 +44,18 @@ def add_services(project: Project, name: str, host: Host, access: Access, produc
         empty = [Mount(f"{one}/conf.d/.empty", at) for one in (folder, standard)]
         words = [at.with_value(word.format(main)).sourced() for word in command.split()]
         label = f"{name}-{kind}-{index + 1}" if index else name
-        container = Container(at.with_value(label).sourced(), image, (), words, {}, paths, (), kind, requests)
+        container = Container(
+            at.with_value(label).sourced(),
+            image,
+            (),
+            words,
+            {},
+            paths,
+            (),
+            kind,
+            requests,
+            config="" if image else main,
+        )
         service = Service(label, container, ContainerFiles([*moved, *own, *empty], folder, access))
         service.networks = {f"ansible/{project.file}": frozenset(addresses)}
         service.shares_network = name if index else None
@@ -67,7 +82,7 @@ def _brokers(files: dict[str, Installed], products: Products) -> Iterator[tuple[
     included = {posixpath.basename(name.rstrip("/")) for name in names}
     for kind, own in paths.items():
         mains = [path for path in own if included.isdisjoint(path.split("/")[-2:]) and ".d/" not in path] or own[:1]
-        installation = products.ansible.installations[kind]
+        installation = products.ansible.installations.get(kind, _UNKNOWN)
         if installation.main:
             mains = [path for path in mains if path.endswith(f"/{installation.main}")] or mains[:1]
         elif not installation.command:

@@ -55,6 +55,8 @@ class Pod:
     is_replicated: bool = False
     #: The hosts of the Routes and Ingresses that an operator creates for the pod.
     routes: Sequence[str] = ()
+    #: The path of the main config file, if no image or command selects it.
+    config: str = ""
 
 
 class Cluster:

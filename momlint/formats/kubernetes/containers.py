@@ -31,6 +31,7 @@ def start(cluster: Cluster, pod: Pod) -> Started:
     service.container = service.container._replace(
         command=[word.sourced() for word in pod.command] or service.container.command,
         product=pod.product,
+        config=pod.config,
         requests=pod.requests,
     )
     service.problems += pod.problems

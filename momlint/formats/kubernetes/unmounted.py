@@ -11,6 +11,7 @@ from momlint.formats.kubernetes.cluster import Cluster, Pod
 from momlint.formats.kubernetes.objects import KubernetesObject, labels
 from momlint.formats.kubernetes.relevance import product_of
 from momlint.formats.kubernetes.workloads import selector
+from momlint.formats.packaging import Layout
 from momlint.source.values import Scalar
 
 _SUFFIX = r"(?:[-.](?:config(?:map|uration|s)?|conf|cfg|cm|map|settings|secret|definitions|files?|xml))+$"
@@ -24,11 +25,11 @@ def unmounted_brokers(
     kinds = {key: kind for key in keys if (kind := product_of(key, store.data[key].value, products))}
     mains = [key for key in kinds if not _is_included(key, store.data, kinds)]
     for key in mains:
-        image, path, other_configs = products.images.layouts[kinds[key]]
+        image, path, other_configs = products.images.layouts.get(kinds[key], Layout("", f"/etc/{key}"))
         folder, default = posixpath.split(path)
         path = f"{folder}/{other_configs.get(posixpath.splitext(key)[1], default)}"
         name = products.stem_of(key) if len(mains) > 1 else re.sub(_SUFFIX, "", store.name.value)
-        pod = Pod(store, name, kinds[key], image, unmanaged=True)
+        pod = Pod(store, name, kinds[key], image, unmanaged=True, config="" if image else path)
         others = {other: value for other, value in store.data.items() if other not in mains}
         for place in (folder, *_included_folders(store.data[key])):
             pod.files |= {posixpath.join(folder, place, other): value for other, value in others.items()}

@@ -5,8 +5,10 @@ from __future__ import annotations
 import os
 import re
 from functools import cache
+from typing import TYPE_CHECKING
 
-from momlint.formats.known_products import Products
+if TYPE_CHECKING:
+    from momlint.formats.known_products import Products
 
 SUFFIXES = (".sh", ".bash", ".zsh", ".ksh")
 

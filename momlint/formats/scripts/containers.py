@@ -7,11 +7,14 @@ import re
 from collections.abc import Mapping
 from dataclasses import replace
 from functools import partial
+from typing import TYPE_CHECKING
 
 from momlint.formats.filesystem import ContainerFiles
-from momlint.formats.known_products import Products
 from momlint.formats.model import Project, Service
 from momlint.source.origin import Sourced
+
+if TYPE_CHECKING:
+    from momlint.formats.known_products import Products
 
 _APPLICATION = re.compile(r"node|npm|yarn|java|dotnet|go|nginx|postgres|redis-server|sleep|tail")
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 
+from momlint.formats.commands import is_harmless
 from momlint.formats.known_products import Products
 from momlint.formats.model import Service
 from momlint.formats.scripts.certainty import open_guards, undecided
@@ -25,7 +26,7 @@ def reduce_command(service: Service, run: Run, done: set[int]) -> State:
         program = container.service._replace(value="entrypoint" if is_unreached else ":")
         service.container = container._replace(entrypoint=(), command=[program])
         return run.shell.state
-    main = (starts or [call for call in calls if not run.shell.products.is_harmless(call.program)] or calls)[-1]
+    main = (starts or [call for call in calls if not is_harmless(call.program)] or calls)[-1]
     if len({_effect(one, run.shell.products) for one in starts}) > 1 and (guards := open_guards(main)):
         service.problems = [*service.problems, undecided(main, guards[0])]
         main = min(

@@ -10,6 +10,7 @@ from itertools import zip_longest
 
 from momlint.base.loading import load
 from momlint.formats import unread
+from momlint.formats.commands import is_harmless
 from momlint.formats.compose.dockerfile import is_dockerfile
 from momlint.formats.filesystem import ContainerFiles
 from momlint.formats.known_products import Products
@@ -52,7 +53,7 @@ class Startups:
             for path, volume in init.volumes.items():
                 volumes |= moved(_written(init, run, run.shell.state), path, f"/{volume}")
             if {*init.volumes.values()} & {*service.volumes.values()}:
-                steps = [words_of(call) for call in run.shell.calls if _may_write(call, init, self._products)]
+                steps = [words_of(call) for call in run.shell.calls if _may_write(call, init)]
                 service.container = service.container._replace(steps=[*service.container.steps, *steps])
         built, builds = self._build(service)
         run = self._run(service, command, built | _mounted(service, volumes), builds)
@@ -184,9 +185,9 @@ def _creations(service: Service, run: Run) -> list[Call]:
     return [call for call, path in paths if own.is_opaque(path) or mounted.has(path) or not mounted.is_opaque(path)]
 
 
-def _may_write(call: Call, service: Service, products: Products) -> bool:
+def _may_write(call: Call, service: Service) -> bool:
     """Return whether a call in an init container may change a shared volume in an unknown way."""
-    return not products.is_harmless(call.program) and (
+    return not is_harmless(call.program) and (
         call.program.endswith((".sh", ".py")) or any(path in call.line for path in service.volumes)
     )
 

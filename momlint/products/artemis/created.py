@@ -6,7 +6,9 @@ breaks match the real file, so that line-based edits apply. It has no comments, 
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+import posixpath
+import re
+from collections.abc import Iterator, Sequence
 from typing import Final, NamedTuple
 
 from momlint.base.versions import Version
@@ -135,3 +137,9 @@ def _addresses(options: CreateOptions) -> Iterator[Line]:
 def _routing_type(item: str, default: str) -> tuple[str, str]:
     name, *rest = (one.strip() for one in item.split(":"))
     return name, rest[0] if len(rest) == 1 and rest[0] else default
+
+
+def artemis_instance(words: Sequence[str]) -> str | None:
+    """Return the folder of the Artemis instance that a command starts, if its path shows it."""
+    found = re.fullmatch(r"(.*)/artemis(?: run|-service (?:re)?start)", " ".join(words[:2]))
+    return posixpath.normpath(f"{found[1]}/..") if found else None

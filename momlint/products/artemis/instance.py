@@ -6,7 +6,8 @@ import posixpath
 import re
 
 from momlint.base.phrasing import phrase
-from momlint.formats.commands import artemis_instance, commands_of
+from momlint.formats.commands import commands_of
+from momlint.products.artemis.created import artemis_instance
 from momlint.products.script_launch import ScriptLaunch
 
 

@@ -9,6 +9,8 @@ _FOREIGN = (
     rb"(?:(?:akka|pekko|play|input|output|events|server|http)[ \t]*\{|(?:akka|pekko)\.|seed-nodes|discovery_strategy|"
     rb"(?:location|upstream|proxy_pass)[ \t]+[^\s:={]|server_name[ \t]+[^\s:=][^;\n]*;|\[[\w:. -]+\][ \t\r]*$)"
 )
+#: Comments and then a setting. A script or document that only quotes a server's configuration starts differently.
+_START = rb"(?!#!)(?:\s|#.*)*+(?:server_name|listen|port|host|cluster|leafnodes|gateway) *[:={]"
 
 
 def _detect(data: bytes) -> bool:
@@ -63,4 +65,8 @@ NATS = Product(
     images=r"(?:^|library/|docker\.io/|bitnami/|bitnamilegacy/)nats|synadia/nats-server",
     packaging=f"{__name__}.packaging:PACKAGING",
     writer=f"{__name__}.writer:NatsWriter",
+    start=_START,
+    # A pattern that starts with a literal is much faster than one that starts with `^`.
+    include=rb"""(?m)include(?<![^\n]include) +["']?([\w./-]+)["']?[ \r]*$""",
+    may_be_named=may_be_config,
 )

@@ -8,15 +8,13 @@ from __future__ import annotations
 import re
 from collections.abc import Iterable, Iterator
 
+from momlint.report.masking.commands import PASSWORD_COMMANDS
 from momlint.report.masking.manifests import manifest_secrets
 from momlint.report.masking.settings import SECRET_NAME, Range, Settings
 
 _URL = re.compile(r"""(?::(?:\\?/){2})((?:(?!:\\?/\\?/)[^\s"`])*+)""")
 _HOST_THEN_PATH = re.compile(r"(?:[\w.-]*+|\[[^\]]*+\]|\$\{[^}]*+\})(?::(?:\d{1,5}|\$\{[^}]*+\}))?(?:\\?/|[?<',)])")
 _USER_INFO = re.compile(r"[^@]*+(?:@[^@/?<]*+(?=@))*+(?=@)")
-_ARGUMENT = r"""("[^"\n]*+"|'[^'\n]*+'|[^\s"'`;]++)"""
-_NEXT = r"""(?:["']?,[ \t]*+|[ \t]++)"""
-_COMMAND = r"(?:[^\n|;&]|(?<=\\)\n){0,400}?"
 #: Pairs of a literal that the text must contain and a pattern whose first group is a secret.
 _PATTERNS = (
     # A URL whose password contains spaces or quotes, and credentials in an address without a scheme.
@@ -31,14 +29,7 @@ _PATTERNS = (
     ("$", r"(\$(?:2[abxy]|[567]|argon2id?)\$[\w$./+=,]{16,}+)"),
     ("Bearer ", r"(?i:authorization)\W{1,6}Bearer ([\w.~+/=-]++)"),
     ("Basic ", r"(?i:authorization)\W{1,6}Basic ([\w+/=]++)"),
-    # Commands that take a password as a positional argument or after a one-letter flag.
-    ("rabbitmqctl", rf"\b(?:add_user|change_password|authenticate_user)[ \t]++\S{{1,200}}+[ \t]++{_ARGUMENT}"),
-    ("mosquitto_passwd", rf"mosquitto_passwd(?: ++-\w++){{1,4}}+(?: ++[^\s;&|]{{1,200}}+){{2}} ++{_ARGUMENT}"),
-    ("mosquitto_", rf"""mosquitto_(?:pub|sub|rr|ctrl){_COMMAND}[\s"']-P{_NEXT}{_ARGUMENT}"""),
-    ("rabbitmqadmin", rf"""rabbitmqadmin{_COMMAND}[\s"']-p{_NEXT}{_ARGUMENT}"""),
-    ("curl", rf"""curl{_COMMAND}[\s"'](?:-[a-zA-Z]{{0,4}}u|--user){_NEXT}{_ARGUMENT}"""),
-    ("--user=", rf"curl{_COMMAND}--user={_ARGUMENT}"),
-    ("sshpass", rf"sshpass ++-p *+{_ARGUMENT}"),
+    *PASSWORD_COMMANDS,
 )
 _PLACEHOLDERS = re.compile(r"\$\{[\w.]++\}(?::\$\{[\w.]++\})?")
 _VARIABLE = re.compile(r"\$\{?([A-Za-z_][\w.]*+)")

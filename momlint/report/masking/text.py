@@ -7,12 +7,14 @@ from functools import cached_property
 from itertools import accumulate
 from typing import Any, overload
 
+from momlint.report.masking.commands import PASSWORD_COMMANDS
+
 #: Replaces a secret in a message, whatever its length.
 MASK = "***"
 #: Every text in which the scanner can find a secret contains one of these, in lower case.
 _HINTS = (
     "@", "$", "pas", "pw", "secret", "token", "key", "psk", "jwt", "seed", "cookie", "credential", "salt", "jaas",
-    "auth", "user", "sig", "mosquitto_", "curl", "eyj", "binarydata", "://", "rabbitmqadmin",
+    "auth", "user", "sig", "eyj", "binarydata", "://", *(literal for literal, _ in PASSWORD_COMMANDS),
 )  # fmt: skip
 
 

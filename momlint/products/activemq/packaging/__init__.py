@@ -31,7 +31,11 @@ PACKAGING = Packaging(
         config_folders={"activemq": r"/\$\{ACTIVEMQ_(?:(?:HOME|BASE)\}/conf|CONF\})(?:/[\w.-]+)?"},
         ports=(61616,),
     ),
-    scripts=Scripts(image_keywords="activemq", launchers="activemq"),
+    scripts=Scripts(
+        starts="activemq (?:start|foreground|console)|java .*activemq.* start",
+        image_keywords="activemq",
+        launchers="activemq",
+    ),
     kubernetes=Kubernetes(names="active-?mq", settings=r"activemq\.xml|<networkconnector", charts="activemq"),
     terraform=Terraform(
         adapters=(Adapter(_TERRAFORM_TYPES, f"{__name__}.terraform:read", f"{__name__}.terraform:computed"),)

@@ -48,7 +48,12 @@ PACKAGING = Packaging(
         separate="artemis",
         ports=(61616,),
     ),
-    scripts=Scripts(keywords=((b"artemis", rb"[\"']?[\s\\]+create\b"),), generators=(GENERATOR,), launchers="artemis"),
+    scripts=Scripts(
+        starts="artemis run|artemis-service (?:re)?start",
+        keywords=((b"artemis", rb"[\"']?[\s\\]+create\b"),),
+        generators=(GENERATOR,),
+        launchers="artemis",
+    ),
     kubernetes=Kubernetes(
         keywords=(b"artemis", b"acceptorconf", b"connectorconf"),
         names="artemis|amq-broker",

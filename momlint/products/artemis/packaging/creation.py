@@ -7,12 +7,12 @@ from collections.abc import Iterator
 from typing import NamedTuple
 
 from momlint.base.versions import Version, image_version, parse_version
-from momlint.formats.commands import artemis_instance, is_harmless
+from momlint.formats.commands import is_harmless
 from momlint.formats.scripts.shell.state import Call, Shell
 from momlint.formats.scripts.shell.strings import MARKER, UNKNOWN, Str
 from momlint.products.artemis import ARTEMIS, OUTLINE
 from momlint.products.artemis.create_options import CreateOptions
-from momlint.products.artemis.created import outline
+from momlint.products.artemis.created import artemis_instance, outline
 from momlint.products.artemis.packaging import GENERATOR
 
 #: Programs that may change a file that their arguments do not name.

@@ -49,6 +49,8 @@ PACKAGING = Packaging(
         clustered="kafka|mirror-?maker|mm2",
     ),
     scripts=Scripts(
+        starts=r"confluent/docker/run|(?:kafka-mirror-maker|connect-(?:mirror-maker|distributed|standalone))(?:\.sh)?"
+        r"|(?:kafka-run-class(?:\.sh)?|java) (?:.* )?kafka\.tools\.MirrorMaker",
         keywords=(
             (b"connect", rb"-mirror-maker|ors\b(?<=/connectors)"),
             (b"kafka", rb"(?:-mirror-maker|\.tools\.MirrorMaker)(?s:.{0,1000}?)-consumer\.config"),

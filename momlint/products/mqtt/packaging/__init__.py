@@ -44,6 +44,7 @@ PACKAGING = Packaging(
         ports=(1883, 8883),
     ),
     scripts=Scripts(
+        starts="mosquitto|start_vernemq|(?:emqx|nanomq|vernemq) (?:start|foreground|console)",
         keywords=((b"mosquitto", rb"\b.{0,200} --?c"),),
         image_keywords="mosquitto|emqx|nanomq|vernemq",
         programs="mosquitto",

@@ -45,6 +45,7 @@ PACKAGING = Packaging(
         ports=(4222,),
     ),
     scripts=Scripts(
+        starts="nats-(?:streaming-)?server|gnatsd",
         keywords=((b"nats", rb"-(?:streaming-)?server|d\b"),),
         image_keywords="nats",
         programs="nats-server|gnatsd",

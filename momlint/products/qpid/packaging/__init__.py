@@ -11,6 +11,7 @@ from momlint.formats.packaging import (
     Layout,
     Operator,
     Packaging,
+    Scripts,
     Unread,
 )
 from momlint.products.qpid.packaging.signatures import SIGNATURES
@@ -18,6 +19,7 @@ from momlint.products.qpid.packaging.signatures import SIGNATURES
 PACKAGING = Packaging(
     rank=7,
     images=Images(layouts={"qpid": Layout("qdrouterd", "/etc/qpid-dispatch/qdrouterd.conf")}, ports=(5671, 5672)),
+    scripts=Scripts(starts="(?:qd|sk)routerd"),
     kubernetes=Kubernetes(
         keywords=(b"routerd", b"skupper", b"interconnect", b"qpid"),
         names="qdrouterd|skupper-router|qpid-dispatch|amq-interconnect",

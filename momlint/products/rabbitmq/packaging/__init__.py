@@ -44,6 +44,7 @@ PACKAGING = Packaging(
         ports=(5671, 5672),
     ),
     scripts=Scripts(
+        starts="rabbitmq-server",
         keywords=(
             (b"rabbitmq", rb"ctl|admin"),
             (b"1567", rb"[1-9]\b"),

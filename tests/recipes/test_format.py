@@ -1,0 +1,79 @@
+"""Tests the recipe for a new packaging format: one new module, and one entry in `momlint/formats/registry.py`."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+import pytest
+
+from tests.inputs.support import check, codes, mosquitto, write
+from tests.recipes.copied_source import CopiedSource
+
+REGISTRY = "momlint/formats/registry.py"
+#: A format with the lines ``NAME IMAGE FILE:PATH``. Each starts a container that mounts one file.
+FORMAT = r"""
+import re
+
+from momlint.formats.containers import Container
+from momlint.formats.filesystem import ContainerFiles, Paths, host_mount, open_source
+from momlint.formats.model import Project, Service
+from momlint.source.values import Scalar
+
+
+def detect(name, data, products):
+    return re.search(products.kind_pattern.encode(), data) is not None
+
+
+def read(files, access, variables, products):
+    return [_project(open_source(file, access), access) for file in files]
+
+
+def _project(source, access):
+    project = Project(source.file, texts={source.file: source.text}, covers={source.file})
+    for line in re.finditer(r"(?m)^(\S+) (\S+) (\S+):(\S+)$", source.text.text):
+        name, image, file, path = (Scalar(line[group], source, *line.span(group)) for group in range(1, 5))
+        if image.unset:
+            project.problems.append(image.unknown("the image"))
+            continue
+        files = ContainerFiles([host_mount(path.value, file, access)], "/", access)
+        container = Container(name.sourced(), image.value, (), (), {}, Paths(files, project.problems), ())
+        project.services.append(Service(name.value, container, files, {source.file: frozenset([name.value])}))
+    return project
+"""
+ENTRY = '    "pods": Format((".pods",), "momlint.formats.pods:detect", "momlint.formats.pods:read"),\n'
+PODS = "".join(
+    f"{name} eclipse-mosquitto ./{file}:/mosquitto/config/mosquitto.conf\n"
+    for name, file in (("north", "a.conf"), ("south", "b.conf"))
+)
+
+
+@pytest.fixture(scope="module")
+def source(tmp_path_factory: pytest.TempPathFactory) -> CopiedSource:
+    copy = CopiedSource(tmp_path_factory.mktemp("source"))
+    copy.add({"momlint/formats/pods.py": FORMAT})
+    copy.replace(REGISTRY, "FORMATS: Final = {\n", f"FORMATS: Final = {{\n{ENTRY}")
+    return copy
+
+
+def write_site(folder: Path, pods: str = PODS) -> Path:
+    """Write two brokers that bridge to each other. Only the new format gives them their host names."""
+    write({"site.pods": pods, "a.conf": mosquitto("south"), "b.conf": mosquitto("north")}, folder)
+    return folder
+
+
+def test_only_the_registry_changes(source: CopiedSource) -> None:
+    assert source.changed() == [REGISTRY]
+
+
+def test_the_new_format_links_its_brokers(source: CopiedSource, tmp_path: Path) -> None:
+    assert [finding["code"] for finding in source.findings(write_site(tmp_path))] == ["MOM801"]
+
+
+def test_the_loop_is_not_found_without_the_format(tmp_path: Path) -> None:
+    assert "MOM801 error" not in codes(check(write_site(tmp_path)))
+
+
+def test_an_unknown_value_is_a_gap_in_the_new_format(source: CopiedSource, tmp_path: Path) -> None:
+    findings = source.findings(write_site(tmp_path, PODS + "west ${IMAGE} ./a.conf:/a.conf\n"))
+    (gap,) = (finding for finding in findings if finding["code"] == "MOM816")
+    assert (Path(gap["file"]).name, gap["span"]["start"]["line"]) == ("site.pods", 3)
