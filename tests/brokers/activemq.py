@@ -72,14 +72,18 @@ class Driver:
             raise Refused(answer or (self._folder / "log").read_text())
         return answer
 
+    def start(self, name, text):
+        """Start one broker whose configuration already has loopback addresses."""
+        path = self._folder / f"{name}.xml"
+        path.write_text(text)
+        self._ask("start", name, path)
+
     def _start(self, files, seconds=_SECONDS):
         """Start the brokers, and return whether all connectors connect in time."""
         ports = dict(zip(files, free_ports(len(files)), strict=True))
         for name, text in files.items():
             local = re.sub(r"//(\w+):61616", lambda match: f"//127.0.0.1:{ports[match[1]]}", text)
-            path = self._folder / f"{name}.xml"
-            path.write_text(local.replace(')"', ')?initialReconnectDelay=50&amp;maxReconnectDelay=50"'))
-            self._ask("start", name, path)
+            self.start(name, local.replace(')"', ')?initialReconnectDelay=50&amp;maxReconnectDelay=50"'))
         deadline = time.monotonic() + seconds
         while int(self._ask("bridges")) < sum(text.count("static:") for text in files.values()):
             if time.monotonic() > deadline:
@@ -113,8 +117,8 @@ class Driver:
 
 
 @contextmanager
-def driver(folder, *properties):
-    """Start the JVM with additional ``-D`` options."""
+def driver(folder, *properties, libraries=""):
+    """Start the JVM with additional ``-D`` options. `libraries` extends the class path."""
     program("activemq")
     source = Path(__file__).with_name("ActiveMqDriver.java")
     (folder / "hosts").write_text(f"127.0.0.1 localhost {socket.gethostname()}\n")
@@ -125,7 +129,7 @@ def driver(folder, *properties):
         "-Djdk.net.hosts.file=hosts",
         "-Dactivemq.idgenerator.localport=1",
     ]
-    command = [program("java"), *options, *properties, "-cp", _LIBRARIES, source]
+    command = [program("java"), *options, *properties, "-cp", f"{_LIBRARIES}:{libraries}".rstrip(":"), source]
     pipes = {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE}
     with (
         (folder / "log").open("w") as log,
