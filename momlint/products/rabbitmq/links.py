@@ -48,7 +48,6 @@ def link(brokers: Sequence[Broker], peers: Peers) -> Linked:
     """Resolve the links, set their filters, add subscriptions, and report faults that involve several brokers."""
     wiring = _wire(brokers, peers)
     linker = wiring.linker
-    forget_crossing_addresses(wiring)
     admit_clients(wiring)
     _explain_plugins(wiring)
     federate_run_time_objects(wiring)
@@ -88,6 +87,7 @@ def _wire(brokers: Sequence[Broker], peers: Peers) -> Wiring:
         server.definitions.partial |= server.definitions.open and has_gap
     wiring = Wiring(linker)
     wiring.resolve()
+    forget_crossing_addresses(wiring)
     merge_competing_shovels(wiring)
     return wiring
 
