@@ -37,7 +37,7 @@ class ClusterNames:
         first: dict[tuple[str, str, VhostId], BrokerBuilder] = {}
         reported: set[str] = set()
         for spot in sorted(
-            (one for one in taking if one.broker is not None), key=lambda one: (one.broker or "", one.vhost)
+            (spot for spot in taking if spot.broker is not None), key=lambda spot: (spot.broker or "", spot.vhost)
         ):
             assert spot.broker is not None
             broker = self.leaders[spot.broker]
@@ -110,11 +110,11 @@ class ClusterNames:
             return False
         return not rabbit(self.leaders[spot.broker]).definitions.version.at_least(*_VHOSTS_COUNT)
 
-    def _same_cluster(self, one: VhostId, other: VhostId) -> bool:
+    def _same_cluster(self, first: VhostId, other: VhostId) -> bool:
         """Return whether two virtual hosts belong to the same cluster."""
-        if one.broker is None or other.broker is None:
+        if first.broker is None or other.broker is None:
             return False
-        return one.broker == other.broker
+        return first.broker == other.broker
 
     def _report_blocked(self, pull: Pull, path: tuple[Pull, ...]) -> None:
         names = [pull.source.vhost for pull in path] + [path[-1].target.vhost]

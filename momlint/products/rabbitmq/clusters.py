@@ -21,15 +21,15 @@ class Groups(Generic[_T]):
     def __init__(self) -> None:
         self._parent: dict[_T, _T] = {}
 
-    def root(self, one: _T) -> _T:
-        """Return the item that represents the set of `one`."""
-        while self._parent.setdefault(one, one) != one:
-            one = self._parent[one]
-        return one
+    def root(self, item: _T) -> _T:
+        """Return the item that represents the set of `item`."""
+        while self._parent.setdefault(item, item) != item:
+            item = self._parent[item]
+        return item
 
-    def join(self, one: _T, other: _T) -> None:
+    def join(self, item: _T, other: _T) -> None:
         """Merge the sets of two items."""
-        first, second = self.root(one), self.root(other)
+        first, second = self.root(item), self.root(other)
         self._parent[second] = first
 
 
@@ -118,12 +118,18 @@ def _declarations(broker: BrokerBuilder) -> set[tuple[object, ...]]:
     """Summarise a node's routing objects without their locations."""
     found: set[tuple[object, ...]] = set()
     for name, vhost in rabbit(broker).definitions.vhosts.items() if rabbit(broker).node else ():
-        found.update((name, one.name, one.kind) for one in vhost.exchanges.values() if one.declared)
+        found.update((name, exchange.name, exchange.kind) for exchange in vhost.exchanges.values() if exchange.declared)
         found.update((name, queue) for queue in vhost.queues)
-        found.update((name, one.source.text, one.destination.text, one.key.text) for one in vhost.bindings)
-        found.update((name, one.name, one.pattern, *sorted(one.settings.items())) for one in vhost.policies)
-        found.update((name, one.name, one.hops, one.uris[0].text) for one in vhost.upstreams.values())
-        found.update((name, one.name, *map(one.value.string, sorted(one.value.table))) for one in vhost.shovels)
+        found.update(
+            (name, binding.source.text, binding.destination.text, binding.key.text) for binding in vhost.bindings
+        )
+        found.update((name, policy.name, policy.pattern, *sorted(policy.settings.items())) for policy in vhost.policies)
+        found.update(
+            (name, upstream.name, upstream.hops, upstream.uris[0].text) for upstream in vhost.upstreams.values()
+        )
+        found.update(
+            (name, shovel.name, *map(shovel.value.string, sorted(shovel.value.table))) for shovel in vhost.shovels
+        )
     for shovel in rabbit(broker).definitions.static_shovels:
         found.add((shovel.name, *map(shovel.value.string, shovel.value.table)))
     return found

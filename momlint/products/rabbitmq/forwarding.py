@@ -234,7 +234,7 @@ class Forwarding:
         broker = self.wiring.leaders[spot.broker]
         key = rabbit(broker).keys[spot.vhost]
         to_queues = routing.flows(QUEUES)
-        for entry in sorted(entries, key=lambda one: tuple(map(str, one))):
+        for entry in sorted(entries, key=lambda entry: tuple(map(str, entry))):
             owner, link_at = entries[entry]
             at = link_at if owner is broker else routing.vhost.at
             kind, name, constant = entry

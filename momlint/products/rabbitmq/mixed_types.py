@@ -20,7 +20,9 @@ def _binding_keys(wiring: Wiring, first: Pull, exchange: str) -> set[str]:
     waiting, seen = [(first.target, exchange, 1)], {(first.target, exchange)}
     for at, name, depth in waiting:
         vhost = wiring.vhost(at)
-        found.update(one.key.text for one in (() if vhost is None else vhost.bindings) if one.source.text == name)
+        found.update(
+            binding.key.text for binding in (() if vhost is None else vhost.bindings) if binding.source.text == name
+        )
         for spot, end, consumes in wiring.uses():
             if consumes and (spot, end.what, end.name.text) == (at, "exchange", name):
                 found.add("" if end.key is None else end.key.text)

@@ -23,8 +23,8 @@ def check_queue_delivery(forwarding: Forwarding) -> None:
             continue
         steps = forwarding.steps()
         consumed = {(spots[name], queue.name) for name in queue.consumers} | wiring.consumed_queues()
-        idle = {one for one in steps if one.on_demand and (one.target, one.arrival[1]) not in consumed}
-        active = [one for one in steps if one not in idle]
+        idle = {step for step in steps if step.on_demand and (step.target, step.arrival[1]) not in consumed}
+        active = [step for step in steps if step not in idle]
         for producer in queue.producers:
             reached = _paths(forwarding, active, spots[producer], queue.name)
             consumer = next((name for name in queue.consumers if spots[name] not in reached), None)
@@ -37,7 +37,7 @@ def check_queue_delivery(forwarding: Forwarding) -> None:
             broker = wiring.leaders[spots[consumer].broker or ""]
             at, help_ = broker.nodes[0].at, f"federate the queue at `{consumer}` from `{producer}`, or shovel it"
             path = _paths(forwarding, steps, spots[producer], queue.name).get(spots[consumer], ())
-            if stop := next((one for one in path if one in idle), None):
+            if stop := next((step for step in path if step in idle), None):
                 broker, at = wiring.leaders[stop.owner], stop.at
                 help_ = f"this link pulls messages only for a local consumer; {help_}"
             message = phrase("federated-queue-unreachable", queue=queue.name, producer=producer, consumer=consumer)
@@ -57,5 +57,5 @@ def _paths(
     for spot, entry, path in waiting:
         if entry in forwarding.traffic.entries(spot, "queue", queue):
             found.setdefault(spot, path)
-        waiting += [(one.target, one.arrival, (*path, one)) for one in leaving.pop((spot, entry), ())]
+        waiting += [(step.target, step.arrival, (*path, step)) for step in leaving.pop((spot, entry), ())]
     return found

@@ -56,7 +56,7 @@ class Traffic:
         self.client_bindings: dict[VhostId, dict[str, list[Words]]] = {}
         self.constants: dict[VhostId, set[tuple[str, str]]] = {}
         #: The queues that links and declared producers publish to. The routing key is then the queue's name.
-        self.fed = {(spots[one], queue.name) for queue, spots in wiring.declared_queues() for one in queue.producers}
+        self.fed = {(spots[name], queue.name) for queue, spots in wiring.declared_queues() for name in queue.producers}
         self._messages: dict[Feed, Messages] = {}
 
     def gather(self, feeds: Sequence[tuple[Feed, VhostId]]) -> None:
@@ -68,8 +68,8 @@ class Traffic:
                 self.fed.add((target, feed.publish_to[1]))
         changed = {feed.source for feed, _ in feeds}
         while changed:
-            self._messages = {feed: one for feed, one in self._messages.items() if feed.source not in changed}
-            waiting, changed = [one for one in feeds if one[0].source in changed], set()
+            self._messages = {feed: messages for feed, messages in self._messages.items() if feed.source not in changed}
+            waiting, changed = [pair for pair in feeds if pair[0].source in changed], set()
             for feed, target in waiting:
                 for _, name, key in self.of(feed).arrivals:
                     if key is not None and (name, key) not in self.constants.setdefault(target, set()):
@@ -87,7 +87,9 @@ class Traffic:
                 if len(targets) > 1 and self._forks(feed.source, targets):
                     self.forked.setdefault(feed.source, feed.name)
                 steps += [(entry, target) for _, target in targets]
-                filters += passes(self.labels.of(entry), [(flow, self.labels.of(one)) for flow, one in targets], TOP)
+                filters += passes(
+                    self.labels.of(entry), [(flow, self.labels.of(target)) for flow, target in targets], TOP
+                )
             arrivals = tuple(dict.fromkeys(target for _, target in steps))
             self._messages[feed] = Messages(frozenset(entries), arrivals, filters, steps)
         return self._messages[feed]
@@ -157,7 +159,7 @@ class Traffic:
         routing = self.routing(spot)
         if routing is None:
             return [Flow(pattern)]
-        return [flow for one in flows for flow in routing.narrowed(one, pattern)]
+        return [flow for wide in flows for flow in routing.narrowed(wide, pattern)]
 
     def report_approximations(self) -> None:
         """Report the exchanges and size limits that make the result inexact."""
