@@ -134,7 +134,8 @@ def deployed(text: str, rabbit: Rabbit, peer: Peer) -> Iterator[Callable[[], Cou
 
     def are_running() -> bool:
         states = [entry.get("state") for entry in rabbit.ask("GET", "shovels/test")]
-        return states.count("running") == len(objects["parameters"])
+        # An idle shovel with an AMQP 1.0 destination reports `flow`.
+        return states.count("running") + states.count("flow") == len(objects["parameters"])
 
     try:
         rabbit.load({**objects, "parameters": []})
