@@ -8,6 +8,7 @@ from pathlib import Path
 import pytest
 
 from momlint.findings import Finding
+from momlint.lint import Options, lint_files
 from tests.products.test_rabbitmq import binding, definitions, exchange, queue, shovel
 from tests.products.told import told
 
@@ -135,3 +136,34 @@ def test_shovels_that_share_a_queue(tmp_path: Path) -> None:
     other = shovel("other", **TAKE, dest_uri="amqp://far.example", dest_queue="jobs")
     assert codes(findings(tmp_path, OUT, other)) == ["MOM818"]
     assert codes(findings(tmp_path, OUT, {**OUT, "name": "twin"})) == []
+
+
+def test_a_declared_queue_may_travel_through_artemis(tmp_path: Path) -> None:
+    """RabbitMQ alone does not connect the producer with the consumer, but that is no proof of a loss."""
+    vhosts = [{"name": "/"}, {"name": "west"}]
+    shovels = [OUT, back(dest_uri="amqp:///west", dest_queue="outbox")]
+    (tmp_path / "east.json").write_text(definitions(vhosts=vhosts, queues=[queue("outbox")], parameters=shovels))
+    (tmp_path / "broker.xml").write_text(ARTEMIS)
+    (tmp_path / "momlint.yaml").write_text(
+        "momlint: 1\nbrokers: {east: {config: east.json}, jms: {config: broker.xml, hosts: [jms]}}\n"
+        "queues: {outbox: {producers: [east], consumers: [east/west]}}\n"
+    )
+    assert codes(lint_files([str(tmp_path / "momlint.yaml")], Options()).findings) == ["MOM816"]
+
+
+def test_a_loop_through_an_mqtt_bridge(tmp_path: Path) -> None:
+    bridge = (
+        'connection c\naddress rabbit:1883\ntopic # in 0 "" down/\nconnection d\naddress rabbit:1883\ntopic up/# out\n'
+    )
+    bindings = [binding("amq.topic", "outbox", "up.#")]
+    manifest = (
+        "momlint: 1\nbrokers:\n  rabbit: {config: rabbit.json, hosts: [rabbit]}\n"
+        "  jms: {config: broker.xml, hosts: [jms]}\n  edge: {config: edge.conf}\n"
+    )
+    for key, expected in (("down.up.a", ["MOM801"]), ("down.other", [])):
+        shovels = [OUT, back(dest_exchange="amq.topic", dest_exchange_key=key)]
+        config = definitions(queues=[queue("outbox")], bindings=bindings, parameters=shovels)
+        files = {"rabbit.json": config, "broker.xml": ARTEMIS, "edge.conf": bridge, "momlint.yaml": manifest}
+        for name, text in files.items():
+            (tmp_path / name).write_text(text)
+        assert codes(lint_files([str(tmp_path / "momlint.yaml")], Options()).findings) == expected
