@@ -80,6 +80,7 @@ MOVED_MODULES = {
     "momlint.native.nats_syntax": "momlint.products.nats.syntax",
     "momlint.native.nodes": "momlint.network.yaml_nodes",
     "momlint.native.placeholders": "momlint.source.template_variables",
+    "momlint.native.queues": "momlint.network.queues",
     "momlint.native.resolving": "momlint.inputs.resolving",
     "momlint.native.unknown_topics": "momlint.products.mqtt.unknown_topics",
     "momlint.native.versions": "momlint.base.versions",

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from dataclasses import replace
 from typing import Literal, TypeAlias
 
@@ -26,6 +26,7 @@ from momlint.network.peers import (
     Unattached,
 )
 from momlint.network.protocols import Family, common_syntax
+from momlint.network.queues import QueueNetwork
 from momlint.source.gaps import gap
 
 #: A hypothesis about incomplete input: unknown filters pass everything, unevaluated access control blocks all that it
@@ -56,7 +57,7 @@ def link(
     peers = replace(peers, requests=requests_of(transfers, peers))
     guards = {name: family.guard for name, family in families.items()}
     answers: dict[Request, Attachment | Unattached] = {}
-    checked: set[Queue] = set()
+    checked: dict[Queue, QueueNetwork | None] = {}
     for family in families.values():
         if family.link is not None:
             linked: Linked = load(family.link)(_members(family, peers), peers)
@@ -64,7 +65,7 @@ def link(
             peers = replace(peers, renamed={**peers.renamed, **linked.names})
             guards[family.name] = family.guard if linked.guard is None else linked.guard
             answers.update(linked.attachments)
-            checked |= linked.checked_queues
+            checked.update(linked.checked_queues)
     owners, destinations = attach(transfers, peers, answers)
     peers = _with_unchecked_queues(_with_brokers(peers, owners), checked)
     if assumption == "blocked-links":
@@ -74,7 +75,7 @@ def link(
     implied = {id_: tuple(nodes) for id_, nodes in ends.implied.items()}
     problems = tuple(problem for broker in peers.brokers.values() for problem in broker.problems)
     used = frozenset((owner, address) for owner, route in transfers for address in route.addresses())
-    return Network(peers, links, implied, guards, ends.spellings, destinations, used, frozenset(checked), problems)
+    return Network(peers, links, implied, guards, ends.spellings, destinations, used, checked, problems)
 
 
 def _found_if_similar(resolution: Resolution, brokers: Mapping[str, Broker]) -> Resolution:
@@ -90,7 +91,7 @@ def _with_brokers(peers: Peers, brokers: Sequence[Broker]) -> Peers:
     return replace(peers, brokers={**peers.brokers, **{broker.id: broker for broker in brokers}})
 
 
-def _with_unchecked_queues(peers: Peers, checked: set[Queue]) -> Peers:
+def _with_unchecked_queues(peers: Peers, checked: Collection[Queue]) -> Peers:
     """Record a gap for each declared queue that no product has checked."""
     first = next(iter(peers.brokers.values()))
     help_ = "list only brokers that have a `config` and run the same product: ActiveMQ, Artemis or RabbitMQ"

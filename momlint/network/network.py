@@ -12,6 +12,7 @@ from momlint.network.broker import Broker
 from momlint.network.locations import At
 from momlint.network.model import Destination, Route
 from momlint.network.peers import Peers, Queue
+from momlint.network.queues import QueueNetwork
 
 
 class Link(NamedTuple):
@@ -46,7 +47,8 @@ class Network:
     #: The destinations that transfers attach to, and the addresses that each broker's transfers account for.
     destinations: tuple[Destination, ...]
     transfer_addresses: frozenset[tuple[str, Address]]
-    checked_queues: frozenset[Queue]
+    #: See `momlint.network.peers.Linked`.
+    checked_queues: Mapping[Queue, QueueNetwork | None]
     #: The faults and gaps of all brokers, and of the network as a whole.
     problems: tuple[Problem, ...]
     #: Whether there are unknown topics, and none of their values causes a loop.

@@ -11,6 +11,7 @@ from momlint.network.broker import Broker, BrokerView
 from momlint.network.locations import At
 from momlint.network.model import Destination, Filter, NodeId, Route
 from momlint.network.protocols import Protocol, Syntax, translated
+from momlint.network.queues import QueueNetwork
 from momlint.source.gaps import Gap
 
 
@@ -143,7 +144,8 @@ class Linked(NamedTuple):
     names: Mapping[NodeId, str] = {}
     #: Replaces the family's loop prevention.
     guard: Mapping[str, object] | None = None
-    checked_queues: frozenset[Queue] = frozenset()
+    #: The declared queues that the family covers, with their hops unless it checks them itself.
+    checked_queues: Mapping[Queue, QueueNetwork | None] = {}
     attachments: Mapping[Request, Attachment | Unattached] = {}
     #: The MQTT bridges whose routes the family has adjusted to its brokers.
     mqtt_bridges: Sequence[MqttBridge] = ()

@@ -2,13 +2,14 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import replace
 
 from momlint.network.addresses import Address
 from momlint.network.broker import Broker, BrokerView
 from momlint.network.model import NodeId
 from momlint.network.peers import Attachment, Linked, MqttBridge, Peers, Queue, Request, Unattached
+from momlint.network.queues import QueueNetwork, QueueRoute
 from momlint.products.builder import BrokerBuilder
 
 
@@ -25,7 +26,7 @@ class Linker:
             bridge for bridge in peers.mqtt_bridges if bridge.target.id in self.by_id
         ]
         self.guard: Mapping[str, object] | None = None
-        self.checked_queues: set[Queue] = set()
+        self.checked_queues: dict[Queue, QueueNetwork | None] = {}
         self.attachments: dict[Request, Attachment | Unattached] = {}
 
     def broker_at(self, broker: BrokerView, address: Address) -> BrokerBuilder | None:
@@ -37,8 +38,14 @@ class Linker:
         """Name nodes. Nodes that get the same name are the same node."""
         self.peers = replace(self.peers, renamed={**self.peers.renamed, **names})
 
+    def route_queues(self, routes: Callable[[str], Iterable[QueueRoute]], *, advice: str = "") -> None:
+        """Record the hops that `routes` returns for each declared queue whose clients all use these brokers."""
+        names = {self.peers.name(broker.id, node.key) for broker in self.brokers for node in broker.nodes}
+        for queue in self.manifest.queues:
+            if names >= {*queue.producers, *queue.consumers}:
+                self.checked_queues[queue] = QueueNetwork(tuple(self.by_id), tuple(routes(queue.name)), advice)
+
     def build(self) -> Linked:
         """Return the result."""
         brokers = [builder.build(self.peers.brokers[id_]) for id_, builder in self.by_id.items()]
-        queues = frozenset(self.checked_queues)
-        return Linked(brokers, self.peers.renamed, self.guard, queues, self.attachments, self.mqtt_bridges)
+        return Linked(brokers, self.peers.renamed, self.guard, self.checked_queues, self.attachments, self.mqtt_bridges)

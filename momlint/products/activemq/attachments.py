@@ -15,12 +15,12 @@ from momlint.base.phrasing import phrase
 from momlint.network.locations import At
 from momlint.network.model import Destination, End, Filter, Node, NodeId, Route
 from momlint.network.peers import Attachment, Request, Unattached
+from momlint.network.queues import QueueRoute, Routes
 from momlint.products.activemq.forward_steps import Name, Step, forward_steps
 from momlint.products.activemq.model import Bridge, pattern_of, settings_of
 from momlint.products.activemq.topic_links import ALSO_QUEUES
 from momlint.products.amqp_keys import Words, matches
 from momlint.products.linker import Linker
-from momlint.products.queues import QueueRoute, Routes
 from momlint.source.template_variables import unknown_names
 
 _WORD: Final = r"[^.,?*>#\s]+"
@@ -144,7 +144,7 @@ class Clients:
         source, target = (End(*self._space(end, "queue")) for end in ends)
         # The path is complete, so a message that has taken it takes no other.
         route = _route(f"{text} from {first} to {last}", at, Filter(text, "", "", at), source, target, max_hops=1)
-        owner.routes.append(route.may_block() if is_restricted else route)
+        self._linker.by_id[owner].routes.append(route.may_block() if is_restricted else route)
 
 
 def _route(id_: str, at: At, entry: Filter, source: End, target: End, max_hops: int | None = None) -> Route:

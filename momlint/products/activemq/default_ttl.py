@@ -10,10 +10,10 @@ from itertools import islice
 from momlint.base.phrasing import phrase
 from momlint.findings import Severity
 from momlint.network.model import NodeId
+from momlint.network.queues import QueueRoute, Routes
 from momlint.products.activemq.model import KINDS, Bridge
 from momlint.products.amqp_keys import TooMany, Words, example
 from momlint.products.linker import Linker
-from momlint.products.queues import QueueRoute, Routes
 
 #: The number of destination names of each kind that are tried.
 _MAX_NAMES = 32
@@ -72,4 +72,4 @@ def _report(path: Sequence[QueueRoute], kind: str, name: Words, linker: Linker) 
         f'set `networkTTL="{len(path)}"` on each connector of {" → ".join(names)} and check again for duplicates; '
         'if the separation is intended, set `networkTTL="1"`'
     )
-    route.owner.report("MOM803", route.at, message, help_, label="default TTL", severity=Severity.WARNING)
+    linker.by_id[route.owner].report("MOM803", route.at, message, help_, label="default TTL", severity=Severity.WARNING)

@@ -25,7 +25,6 @@ from momlint.products.amqp_keys import literal
 from momlint.products.builder import BrokerBuilder
 from momlint.products.discovery import Discovery
 from momlint.products.linker import Linker
-from momlint.products.queues import check_queues
 from momlint.products.xml_values import DECLARE_LINKS
 from momlint.source.gaps import Effect, is_unread
 
@@ -56,7 +55,7 @@ def link(members: Sequence[Broker], peers: Peers) -> Linked:
     check_forwards(bridges, network.restricted, linker)
     has_subscriptions = any(peers.subscribed(broker, node.key) for broker in brokers for node in broker.nodes)
     check_duplicates(bridges, linker, has_subscriptions=has_subscriptions)
-    check_queues(brokers, linker, lambda name: filter(None, (hop.route("queue", literal(name)) for hop in bridges)))
+    linker.route_queues(lambda name: filter(None, (hop.route("queue", literal(name)) for hop in bridges)))
     clients.attach(network.restricted)
     return linker.build()
 

@@ -11,10 +11,10 @@ from momlint.network.addresses import Address
 from momlint.network.broker import BrokerView
 from momlint.network.locations import At, Token
 from momlint.network.model import NodeId
+from momlint.network.queues import QueueRoute
 from momlint.products.amqp_keys import EVERYTHING, Words, example, matches, normal, quoted, shared
 from momlint.products.builder import BrokerBuilder
 from momlint.products.discovery import Member
-from momlint.products.queues import QueueRoute
 
 KINDS: Final[tuple[str, ...]] = ("topic", "queue")
 
@@ -182,5 +182,5 @@ class Bridge(NamedTuple):
         if excluded or not included:
             return None
         return QueueRoute(
-            self.source, self.target, self.owner, connector.at, connector.message_ttl, connector.consumer_ttl, static
+            self.source, self.target, self.owner.id, connector.at, connector.message_ttl, connector.consumer_ttl, static
         )

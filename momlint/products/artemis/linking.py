@@ -18,7 +18,7 @@ from momlint.products.artemis.diverts import apply_diverts
 from momlint.products.artemis.ends import Brokers, blocked
 from momlint.products.artemis.model import BY_AMQP, BY_CLUSTER, DISCOVERY, STOCK_QUEUES, Server
 from momlint.products.artemis.prefixes import NOTHING
-from momlint.products.artemis.queue_delivery import check_delivery, declare_queues
+from momlint.products.artemis.queue_delivery import declare_queues, route_queues
 from momlint.products.artemis.refusals import report_refusals
 from momlint.products.artemis.selectors import settle_selectors
 from momlint.products.artemis.single_copy import hops_of, link_hops
@@ -58,7 +58,7 @@ def link(members: Sequence[Broker], peers: Peers) -> Linked:
     report_created(brokers, transferred, used)
     attach_termini(brokers, termini)
     settle_selectors(brokers)
-    check_delivery(brokers)
+    route_queues(brokers)
     brokers.change(lambda _, route: _in_one_file(route))
     return linker.build()
 

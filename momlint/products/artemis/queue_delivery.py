@@ -1,4 +1,4 @@
-"""Checks that the queues in a manifest reach their consumers over Artemis links."""
+"""Follows the queues of a manifest over Artemis links."""
 
 from __future__ import annotations
 
@@ -7,8 +7,8 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 
 from momlint.network.model import NodeId, Route
+from momlint.network.queues import QueueRoute
 from momlint.products.artemis.ends import Brokers, filter_for
-from momlint.products.queues import QueueRoute, check_queues
 
 #: Limits of the search, because a loop of bridges can add prefixes without end.
 _MAX_LENGTH, _MAX_STATES = 1_000, 100_000
@@ -26,8 +26,8 @@ def declare_queues(brokers: Brokers) -> None:
         brokers.servers[broker.id] = replace(server, anycast=server.anycast | names)
 
 
-def check_delivery(brokers: Brokers) -> None:
-    """Report the declared consumers that a producer cannot reach. Call this when the links are complete."""
+def route_queues(brokers: Brokers) -> None:
+    """Record where the messages of each declared queue can arrive. Call this when the links are complete."""
     leaving: dict[NodeId, list[tuple[Route, NodeId]]] = defaultdict(list)
     for owner, route in brokers.routes():
         local, remote = NodeId(route.local.broker or owner.id), NodeId(brokers.remote(owner, route), route.remote.key)
@@ -38,9 +38,9 @@ def check_delivery(brokers: Brokers) -> None:
         for broker, _ in brokers:
             for target in _reached(NodeId(broker.id), address, leaving):
                 if not any(one.exclusive and one.source.text == address for one in brokers.server(target[0]).diverts):
-                    yield QueueRoute(NodeId(broker.id), target, broker, broker.nodes[0].at, max_hops=1)
+                    yield QueueRoute(NodeId(broker.id), target, broker.id, broker.nodes[0].at, max_hops=1)
 
-    check_queues(brokers.linker.brokers, brokers.linker, routes, advice=_ADVICE)
+    brokers.linker.route_queues(routes, advice=_ADVICE)
 
 
 def _address(brokers: Brokers, queue: str) -> str:

@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections.abc import Collection
 
 from momlint.base.phrasing import phrase
-from momlint.products.queues import has_unread_routes
+from momlint.network.queues import has_unread_routes
 from momlint.products.rabbitmq.forwarding import Forwarding, Step
 from momlint.products.rabbitmq.peers import VhostId
 from momlint.products.rabbitmq.routing import Entry
@@ -18,7 +18,7 @@ def check_queue_delivery(forwarding: Forwarding) -> None:
     """Report the first producer and consumer of each declared queue that no links connect."""
     wiring = forwarding.wiring
     for queue, spots in wiring.declared_queues():
-        wiring.linker.checked_queues.add(queue)
+        wiring.linker.checked_queues[queue] = None
         if any(map(has_unread_routes, wiring.brokers)):
             continue
         steps = forwarding.steps()
@@ -32,7 +32,7 @@ def check_queue_delivery(forwarding: Forwarding) -> None:
                 continue
             if {use.consumes for use in wiring.clients.values()} == {True, False}:
                 # The messages may travel through another product, so the queue is reported as not checked.
-                wiring.linker.checked_queues.discard(queue)
+                wiring.linker.checked_queues.pop(queue, None)
                 break
             broker = wiring.leaders[spots[consumer].broker or ""]
             at, help_ = broker.nodes[0].at, f"federate the queue at `{consumer}` from `{producer}`, or shovel it"
