@@ -124,7 +124,7 @@ class Classes:
                 found = TopicClass(origin, shape, example, known=known)
                 self._follow(found, origins)
                 count += 1
-                looped += any(found.shrinkage(topic) > limits.straight for _, topic in found.steps)
+                looped += any(topic.cut > limits.straight and found.can_shrink(topic) for _, topic in found.steps)
                 if count > limits.classes or looped > limits.looped_classes:
                     raise TooLarge
                 yield found
@@ -216,7 +216,7 @@ class Classes:
             before = fewest.setdefault((broker, topic), [])
             if before and any(self._hops_at_most(earlier, hops) for earlier in before):
                 continue
-            looped += found.change(topic) > self._limits.straight
+            looped += found.exceeds(topic, self._limits.straight)
             if looped > self._limits.looped_names:
                 raise TooLarge
             before.append(hops)
@@ -232,7 +232,7 @@ class Classes:
                     continue
                 entry, after = forwarded
                 passed.append(Passed(number, entry, after))
-                if found.change(after) > self._limits.longest:
+                if found.exceeds(after, self._limits.longest):
                     found.deep.add((arc.head, after))
                 elif arc.forgets:
                     waiting.appendleft((arc.head, after, 0))
@@ -265,7 +265,7 @@ class Classes:
             passed = []
             for number in self.scope.arcs(broker, found.prefix(topic)):
                 forwarded = self._forward(found, number, topic)
-                if forwarded is not None and found.change(forwarded[1]) <= self._limits.longest:
+                if forwarded is not None and not found.exceeds(forwarded[1], self._limits.longest):
                     passed.append(Passed(number, *forwarded))
                     waiting.append((self.relay.arcs[number].head, forwarded[1]))
             steps[place] = tuple(passed)

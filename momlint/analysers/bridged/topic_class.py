@@ -132,13 +132,13 @@ class TopicClass:
     #: Whether the class is one topic that `coinciding` found. None of its rewrites is then fixed.
     is_isolated: bool = False
 
-    def shrinkage(self, topic: Rewritten) -> int:
-        """Return the number of tokens that a rewrite strips, or 0 if the class cannot shrink without end."""
-        return 0 if self.is_isolated or topic.cut == _EVERYTHING else topic.cut
+    def can_shrink(self, topic: Rewritten) -> bool:
+        """Return whether a loop could strip ever more tokens from the topics after this rewrite."""
+        return not self.is_isolated and topic.cut != _EVERYTHING
 
-    def change(self, topic: Rewritten) -> int:
-        """Return the number of tokens by which a rewrite lengthens or shortens the topics, at most."""
-        return max(len(topic.add), self.shrinkage(topic)) if topic.cut else len(topic.add)
+    def exceeds(self, topic: Rewritten, limit: int) -> bool:
+        """Return whether a rewrite adds or strips more than `limit` tokens."""
+        return len(topic.add) > limit or (topic.cut > limit and self.can_shrink(topic))
 
     def called(self, topic: Rewritten) -> Tokens:
         """Return an example of these topics after a topic rewrite."""

@@ -64,10 +64,15 @@ class Usage:
 
     def matches_any(self, broker: int, pattern: Pattern | None) -> bool:
         """Return whether a filter matches the example of any class at a broker, or may match a shared class."""
-        if self._outcomes.coverage is not None:
-            return any(overlap(prefix_of(pattern), found.prefix(topic)) for found, topic in self._arrivals[broker])
-        topics = (found.called(topic) for found, topic in self._arrivals[broker])
-        return pattern is None or any(self._sets.matches(whole(pattern), topic) for topic in topics)
+        is_shared = self._outcomes.coverage is not None
+        if pattern is None:
+            return not is_shared or bool(self._arrivals[broker])
+        return any(
+            overlap(prefix_of(pattern), found.prefix(topic))
+            if is_shared and not topic.is_fixed
+            else self._sets.matches(whole(pattern), found.called(topic))
+            for found, topic in self._arrivals[broker]
+        )
 
     def shadows(self, arc: int) -> dict[int, int]:
         """Map each filter that earlier ones cover completely to the first of them."""
