@@ -76,6 +76,13 @@ def test_transports(uri, expected):
     assert result(round_trip("a x", "a x"), a=activemq("a", uri=uri)) == expected
 
 
+@pytest.mark.parametrize(("port", "expected"), [(5672, "loop"), (5673, "proved")])
+def test_the_port_selects_a_broker_of_the_file(port, expected):
+    second = activemq("second", uri="amqp://0.0.0.0:5673").replace("second:61616", "0.0.0.0:61617")
+    both = activemq("a").replace("</beans>", second.partition("\n")[2])
+    assert result(round_trip("a x", f"a:{port} x"), a=both) == expected
+
+
 def test_a_custom_plugin_is_a_gap():
     plugin = '<plugins><bean class="org.example.Copier"/></plugins>'
     assert result(round_trip("a x", "a y"), a=activemq("a", more=plugin)) == "unknown"

@@ -85,6 +85,11 @@ def result(shovels, manifest="", **configs):
 
 X, EXCLUSIVE = addresses(x="x"), "<exclusive>true</exclusive>"
 PREFIXES = "anycastPrefix=jms.queue.;multicastPrefix=jms.topic."
+DEFAULT = "<default-address-routing-type>{}</default-address-routing-type>"
+SECURED = (
+    '<security-settings><security-setting match="#"><permission type="consume" roles="all"/></security-setting>'
+    '<security-setting match="x"><permission type="consume" roles="admin"/></security-setting></security-settings>'
+)
 BACKUP = "<ha-policy><replication><backup/></replication></ha-policy>"
 
 
@@ -116,6 +121,12 @@ BACKUP = "<ha-policy><replication><backup/></replication></ha-policy>"
         (artemis(X, BACKUP), "x", "x", "unknown"),
         (artemis(X, setting(NO_CREATION)), "x", "x", "loop"),
         (artemis(setting(NO_CREATION)), "x", "x", "unknown"),
+        (artemis(X, SECURED), "x", "x", "unknown"),
+        (artemis(SECURED), "y", "y", "loop"),
+        (artemis(setting(DEFAULT.format("ANYCAST"))), "x", "x", "loop"),
+        (artemis(setting(DEFAULT.format("ANYCAST"))), "x", "*", "unknown"),
+        (artemis(setting(DEFAULT.format("${type}"))), "x", "y", "unknown"),
+        (artemis(), "x", "y?consumer-priority=1", "unknown"),
         (artemis(), "news.eu", "news.#", "loop"),
         (artemis(), "other.eu", "news.#", "proved"),
         (artemis(), "news.#", "news.eu", "unknown"),
@@ -162,6 +173,27 @@ def test_consumers_at_two_cluster_members(kind, queue, expected):
     declared = addresses(kind, x=queue)
     shovels = shovel("a x", "done"), shovel("b x", "done")
     assert result(shovels, a=artemis(declared, cluster("b")), b=artemis(declared, cluster("a"))) == expected
+
+
+@pytest.mark.parametrize(("source", "loops"), [("x", True), ("z", False)])
+def test_a_consumer_is_demand_for_a_diverted_address(source, loops):
+    """Without a consumer of `x` at `b`, the policy does not pull it, because a divert is no demand."""
+    second = artemis(upstream("a", "address"), divert("x", "y"))
+    shovels = *round_trip("a x", "b y"), shovel(f"b {source}", "done")
+    result(shovels, "subscriptions: [{at: b, filter: other}]", a=artemis(), b=second)
+    assert ("MOM801" in {finding.code for finding in check().findings}) == loops
+
+
+@pytest.mark.parametrize(("protocols", "expected"), [("AMQP", "loop"), ("CORE", "unknown")])
+def test_broker_properties_declare_acceptors_and_queues(protocols, expected):
+    lines = (
+        f"acceptorConfigurations.p5672.params.protocols={protocols}",
+        "acceptorConfigurations.p5672.params.anycastPrefix=q.",
+        "addressConfigurations.x.routingTypes=ANYCAST",
+        "addressConfigurations.x.queueConfigs.jobs.routingType=ANYCAST",
+    )
+    write({"broker.properties": "\n".join(lines)})
+    assert result(round_trip("a q.x", "a x::jobs"), "closed: true", a=artemis()) == expected
 
 
 def test_a_core_bridge_competes_with_a_consumer():

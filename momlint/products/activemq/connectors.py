@@ -92,7 +92,7 @@ def _remote(config: Config, part: Token, uri: Token) -> list[Address]:
     """Return the failover addresses of one remote broker in `uri`. The list is empty if they are unknown."""
     scheme = scheme_of(part.text)
     # Inside a list, `http:` is a transport.
-    discoveries = [one for one in _DISCOVERIES if not one.startswith("http")]
+    discoveries = [scheme_name for scheme_name in _DISCOVERIES if not scheme_name.startswith("http")]
     if scheme in (_DISCOVERIES if part == uri else discoveries):
         config.incomplete(part.at, phrase("discovery-scheme", scheme=scheme), DECLARE_PEERS)
         return []
@@ -101,15 +101,15 @@ def _remote(config: Config, part: Token, uri: Token) -> list[Address]:
         for one in split_uri(part, "masterslave", "failover")
         for inner in split_uri(one, "failover", "static")
     ]
-    unknown = [one for one in addresses if one.unknown]
+    unknown = [address for address in addresses if address.unknown]
     for address in unknown:
         config.broker.is_unknown(address.text, address.at, "network connector address")
     if unknown and addresses[0].unknown:
         return []
-    hidden = [one for one in addresses if scheme_of(one.text) in ("vm", *discoveries)]
+    hidden = [address for address in addresses if scheme_of(address.text) in ("vm", *discoveries)]
     for address in hidden:
         config.incomplete(address.at, phrase("unresolved-scheme", scheme=scheme_of(address.text)))
-    addresses = [one for one in addresses if one.host and one not in unknown and one not in hidden]
+    addresses = [address for address in addresses if address.host and address not in unknown and address not in hidden]
     if not (addresses or hidden or config.partial):
         config.broker.report(
             "MOM813",

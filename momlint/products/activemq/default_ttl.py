@@ -21,13 +21,13 @@ _MAX_NAMES = 32
 
 def check_default_ttl(bridges: Sequence[Bridge], linker: Linker) -> None:
     """Report the first pair of brokers that would exchange a destination if the default TTLs were unlimited."""
-    bridges = [one for one in bridges if one.source[0] and one.target[0]]
-    if not any(one.connector.defaults for one in bridges):
+    bridges = [bridge for bridge in bridges if bridge.source[0] and bridge.target[0]]
+    if not any(bridge.connector.defaults for bridge in bridges):
         return
     standbys = _standbys(bridges)
     for kind in KINDS:
         for name in islice(_names(bridges, kind), _MAX_NAMES):
-            carrying = [(one, route) for one in bridges if (route := one.route(kind, name))]
+            carrying = [(bridge, route) for bridge in bridges if (route := bridge.route(kind, name))]
             actual, raised = Routes(route for _, route in carrying), Routes(_raised(*pair) for pair in carrying)
             for start in actual.leaving:
                 reached = {*actual.paths(start), *standbys[start]}
@@ -40,7 +40,7 @@ def _standbys(bridges: Sequence[Bridge]) -> dict[NodeId, set[NodeId]]:
     """Return the brokers that share a failover list with each broker. They never run at the same time."""
     found: dict[NodeId, set[NodeId]] = defaultdict(set)
     group: set[NodeId] = set()
-    for bridge in (one for one in bridges if one.source == (one.owner.id, one.connector.node)):
+    for bridge in (bridge for bridge in bridges if bridge.source == (bridge.owner.id, bridge.connector.node)):
         group = {bridge.target, *(group if bridge.is_standby else ())}
         for member in group:
             found[member] |= group
@@ -49,7 +49,7 @@ def _standbys(bridges: Sequence[Bridge]) -> dict[NodeId, set[NodeId]]:
 
 def _names(bridges: Sequence[Bridge], kind: str) -> Iterator[Words]:
     """Yield a destination name for each different pattern."""
-    groups = ((pattern, tuple(one.excluded(kind))) for one in bridges for pattern in one.included(kind))
+    groups = ((pattern, tuple(bridge.excluded(kind))) for bridge in bridges for pattern in bridge.included(kind))
     for pattern, excluded in dict.fromkeys(groups):
         with suppress(TooMany):  # This warning is advice, and no proof depends on it.
             yield from filter(None, [example(pattern, excluded)])
@@ -64,9 +64,9 @@ def _raised(bridge: Bridge, route: QueueRoute) -> QueueRoute:
 
 
 def _report(path: Sequence[QueueRoute], kind: str, name: Words, linker: Linker) -> None:
-    names = [linker.peers.name(*path[0].source), *(linker.peers.name(*one.target) for one in path)]
-    route = next((one for one in path[1:] if one.max_hops is None), None)
-    route = route or next(one for one in path if one.demand_hops is None)
+    names = [linker.peers.name(*path[0].source), *(linker.peers.name(*hop.target) for hop in path)]
+    route = next((hop for hop in path[1:] if hop.max_hops is None), None)
+    route = route or next(hop for hop in path if hop.demand_hops is None)
     message = phrase("default-ttl", kind=kind, name=".".join(name), source=names[0], target=names[-1], hops=len(path))
     help_ = (
         f'set `networkTTL="{len(path)}"` on each connector of {" → ".join(names)} and check again for duplicates; '

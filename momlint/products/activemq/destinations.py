@@ -46,12 +46,12 @@ def read_lists(config: Config, connector: Element, *, static_only: bool) -> dict
                     blocked.update(() if config.context.widen else [element.name])
                 elif config.context.widen:
                     into.append(Token(">", name.at))
-    for one in lists.values():
+    for kind_lists in lists.values():
         if static_only:
-            one.dynamic.clear()
+            kind_lists.dynamic.clear()
         elif not any(child.children for child, role in children if role == "dynamic"):
-            one.dynamic.append(Token(">", connector.at))
-    return {kind: Lists() if kind in blocked else one for kind, one in lists.items()}
+            kind_lists.dynamic.append(Token(">", connector.at))
+    return {kind: Lists() if kind in blocked else kind_lists for kind, kind_lists in lists.items()}
 
 
 def _names(config: Config, element: Element) -> Iterator[Token]:
@@ -63,5 +63,5 @@ def _names(config: Config, element: Element) -> Iterator[Token]:
             "MOM813", element.at, message, f'write `<{element.name} physicalName="…"/>`', label="matches nothing"
         )
     elif element.name in KINDS:
-        names = (one.strip().partition("?")[0].removeprefix(f"{element.name}://") for one in value.text.split(","))
+        names = (part.strip().partition("?")[0].removeprefix(f"{element.name}://") for part in value.text.split(","))
         yield from (Token(name, element.at.to(value.at)) for name in names if name)

@@ -53,7 +53,7 @@ def _check_parallel(bridge: Bridge, earlier: Sequence[Bridge], linker: Linker) -
         for (ours, merged), (theirs, also_merged) in product(_subscriptions(bridge), _subscriptions(other)):
             if not (merged and also_merged) and (name := common_name(ours, theirs, excluded)):
                 source, target = (
-                    linker.peers.name(*one) if one[0] else one[1] for one in (bridge.source, bridge.target)
+                    linker.peers.name(*end) if end[0] else end[1] for end in (bridge.source, bridge.target)
                 )
                 bridge.owner.report(
                     "MOM804",

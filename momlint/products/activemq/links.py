@@ -71,10 +71,10 @@ class _Network:
     def discover(self) -> None:
         """Link each multicast connector to the brokers that announce themselves on its group."""
         groups = [
-            (broker, one, one.group)
+            (broker, connector, connector.group)
             for broker in self.brokers.values()
-            for one in settings_of(broker).connectors
-            if one.group
+            for connector in settings_of(broker).connectors
+            if connector.group
         ]
         discovery = Discovery(list(self.brokers.values()) if groups else [])
         for broker, connector, group in groups:
@@ -100,10 +100,10 @@ class _Network:
 
     def bridges(self, broker: BrokerBuilder, connector: Connector) -> Iterator[Bridge]:
         local = NodeId(broker.id, connector.node)
-        failovers = [[self.at(broker, one) for one in addresses] for addresses in connector.remotes]
-        failovers += ([one] for one in self.discovered.get((broker.id, connector.at), ()))
+        failovers = [[self.at(broker, address) for address in addresses] for addresses in connector.remotes]
+        failovers += ([end] for end in self.discovered.get((broker.id, connector.at), ()))
         for position, remotes in enumerate(failovers):
-            for index, remote in enumerate(one for one in dict.fromkeys(remotes) if one != local):
+            for index, remote in enumerate(end for end in dict.fromkeys(remotes) if end != local):
                 for source, target in [(local, remote), (remote, local)][: 1 + connector.duplex]:
                     sees_demand = self.no_advisories(target) is None
                     yield Bridge(broker, connector, source, target, sees_demand, index > 0, position)
@@ -111,16 +111,16 @@ class _Network:
     def settle_permissions(self, bridges: Sequence[Bridge]) -> None:
         """Find the authorisation plugins that may restrict a bridge."""
         plugins = {
-            (id_, key): one
+            (id_, key): plugin
             for id_, broker in self.brokers.items()
-            for key, one in settings_of(broker).authorisation.items()
+            for key, plugin in settings_of(broker).authorisation.items()
         }
         self.restricted = {
             end
-            for one in bridges
-            for end in (one.source, one.target)
+            for bridge in bridges
+            for end in (bridge.source, bridge.target)
             if end in plugins
-            and not allows(plugins[end], one.connector, is_local=end == (one.owner.id, one.connector.node))
+            and not allows(plugins[end], bridge.connector, is_local=end == (bridge.owner.id, bridge.connector.node))
         }
 
     def settled(self, broker: BrokerBuilder, route: Route) -> Route | None:
@@ -143,7 +143,7 @@ class _Network:
 
     def check_settings(self, bridges: Sequence[Bridge], attached: set[NodeId]) -> None:
         """Report the settings of each broker that affect its bridges, or the transfers at `attached` brokers."""
-        linked = attached | {end for one in bridges for end in (one.source, one.target)}
+        linked = attached | {end for bridge in bridges for end in (bridge.source, bridge.target)}
         for bridge in bridges:
             self._check_advisories(bridge)
         for broker in self.brokers.values():
@@ -153,7 +153,7 @@ class _Network:
                 if connector.virtual_demand and (self.linker.manifest.declares_interest or self.linker.manifest.queues):
                     message = phrase("virtual-subscriptions")
                     broker.incomplete(connector.virtual_demand, message, DECLARE_LINKS)
-            for key in (one.key for one in broker.nodes if (broker.id, one.key) in linked):
+            for key in (node.key for node in broker.nodes if (broker.id, node.key) in linked):
                 for at, message in settings.unmodelled.get(key, ()):
                     broker.incomplete(at, message, DECLARE_LINKS)
                 if (broker.id, key) in self.restricted:
@@ -163,7 +163,11 @@ class _Network:
 
     def _check_advisories(self, bridge: Bridge) -> None:
         disabled, lists = self.no_advisories(bridge.target), bridge.connector.lists.values()
-        if disabled is None or any(one.static for one in lists) or all(one.is_empty for one in lists):
+        if (
+            disabled is None
+            or any(kind_lists.static for kind_lists in lists)
+            or all(kind_lists.is_empty for kind_lists in lists)
+        ):
             return
         receiver = self.brokers[bridge.target[0]]
         bridge.owner.report(

@@ -16,10 +16,10 @@ from momlint.source.template_variables import unknown_names
 
 def read_logins(broker: Element) -> tuple[At, set[str]] | None:
     """Return the plugin's location and its users, or None if any user may log in. An anonymous user has no name."""
-    plugins = [one for one in broker.walk() if one.name.endswith("AuthenticationPlugin")]
-    if [one.name for one in plugins] != ["simpleAuthenticationPlugin"]:
+    plugins = [child for child in broker.walk() if child.name.endswith("AuthenticationPlugin")]
+    if [child.name for child in plugins] != ["simpleAuthenticationPlugin"]:
         return None
-    users = {attribute(one, "username") for one in plugins[0].all("authenticationUser")}
+    users = {attribute(child, "username") for child in plugins[0].all("authenticationUser")}
     if not users or "" in users:
         return None  # Spring beans or nested properties declare the users.
     if attribute(plugins[0], "anonymousAccessAllowed", "false") != "false" or plugins[0].child(

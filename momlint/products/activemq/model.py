@@ -27,7 +27,7 @@ def pattern_of(name: str) -> Words:
 
 def common_name(ones: Iterable[Words], others: list[Words], without: list[Words]) -> Words | None:
     """Return a name that matches both groups of patterns and none of `without`. Raise `TooMany` beyond a limit."""
-    names = (example(both, without) for one in ones for other in others for both in shared(one, other))
+    names = (example(both, without) for pattern in ones for other in others for both in shared(pattern, other))
     return next(filter(None, names), None)
 
 
@@ -47,7 +47,7 @@ class Lists:
 
 def patterns(names: Iterable[Token]) -> list[Words]:
     """Convert destination names."""
-    return [pattern_of(one.text) for one in names]
+    return [pattern_of(name.text) for name in names]
 
 
 @dataclass(slots=True)
@@ -178,7 +178,7 @@ class Bridge(NamedTuple):
         """Return the hop for one destination, or None if the bridge does not forward it."""
         connector = self.connector
         groups = (self.excluded(kind), self.included(kind), patterns(connector.lists[kind].static))
-        excluded, included, static = (any(matches(one, name) for one in group) for group in groups)
+        excluded, included, static = (any(matches(pattern, name) for pattern in group) for group in groups)
         if excluded or not included:
             return None
         return QueueRoute(

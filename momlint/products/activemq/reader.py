@@ -36,13 +36,13 @@ def read(file: File, context: Context) -> BrokerBuilder:
     broker = BrokerBuilder("activemq", [], id=context.id)
     config = Config(broker, context)
     root = load_context(config, file)
-    found = [one for one in root.all("broker") if one.closed or one.children]
+    found = [child for child in root.all("broker") if child.closed or child.children]
     broker.fragment = not found and not config.partial
     for stray in root.all("broker", "networkConnector"):
         if stray.name != "broker":
             help_ = "move it into the broker's `networkConnectors`, or check the file that includes this one"
             config.incomplete(stray.at, phrase("connector-outside-broker"), help_)
-    names = [attribute(one, "brokerName") or UNNAMED for one in found]
+    names = [attribute(element, "brokerName") or UNNAMED for element in found]
     for number, (element, name) in enumerate(zip(found, names, strict=True)):
         given = not unknown_names(name) and name != UNNAMED and bool(name.strip())
         key = name if given and names.count(name) == 1 else f"{number + 1}"
@@ -73,15 +73,15 @@ def _read_broker(config: Config, element: Element, key: str, name: str) -> None:
     if name == UNNAMED and _is_named_at_start(element):
         name = f"broker-in-{config.broker.id}"
     elements = list(_connectors(config, element))
-    for one in elements:
-        if connector := read_connector(config, one, key):
+    for child in elements:
+        if connector := read_connector(config, child, key):
             _add_connector(config, connector, name)
     check_names(config, element, elements)
 
 
 def _is_named_at_start(element: Element) -> bool:
     """Return whether a broker takes its name from its host or from Amazon MQ, whose listeners have no URI."""
-    has_listener = any("uri" in one.attributes for one in element.all("transportConnector"))
+    has_listener = any("uri" in child.attributes for child in element.all("transportConnector"))
     return attribute(element, "useLocalHostBrokerName") == "true" or not (
         has_listener or "brokerName" in element.attributes
     )

@@ -16,11 +16,11 @@ ALSO_QUEUES = "also forwards queues, which `fix` does not model"
 def topic_links(connector: Connector, group: str, remote: End) -> Iterator[Route]:
     """Yield the links to one remote broker: in each direction, one for static topics and one that follows demand."""
     lists, queues = connector.lists["topic"], connector.lists["queue"]
-    names_queues = any(one.at != connector.at for one in (*queues.static, *queues.dynamic))
-    if lists.is_empty and all(one.at == connector.at for one in (*lists.static, *lists.dynamic)):
+    names_queues = any(name.at != connector.at for name in (*queues.static, *queues.dynamic))
+    if lists.is_empty and all(name.at == connector.at for name in (*lists.static, *lists.dynamic)):
         yield from () if queues.is_empty else _queue_links(connector, group, remote)
         return
-    denied = [Filter(one.text, "", "", one.at, denied=True) for one in lists.excluded]
+    denied = [Filter(name.text, "", "", name.at, denied=True) for name in lists.excluded]
     demand_hops = _UNLIMITED if connector.consumer_ttl is None else connector.consumer_ttl
     parts = [(" static" if lists.dynamic else "", lists.static, None), ("", lists.dynamic, demand_hops)]
     for outward in (True, False) if connector.duplex else (True,):

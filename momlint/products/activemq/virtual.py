@@ -19,20 +19,22 @@ def check_forwards(bridges: Sequence[Bridge], restricted: Collection[NodeId], li
     Permissions may block a bridge at the `restricted` brokers.
     """
     brokers = linker.by_id
-    linked = dict.fromkeys(end for one in bridges for end in (one.source, one.target) if end[0])
-    forwards = {end: [one for one in settings_of(brokers[end[0]]).forwards if one.node == end[1]] for end in linked}
-    if not _uses_built_in([one for some in forwards.values() for one in some], bridges, linker):
-        forwards = {end: [one for one in some if not one.is_built_in] for end, some in forwards.items()}
+    linked = dict.fromkeys(end for bridge in bridges for end in (bridge.source, bridge.target) if end[0])
+    forwards = {
+        end: [forward for forward in settings_of(brokers[end[0]]).forwards if forward.node == end[1]] for end in linked
+    }
+    if not _uses_built_in([forward for some in forwards.values() for forward in some], bridges, linker):
+        forwards = {end: [forward for forward in some if not forward.is_built_in] for end, some in forwards.items()}
     if not any(forwards.values()):
         return
     checker = _Checker(forwards, bridges, restricted, linker)
-    for node, forward in ((end, one) for end, some in forwards.items() for one in some):
+    for node, forward in ((end, forward) for end, some in forwards.items() for forward in some):
         if not forward.is_exact:
             checker.undecided(node, forward, "use literal names, and a prefix and postfix of whole words")
             continue
         try:
             checker.check(forward)
-            touching = [one for one in bridges if node in (one.source, one.target)]
+            touching = [bridge for bridge in bridges if node in (bridge.source, bridge.target)]
             if _changes_declared_delivery(forward, touching, linker):
                 checker.undecided(node, forward, DECLARE_LINKS)
         except TooMany:
@@ -41,11 +43,11 @@ def check_forwards(bridges: Sequence[Bridge], restricted: Collection[NodeId], li
 
 def _uses_built_in(forwards: Sequence[Forward], bridges: Sequence[Bridge], linker: Linker) -> bool:
     """Return whether the deployment names ``VirtualTopic.>``. Most brokers have it and never use it."""
-    names = [name for one in bridges for kind in ("topic", "queue") for name in one.included(kind)]
-    names += (one.name for forward in forwards if not forward.is_built_in for one in forward.targets)
-    names += (one.name for one in forwards if not one.is_built_in)
-    names += (pattern_of(one.name) for one in linker.manifest.queues)
-    return any("VirtualTopic" in one for one in names)
+    names = [name for bridge in bridges for kind in ("topic", "queue") for name in bridge.included(kind)]
+    names += (target.name for forward in forwards if not forward.is_built_in for target in forward.targets)
+    names += (forward.name for forward in forwards if not forward.is_built_in)
+    names += (pattern_of(queue.name) for queue in linker.manifest.queues)
+    return any("VirtualTopic" in words for words in names)
 
 
 class _Checker:
@@ -57,11 +59,11 @@ class _Checker:
         linker: Linker,
     ) -> None:
         self.brokers, self.linker, self.restricted = linker.by_id, linker, restricted
-        self.origins = dict.fromkeys([*forwards, *(one.source for one in bridges)])
+        self.origins = dict.fromkeys([*forwards, *(bridge.source for bridge in bridges)])
         subscribed = {
             end: [*map(pattern_of, linker.peers.subscribed(self.brokers[end[0]], end[1]))] for end in forwards
         }
-        exact = {end: [one for one in some if one.is_exact] for end, some in forwards.items()}
+        exact = {end: [forward for forward in some if forward.is_exact] for end, some in forwards.items()}
         self.copies = Copies(exact, bridges, {end: some for end, some in subscribed.items() if some})
         self.checked: set[tuple[object, ...]] = set()
         self.reported: set[tuple[str, Words]] = set()
@@ -77,7 +79,7 @@ class _Checker:
         self.checked.add(key)
         possible = None
         for name in self.copies.names.sources(forward):
-            for pair in (one for end in self.origins for one in self.copies.duplicates(end, forward.kind, name)):
+            for pair in (copies for end in self.origins for copies in self.copies.duplicates(end, forward.kind, name)):
                 if all(map(self._is_certain, pair)):
                     self._report(name, *pair)
                     return
@@ -88,7 +90,7 @@ class _Checker:
 
     def _is_certain(self, copy: Copy) -> bool:
         queues = self.linker.manifest.queues
-        if copy.kind == "queue" and queues and all(len(one.consumers) < 2 for one in queues):
+        if copy.kind == "queue" and queues and all(len(queue.consumers) < 2 for queue in queues):
             return False
         return not copy.has_selector and not any(node in self.restricted for node in copy.path)
 
@@ -136,13 +138,14 @@ def _changes_declared_delivery(forward: Forward, bridges: Sequence[Bridge], link
     kind = forward.kind
     targets = [Target("queue", forward.queues(forward.name))] if forward.affixes else [*forward.targets]
     taken = [] if forward.keeps and not forward.is_fallback else [Target(kind, forward.name)]
-    if linker.manifest.declares_interest and any(one.kind == "topic" for one in (*targets, *taken)):
+    if linker.manifest.declares_interest and any(target.kind == "topic" for target in (*targets, *taken)):
         return True
     # A target queue gains another route only if the source crosses the network.
     if not forward.is_local and any(
-        common_name([forward.name], one.included(kind), one.excluded(kind)) for one in bridges
+        common_name([forward.name], bridge.included(kind), bridge.excluded(kind)) for bridge in bridges
     ):
         taken += targets
     return meet(
-        (one.name for one in taken if one.kind == "queue"), [pattern_of(one.name) for one in linker.manifest.queues]
+        (target.name for target in taken if target.kind == "queue"),
+        [pattern_of(queue.name) for queue in linker.manifest.queues],
     )

@@ -8,28 +8,19 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Iterator
 from dataclasses import replace
-from typing import NamedTuple
 
 from momlint.base.phrasing import phrase
 from momlint.network.model import Destination, Filter, NodeId
 from momlint.network.peers import Attachment, Request, Unattached
 from momlint.products.amqp_keys import has_wildcard
 from momlint.products.artemis.ends import Brokers, filter_for, overlaps
-from momlint.products.artemis.model import ANYCAST, BY_CLUSTER, MULTICAST, STOCK_QUEUES, Server, is_match
+from momlint.products.artemis.model import ANYCAST, BY_CLUSTER, MULTICAST, STOCK_QUEUES, Server, Terminus, is_match
 from momlint.source.template_variables import unknown_names
 
 
-class Terminus(NamedTuple):
-    """The address that a client uses, as a topic pattern. `queue` is empty unless it shares a queue with others."""
-
-    topic: str
-    queue: str
-    is_anycast: bool
-
-
-def find_termini(brokers: Brokers) -> dict[Request, Terminus]:
-    """Return the requests' termini, and declare the addresses that they create. Refuse a request that has none."""
-    termini = {}
+def find_termini(brokers: Brokers) -> None:
+    """Record the requests' termini, and declare the addresses that they create. Refuse a request that has none."""
+    termini = brokers.termini
     for request in brokers.linker.requests:
         if request.protocol != "amqp10":
             continue
@@ -42,7 +33,6 @@ def find_termini(brokers: Brokers) -> dict[Request, Terminus]:
         server = brokers.server(request.broker)
         if terminus.is_anycast and terminus.topic not in server.multicast | server.anycast:
             brokers.servers[request.broker] = replace(server, anycast=server.anycast | {terminus.topic})
-    return termini
 
 
 def _about(request: Request, brokers: Brokers, clause: str) -> str:
@@ -108,8 +98,9 @@ def _address_fault(request: Request, server: Server, address: str, queue: str, *
     return ""
 
 
-def attach_termini(brokers: Brokers, termini: dict[Request, Terminus]) -> None:
+def attach_termini(brokers: Brokers) -> None:
     """Answer the requests that have a terminus. Call this when the routes are complete."""
+    termini = brokers.termini
     # The queues of one name count as one queue in a cluster, behind a queue policy, and in a mirror.
     groups = {
         end: route.connection or end

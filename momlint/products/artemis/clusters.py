@@ -51,7 +51,7 @@ class _Clusters:
     def __init__(self, brokers: Brokers) -> None:
         self.brokers = brokers
         self.clusters: dict[_Node, Cluster] = {
-            (broker.id, number): one for broker, server in brokers for number, one in enumerate(server.clusters)
+            (broker.id, number): cluster for broker, server in brokers for number, cluster in enumerate(server.clusters)
         }
         #: The seeds of each cluster connection that belong to the deployment.
         self.named: dict[_Node, list[_Node]] = {node: [] for node in self.clusters}
@@ -84,8 +84,8 @@ class _Clusters:
         address, broker = self.clusters[node].announced, self.brokers.by_id[node[0]]
         if address is None or not is_loopback(address.host) or not broker.has_own_network or not broker.is_fully_read:
             return
-        members = (self.brokers.by_id[one[0]] for one in self.clusters if self.group[one] == self.group[node])
-        if any(one is not broker and one.has_own_network for one in members):
+        members = (self.brokers.by_id[member[0]] for member in self.clusters if self.group[member] == self.group[node])
+        if any(other is not broker and other.has_own_network for other in members):
             message = phrase("unreachable-announcement", address=address.text)
             report_refused(broker, address.at, message, "use a host name that the other members can resolve")
 
@@ -112,8 +112,8 @@ class _Clusters:
         named = [number for number, one in enumerate(others) if one.name == cluster.name]
         return there.id, (named or [*range(len(others)), -1])[0]
 
-    def join(self, one: _Node, other: _Node) -> None:
-        first, second = sorted((self.group[one], self.group.setdefault(other, other)))
+    def join(self, member: _Node, other: _Node) -> None:
+        first, second = sorted((self.group[member], self.group.setdefault(other, other)))
         for node, group in self.group.items() if first != second else ():
             if group == second:
                 self.group[node] = first
@@ -122,14 +122,16 @@ class _Clusters:
         """Return the members that a broker connects to: its seeds and the members that it discovers."""
         found = dict.fromkeys(self.named[node])
         if not self.clusters[node].direct:
-            mates = [one for one in self.clusters if self.group[one] == self.group[node] and one[0] != node[0]]
+            mates = [
+                member for member in self.clusters if self.group[member] == self.group[node] and member[0] != node[0]
+            ]
             found.update(dict.fromkeys(mates))
         return list(found)
 
     def known(self) -> dict[_Node, dict[_Node, AddressSet]]:
         """Return the members whose queues each broker knows, with the addresses of those queues."""
-        near = {node: self.neighbours(node) if one.hops > 0 else [] for node, one in self.clusters.items()}
-        found = {node: dict.fromkeys(near[node], one.carries) for node, one in self.clusters.items()}
+        near = {node: self.neighbours(node) if cluster.hops > 0 else [] for node, cluster in self.clusters.items()}
+        found = {node: dict.fromkeys(near[node], cluster.carries) for node, cluster in self.clusters.items()}
         for distance in range(2, len(self.clusters) + 1):
             before = {node: dict(known) for node, known in found.items()}
             for node, cluster in self.clusters.items():
@@ -184,7 +186,7 @@ def _balanced(cluster: Cluster, server: Server) -> AddressSet:
         return EVERYTHING
     queues = server.anycast - STOCK_QUEUES
     return EVERYTHING - AddressSet.named(
-        one for one in queues if cluster.balancing == "OFF" or not _redistributes(server, one)
+        address for address in queues if cluster.balancing == "OFF" or not _redistributes(server, address)
     )
 
 

@@ -118,13 +118,13 @@ class Config(XmlConfig):
             if ref.text is not None:
                 if uri is None:
                     self.broker.is_unknown(ref.text.text, ref.text.at, "connector name")
-                found.append([one._replace(at=ref.text.at) for one in self.addresses(uri)] if uri else [])
+                found.append([address._replace(at=ref.text.at) for address in self.addresses(uri)] if uri else [])
         return found
 
     def failover_addresses(self, element: Element) -> list[Address]:
         """Return the addresses of an element's static connectors in order, or none if the first is unusable."""
         peers = self.peers(element)
-        return [address for one in peers for address in one] if peers and peers[0] else []
+        return [address for addresses in peers for address in addresses] if peers and peers[0] else []
 
     def _connector(self, ref: Element) -> Token | None:
         """Return the URI of the connector that an element names. Report MOM808 if it certainly does not exist."""
@@ -162,7 +162,7 @@ class Config(XmlConfig):
         elif not found[0].host:
             message = phrase("uri-without-host")
             self.broker.report("MOM813", uri.at, message, "write `tcp://host:port`", label="no host")
-        usable = [one for one in found if one.host and not one.unknown]
+        usable = [address for address in found if address.host and not address.unknown]
         return usable if usable[:1] == found[:1] else []
 
     def pattern(self, given: Token, *, is_filter: bool = False) -> Token | None:
@@ -274,7 +274,9 @@ class Config(XmlConfig):
 
     def check(self, element: Element, section: str, what: str) -> None:
         """Report the attributes and children of an element that a section of the support table does not list."""
-        attributes = [(key, one.at) for key, one in element.attributes.items() if key not in ("xmlns", "base", "xi")]
-        for name, at in (*attributes, *((one.name, one.at) for one in element.children)):
+        attributes = [
+            (key, value.at) for key, value in element.attributes.items() if key not in ("xmlns", "base", "xi")
+        ]
+        for name, at in (*attributes, *((child.name, child.at) for child in element.children)):
             if support_of("artemis").find(section, name) is None:
                 self.unknown_setting(name, at, what)

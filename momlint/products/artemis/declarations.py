@@ -75,7 +75,7 @@ def _read_transports(config: Config, core: Element) -> None:
 def _read_groups(config: Config, core: Element) -> None:
     for element in core.all("broadcast-group", "discovery-group"):
         parts = map(element.value, ("group-address", "group-port", "jgroups-channel"))
-        key, name = " ".join(one.text for one in parts if one), element.attributes.get("name")
+        key, name = " ".join(part.text for part in parts if part), element.attributes.get("name")
         if element.name == "discovery-group" and name is not None:
             config.groups[name.text] = key
         elif element.name == "broadcast-group" and key:
@@ -88,8 +88,10 @@ def _read_addresses(config: Config, core: Element) -> None:
         name = address.attributes.get("name")
         if name is None:
             continue
-        stated = [address.attributes.get("routing-types"), *(one.text for one in address.all("routing-type"))]
-        types = " ".join([*(one.name for one in address.children), *(one.text.lower() for one in stated if one)])
+        stated = [address.attributes.get("routing-types"), *(child.text for child in address.all("routing-type"))]
+        types = " ".join(
+            [*(child.name for child in address.children), *(value.text.lower() for value in stated if value)]
+        )
         if "cast" in types and name.text and not {"*", "#"} & {*name.text}:
             (config.server.multicast if "multicast" in types else config.server.anycast).add(config.dotted(name.text))
         routing_types = frozenset(kind for kind in (ANYCAST, MULTICAST) if kind in types)

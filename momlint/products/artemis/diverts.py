@@ -26,7 +26,7 @@ def read_diverts(config: Config, core: Element) -> None:
     targets: dict[str, Token] = {}
     for element in core.all("divert"):
         if config.has_room():
-            targets.update((one.text, one) for one in _read_divert(config, element))
+            targets.update((target.text, target) for target in _read_divert(config, element))
     if targets:
         at = next(iter(targets.values())).at
         broker.nodes.append(Node(DIVERTS, at))
@@ -50,9 +50,9 @@ def _read_divert(config: Config, element: Element) -> list[Token]:
     source, selector = config.pattern(given), config.selector(element)
     if source is None:
         return []
-    names = (Token(one.strip(), forwarding.at) for one in forwarding.text.split(",") if one.strip())
-    targets = [one for one in map(config.pattern, names) if one is not None]
-    if any({"*", "#"} & {*one.text} for one in (source, *targets)):
+    names = (Token(part.strip(), forwarding.at) for part in forwarding.text.split(",") if part.strip())
+    targets = [target for target in map(config.pattern, names) if target is not None]
+    if any({"*", "#"} & {*target.text} for target in (source, *targets)):
         config.incomplete(source.at, phrase("wildcard-divert"))
         return []
     exclusive = config.truth("exclusive", element.value("exclusive"), default=False) and selector is None
@@ -81,7 +81,7 @@ def apply_diverts(brokers: Brokers) -> None:
 
 def _require_demand(brokers: Brokers, broker: BrokerBuilder, server: Server) -> None:
     """Stop federating an address that only a divert needs, unless the policy has ``enable-divert-bindings``."""
-    subscribed, consumed = brokers.peers.subscribed(broker, ""), brokers.consumed.get(broker.id, ())
+    subscribed, consumed = brokers.peers.subscribed(broker, ""), brokers.used(broker.id, only_consumed=True)
     leaving = [route for owner, route in brokers.routes() if brokers.leaves(owner, route, broker.id)]
     without_demand = {
         address

@@ -5,8 +5,9 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Iterator
 
 from momlint.network.model import Filter, Route
+from momlint.network.peers import Request
 from momlint.products.amqp_keys import TooMany, meet, words_of
-from momlint.products.artemis.model import Server, is_match, server_of
+from momlint.products.artemis.model import Server, Terminus, is_match, server_of
 from momlint.products.builder import BrokerBuilder
 from momlint.products.linker import Linker
 
@@ -18,8 +19,8 @@ class Brokers:
         self.linker, self.peers, self.by_id = linker, linker.peers, linker.by_id
         #: The declarations of each broker. Linking replaces an entry, and never changes one.
         self.servers = {broker.id: server_of(broker) for broker in linker.brokers}
-        #: The address patterns that transfers consume at each broker.
-        self.consumed: dict[str, set[str]] = {}
+        #: What the ends of transfers use at these brokers.
+        self.termini: dict[Request, Terminus] = {}
 
     def __iter__(self) -> Iterator[tuple[BrokerBuilder, Server]]:
         return ((broker, self.servers[id_]) for id_, broker in self.by_id.items())
@@ -54,6 +55,11 @@ class Brokers:
         """Return whether a route leads from `end` to another broker."""
         sender, receiver = self.ends(owner, route)
         return sender == end != receiver
+
+    def used(self, end: str, *, only_consumed: bool = False) -> set[str]:
+        """Return the address patterns that transfers use at a broker."""
+        requests = (request for request in self.termini if request.consumes or not only_consumed)
+        return {self.termini[request].topic for request in requests if request.broker == end}
 
     def routes(self) -> Iterator[tuple[BrokerBuilder, Route]]:
         """Yield every route with the broker that declares it."""

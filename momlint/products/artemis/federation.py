@@ -44,7 +44,7 @@ def read_federation(config: Config, element: Element) -> None:
         _check_has_policy(config, child)
         taken: list[Filters] = []
         policies, outward = list(_policies(config, child, known)), child.name == "downstream"
-        last = next((one for one in reversed(policies) if one.name == "address-policy"), None)
+        last = next((policy for policy in reversed(policies) if policy.name == "address-policy"), None)
         for policy in policies:
             if policy.name == "address-policy":
                 _federate(config, stream, policy, remote, taken, outward=outward, last=policy is last)
@@ -60,11 +60,10 @@ def _check_has_policy(config: Config, stream: Element) -> None:
 
 def _policies(config: Config, stream: Element, known: dict[str, Element]) -> Iterator[Element]:
     """Yield the policies of an upstream or downstream once each, in order. Report missing ones."""
-    waiting = deque(one for one in stream.children if one.name == "policy")
+    waiting = deque(child for child in stream.children if child.name == "policy")
     seen: set[int] = set()
     while waiting:
-        one = waiting.popleft()
-        ref = one.attributes.get("ref")
+        ref = waiting.popleft().attributes.get("ref")
         if ref is None:
             continue
         policy = known.get(ref.text)

@@ -17,14 +17,14 @@ _MAX_FILTERS, _MAX_TAKEN, _MAX_EXCLUDING, _MAX_WORDS = 500, 60, 3, 20
 
 def route_filters(filters: Filters, taken: Sequence[Filters]) -> tuple[Filter, ...]:
     """Return first-match link filters for the addresses in `filters` and in none of `taken`. May raise `TooMany`."""
-    denied = [Filter(one.text, "", "", one.at, denied=True) for one in filters.excludes]
+    denied = [Filter(pattern.text, "", "", pattern.at, denied=True) for pattern in filters.excludes]
     if not filters.includes:
         return ()
-    given = [one for some in (filters, *taken) for one in (*some.includes, *some.excludes)] if taken else []
+    given = [pattern for some in (filters, *taken) for pattern in (*some.includes, *some.excludes)] if taken else []
     if (
         len(taken) > _MAX_TAKEN
-        or sum(bool(one.excludes) for one in taken) > _MAX_EXCLUDING
-        or any(one.text.count(".") >= _MAX_WORDS for one in given)
+        or sum(bool(earlier.excludes) for earlier in taken) > _MAX_EXCLUDING
+        or any(pattern.text.count(".") >= _MAX_WORDS for pattern in given)
     ):
         raise TooMany
     left = list(islice(_left(filters.includes, tuple(taken)), _MAX_FILTERS + 1))
@@ -45,18 +45,18 @@ def filters_apart(filters: Filters, taken: Sequence[Filters], report: Callable[[
 
 def _left(includes: Sequence[Token], taken: tuple[Filters, ...]) -> Iterator[Filter]:
     if not taken:
-        yield from (Filter(one.text, "", "", one.at) for one in includes)
+        yield from (Filter(pattern.text, "", "", pattern.at) for pattern in includes)
         return
     first, rest = taken[0], taken[1:]
     for excluded in first.excludes:
-        inside = [one for given in includes for one in _both(given, excluded)]
+        inside = [pattern for given in includes for pattern in _both(given, excluded)]
         if len(inside) > _MAX_FILTERS:
             raise TooMany
         if inside:
             yield from _left(inside, rest)
     for given in includes:
         for other in first.includes:
-            yield from (Filter(one.text, "", "", other.at, denied=True) for one in _both(given, other))
+            yield from (Filter(pattern.text, "", "", other.at, denied=True) for pattern in _both(given, other))
     yield from _left(includes, rest)
 
 

@@ -35,12 +35,8 @@ def link(members: Sequence[Broker], peers: Peers) -> Linked:
     brokers, discovery = Brokers(linker), Discovery(linker.brokers)
     _stop_backups(brokers)
     declare_queues(brokers)
-    transferred, termini = remove_transferred(brokers), find_termini(brokers)
-    used: dict[str, set[str]] = defaultdict(set)
-    for request, terminus in termini.items():
-        used[request.broker].add(terminus.topic)
-        if request.consumes:
-            brokers.consumed.setdefault(request.broker, set()).add(terminus.topic)
+    transferred = remove_transferred(brokers)
+    find_termini(brokers)
     for broker in linker.brokers:
         _resolve(brokers, discovery, broker)
         _skip_standby_routes(brokers, broker)
@@ -55,8 +51,8 @@ def link(members: Sequence[Broker], peers: Peers) -> Linked:
     _share_bridges(brokers, carried)
     apply_diverts(brokers)
     report_undeclared(brokers)
-    report_created(brokers, transferred, used)
-    attach_termini(brokers, termini)
+    report_created(brokers, transferred)
+    attach_termini(brokers)
     settle_selectors(brokers)
     route_queues(brokers)
     brokers.change(lambda _, route: _in_one_file(route))

@@ -59,6 +59,14 @@ class DeclaredQueue(NamedTuple):
     has_filter: bool
 
 
+class Terminus(NamedTuple):
+    """The address that an AMQP client uses, as a topic pattern. `queue` is empty unless it uses a named queue."""
+
+    topic: str
+    queue: str
+    is_anycast: bool
+
+
 class Filters(NamedTuple):
     """The addresses that match one of `includes` and none of `excludes`, as AMQP topic patterns."""
 

@@ -20,8 +20,8 @@ _ADVICE = (
 
 def declare_queues(brokers: Brokers) -> None:
     """Make each queue of the manifest an anycast address, as its clients do, unless a broker declares it otherwise."""
-    topics = {one for _, server in brokers for one in server.multicast}
-    names = {_address(brokers, one.name) for one in brokers.peers.manifest.queues} - topics
+    topics = {address for _, server in brokers for address in server.multicast}
+    names = {_address(brokers, queue.name) for queue in brokers.peers.manifest.queues} - topics
     for broker, server in brokers if names else ():
         brokers.servers[broker.id] = replace(server, anycast=server.anycast | names)
 
@@ -37,7 +37,9 @@ def route_queues(brokers: Brokers) -> None:
         address = _address(brokers, queue)
         for broker, _ in brokers:
             for target in _reached(NodeId(broker.id), address, leaving):
-                if not any(one.exclusive and one.source.text == address for one in brokers.server(target[0]).diverts):
+                if not any(
+                    divert.exclusive and divert.source.text == address for divert in brokers.server(target[0]).diverts
+                ):
                     yield QueueRoute(NodeId(broker.id), target, broker.id, broker.nodes[0].at, max_hops=1)
 
     brokers.linker.route_queues(routes, advice=_ADVICE)

@@ -21,7 +21,7 @@ def read_queue_policy(config: Config, element: Element, owner: str, remote: End,
     found: dict[str, list[tuple[str, str]]] = {"include": [], "exclude": []}
     for child in element.all(*found):
         given = (child.attributes.get(key) for key in ("address-match", "queue-match"))
-        address, queue = (config.pattern(one) if one and one.text else Token("#", child.at) for one in given)
+        address, queue = (config.pattern(match) if match and match.text else Token("#", child.at) for match in given)
         if address and queue:
             found[child.name].append((address.text, queue.text))
     name = element.attributes.get("name", Token(element.name, element.at))
@@ -54,14 +54,18 @@ class QueueNames:
     """
 
     def __init__(self, brokers: Brokers) -> None:
-        self._queues = {one for _, server in brokers for one in server.queues}
+        self._queues = {pair for _, server in brokers for pair in server.queues}
         declared = {address for address, _ in self._queues}
-        anycast = {one for _, server in brokers for one in server.anycast}
-        multicast = {one for _, server in brokers for one in server.multicast} - declared
-        subscribed = {one for broker, _ in brokers for one in brokers.peers.subscribed(broker, "")}
-        self._queues |= {(one, one) for one in (subscribed | anycast) - declared if not {"*", "#"} & {*one}}
+        anycast = {address for _, server in brokers for address in server.anycast}
+        multicast = {address for _, server in brokers for address in server.multicast} - declared
+        subscribed = {pattern for broker, _ in brokers for pattern in brokers.peers.subscribed(broker, "")}
+        self._queues |= {
+            (address, address) for address in (subscribed | anycast) - declared if not {"*", "#"} & {*address}
+        }
         routes = [route for _, route in brokers.routes() if route.remote.key != DIVERTS]
-        self._bridged = {one for one in anycast - STOCK_QUEUES if any(filter_for(route, one) for route in routes)}
+        self._bridged = {
+            address for address in anycast - STOCK_QUEUES if any(filter_for(route, address) for route in routes)
+        }
         self._topics = AddressSet.named(multicast)
         for route in routes:
             self._topics |= _enclosing(route)
@@ -70,7 +74,7 @@ class QueueNames:
     def moved_by(self, broker: BrokerBuilder, policy: QueuePolicy) -> AddressSet:
         """Return the addresses whose messages a policy moves. Report a queue that another link also consumes."""
         found = matched(policy, self._queues)
-        if shared := sorted(one for one in self._bridged if one in found):
+        if shared := sorted(address for address in self._bridged if address in found):
             message = phrase("shared-queue-policy", address=shared[0][:80])
             broker.incomplete(policy.route.at, message, "make sure that the two links do not compete for its messages")
         return found - self._topics
@@ -78,9 +82,9 @@ class QueueNames:
 
 def _enclosing(route: Route) -> AddressSet:
     found = NOTHING
-    for one in reversed(route.filters):
-        if not one.denied:
-            found |= AddressSet.around(one.pattern)
-        elif is_exact(one.pattern):
-            found -= AddressSet.around(one.pattern)
+    for entry in reversed(route.filters):
+        if not entry.denied:
+            found |= AddressSet.around(entry.pattern)
+        elif is_exact(entry.pattern):
+            found -= AddressSet.around(entry.pattern)
     return found

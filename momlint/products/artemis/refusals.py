@@ -16,8 +16,10 @@ def read_permissions(config: Config, core: Element) -> None:
     enabled = core.value("security-enabled")
     if enabled is not None and enabled.text.lower() in config.false:
         return
-    settings = {one.attributes["match"]: one for one in core.all("security-setting") if "match" in one.attributes}
-    general = next((one for match, one in settings.items() if match.text == config.wildcards.any_words), None)
+    settings = {
+        child.attributes["match"]: child for child in core.all("security-setting") if "match" in child.attributes
+    }
+    general = next((setting for match, setting in settings.items() if match.text == config.wildcards.any_words), None)
     for match, setting in settings.items():
         for action in () if match.text.startswith("activemq.") else ("send", "consume"):
             if general is not None and _roles(general, action) - _roles(setting, action):
@@ -25,8 +27,13 @@ def read_permissions(config: Config, core: Element) -> None:
 
 
 def _roles(setting: Element, action: str) -> set[str]:
-    given = ({key: value.text for key, value in one.attributes.items()} for one in setting.all("permission"))
-    return {role.strip() for one in given if one.get("type") == action for role in one.get("roles", "").split(",")}
+    given = ({key: value.text for key, value in child.attributes.items()} for child in setting.all("permission"))
+    return {
+        role.strip()
+        for permission in given
+        if permission.get("type") == action
+        for role in permission.get("roles", "").split(",")
+    }
 
 
 def report_refusals(brokers: Brokers) -> None:
@@ -56,6 +63,8 @@ def report_refusals(brokers: Brokers) -> None:
 
 
 def _may_carry(route: Route, pattern: str) -> bool:
-    carried = [one for one in route.filters if not one.denied]
-    names = (one.add + one.pattern.removeprefix(one.strip) if route.outward else one.pattern for one in carried)
+    carried = [entry for entry in route.filters if not entry.denied]
+    names = (
+        entry.add + entry.pattern.removeprefix(entry.strip) if route.outward else entry.pattern for entry in carried
+    )
     return any(overlaps(name, pattern) for name in names)

@@ -34,7 +34,7 @@ class _Edge(NamedTuple):
 
 def settle_selectors(brokers: Brokers) -> None:
     """Report MOM816 for each filter that could matter, and close its link unless unknown filters are widened."""
-    selectors = [(broker, one) for broker, server in brokers for one in server.selectors]
+    selectors = [(broker, selector) for broker, server in brokers for selector in server.selectors]
     if not selectors:
         return
     graph = _Graph(brokers)
@@ -90,11 +90,11 @@ class _Graph:
         """Return whether a filter may be on a cycle, or on one of two paths between the same addresses."""
         if not self._is_complete or (broker.id, selector.route) in self._wild:
             return True
-        edges = (one for one in self._edges[broker.id, selector.route] if selector.address in (None, one.tail[1]))
+        edges = (edge for edge in self._edges[broker.id, selector.route] if selector.address in (None, edge.tail[1]))
         return any(
-            _reached([one.head], self._leaving, one)
-            & _reached(_reached([one.tail], self._entering, one), self._leaving, one)
-            for one in edges
+            _reached([edge.head], self._leaving, edge)
+            & _reached(_reached([edge.tail], self._entering, edge), self._leaving, edge)
+            for edge in edges
         )
 
 
@@ -114,7 +114,7 @@ def _ends_divert(broker: BrokerBuilder, route: Route) -> bool:
 
 
 def _filters(route: Route) -> set[str]:
-    return {one.pattern for one in route.filters}
+    return {entry.pattern for entry in route.filters}
 
 
 def _is_literal(address: str) -> bool:

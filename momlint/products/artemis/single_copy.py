@@ -46,11 +46,13 @@ def hops_of(brokers: Brokers) -> list[Hop]:
         for broker, server in brokers
         for route, carries in server.mirrors
     ]
-    if policies := [(broker, one) for broker, server in brokers for one in server.queue_policies]:
+    if policies := [(broker, policy) for broker, server in brokers for policy in server.queue_policies]:
         names = QueueNames(brokers)
-        for broker, one in policies:
-            kind: _Kind = "chained queue" if one.chains else "queue"
-            hops.append(Hop(kind, *brokers.ends(broker, one.route), names.moved_by(broker, one), (broker, one.route)))
+        for broker, policy in policies:
+            kind: _Kind = "chained queue" if policy.chains else "queue"
+            hops.append(
+                Hop(kind, *brokers.ends(broker, policy.route), names.moved_by(broker, policy), (broker, policy.route))
+            )
     return hops
 
 

@@ -5,7 +5,7 @@ Artemis opens one AMQP link for each matching queue or address, so a wildcard st
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterator, Sequence
 from dataclasses import replace
 
 from momlint.base.phrasing import phrase
@@ -84,13 +84,10 @@ def remove_transferred(brokers: Brokers) -> list[tuple[BrokerBuilder, AmqpPolicy
     return transferred
 
 
-def report_created(
-    brokers: Brokers, transferred: Sequence[tuple[BrokerBuilder, AmqpPolicy]], used: Mapping[str, set[str]]
-) -> None:
+def report_created(brokers: Brokers, transferred: Sequence[tuple[BrokerBuilder, AmqpPolicy]]) -> None:
     """Report a wildcard that matches addresses which clients may create, if those can travel over another link.
 
-    An address that crosses only this link cannot be part of a loop or of a second path. `used` holds the addresses
-    that transfers use at each broker.
+    An address that crosses only this link cannot be part of a loop or of a second path.
     """
     for broker, policy in transferred:
         server = brokers.server(broker.id)
@@ -100,7 +97,7 @@ def report_created(
         covered = {server.wildcards.standard(address) for address, _ in _matched(policy, server)}
         if policy.kind == "address":
             covered |= server.anycast
-        others = {*used.get(broker.id, ()), *_carried(brokers, broker.id)} - covered
+        others = {*brokers.used(broker.id), *_carried(brokers, broker.id)} - covered
         for owner, other in transferred:
             if owner is broker and other is not policy:
                 others.update(_open_patterns(other, server))

@@ -17,8 +17,8 @@ _NO_HOST: Final = ("vm:", "invm:", "udp:", "jgroups:")
 
 def parameters(element: Element) -> dict[str, Token]:
     """Return the ``param`` children of a connector or acceptor, which old files and broker properties have."""
-    pairs = (one.attributes for one in element.all("param"))
-    return {one["key"].text: one["value"] for one in pairs if {"key", "value"} <= one.keys()}
+    pairs = (child.attributes for child in element.all("param"))
+    return {pair["key"].text: pair["value"] for pair in pairs if {"key", "value"} <= pair.keys()}
 
 
 def options(element: Element) -> dict[str, str]:
@@ -46,5 +46,5 @@ def parse_uri(uri: Token) -> list[Address]:
     first = first[1:].rpartition(")")[0] if first.startswith("(") else first.partition("?")[0]
     # A password in the query may contain `#` or a comma, so a further address needs a scheme, port or placeholder.
     head, *rest = [*first.split(","), *others.split(",")]
-    parts = [head, *(one for one in rest if re.search(r"://|:\d", one) or unknown_names(one))]
+    parts = [head, *(part for part in rest if re.search(r"://|:\d", part) or unknown_names(part))]
     return [read_address(part, uri.at) for part in parts if not part.strip().startswith(_NO_HOST)]
