@@ -16,7 +16,7 @@ def writer_for(rewriting: Rewriting, file: str) -> Writer:
     kind = kind_in(rewriting, file)
     if kind is None:
         return TopologyWriter(rewriting.patches(file), lambda number: rewriting.loaded.documents[number][1], yaml_name)
-    reference = PRODUCTS[kind].writer
+    reference = PRODUCTS[kind].writer if kind in PRODUCTS else None  # An embedded text has the kind of its packaging.
     if reference is None:
         raise Unpatchable(f"momlint cannot edit {kind} files")
     writer: Writer = load(reference)(rewriting.patches(file))
