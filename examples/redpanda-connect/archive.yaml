@@ -1,4 +1,4 @@
-# Copies sensor readings from MQTT to Kafka. Nothing returns them.
+# Copies sensor readings from MQTT to Kafka.
 input:
   mqtt:
     urls: [tcp://edge:1883]

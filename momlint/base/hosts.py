@@ -15,3 +15,11 @@ ANY_DOMAIN = "*"
 def is_loopback(host: str) -> bool:
     """Return whether `host` names the local machine."""
     return host in LOOPBACK or host.startswith("127.")
+
+
+def server_name(server: str) -> str:
+    """Return what the spellings of ``host:port`` share: a local host's first label, or else the whole host."""
+    host = server.partition(" ")[0].partition(":")[0]
+    if is_loopback(host):
+        return "localhost"
+    return host.partition(".")[0] if host.count(".") == 1 or ".svc" in host else host

@@ -29,6 +29,8 @@ def find(network: Network) -> Iterator[Problem]:
         unattached = {address for end in ends if end.protocol is None for address in end.addresses}
         for address in dict.fromkeys(broker.addresses()):
             kind = peers.resolution(broker, address).kind
+            if broker.family.is_client and (kind == "service" or (kind == "similar" and address not in linked)):
+                continue  # A client may use any server, and it has its own gap for a guess.
             if kind == "foreign":
                 # One connection can have both transfers and routes that only the broker's own family understands.
                 if address in unattached or (broker.id, address) not in network.transfer_addresses:

@@ -1,4 +1,4 @@
-"""The signatures that belong to no single product: pipelines, edits of config files, and the packaging of brokers."""
+"""The signatures that belong to no single product: edits of config files and the packaging of brokers."""
 
 from __future__ import annotations
 
@@ -7,27 +7,13 @@ from functools import cache
 
 from momlint.formats.known_products import Products
 from momlint.formats.packaging import Unread
-from momlint.formats.signatures import EXCLUDE, KIND, MANIFESTS, RENDER, Signature
-
-#: A broker protocol inside the `input` or `output` block of a pipeline.
-_BROKER_END = (
-    r"(?:_resources)?:(?:.*\n(?>(?:\1[ -].*| *)\n){0,200}?\1[ -]++|.{0,200}?[{,] *)"
-    r"(?:mqtt|nats\w*|amqp_\w+|kafka\w*|redpanda\w*): *(?:$|[{&*])"
-)
-_PIPELINE = Signature(
-    "the Redpanda Connect or Benthos pipeline",
-    "make sure that its output cannot return to its input or arrive twice" + EXCLUDE,
-    ("yaml", "template"),
-    (b"input:&output:",),
-    f"^( *+)input{_BROKER_END}",
-    f"^( *+)output{_BROKER_END}",
-)
+from momlint.formats.signatures import KIND, MANIFESTS, RENDER, Signature
 
 
 @cache
 def all_signatures(products: Products) -> tuple[Signature, ...]:
     """Return the signatures of the products and the shared ones, in the order in which they are tried."""
-    signatures = *products.unread.signatures, _PIPELINE, *_configs(products.unread), *_charts(products)
+    signatures = *products.unread.signatures, *_configs(products.unread), *_charts(products)
     return tuple(sorted(signatures, key=lambda signature: signature.is_fallback))
 
 

@@ -158,10 +158,8 @@ def _packaging(
 
         data = as_utf8(workspace.access(file).read(file))
         texts[file] = decode(data)[0]
-        if file not in deployment.harmless:
-            problems += find_in_input(
-                file, data, known_products(), built=any(file in project.texts for project in projects)
-            )
+        is_built = any(file in project.texts for project in projects)
+        problems += find_in_input(file, data, known_products(), built=is_built)
     sources = [_source(file, text) for file, text in texts.items()]
     if sources:
         yield LoadedTopology(sources[0], index, workspace.access(sources[0].file), problems=problems, sources=sources)

@@ -8,6 +8,7 @@ from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence
 from itertools import pairwise
 
+from momlint.base.hosts import is_loopback
 from momlint.base.labels import VARIANT_WORDS
 from momlint.inputs.discovery_edges import discovery_edges
 from momlint.inputs.endpoints import Endpoint
@@ -40,10 +41,19 @@ def _address_edges(peers: Peers, workspace: Workspace) -> Iterator[tuple[str, st
             # A single similar broker joins too, so that MOM815 can say what linking the two would reveal.
             if kind != "claimed" and len({by_id[one].identity for one in targets}) == 1:
                 yield source.slot, by_id[targets[0]].slot
+            elif kind == "external" and source.broker.family.is_client and _is_shared(source, host):
+                environment = frozenset(re.findall(r"[^\W_]+", source.slot.lower())) & VARIANT_WORDS
+                yield source.slot, first_client.setdefault((environment, host, port), source.slot)
             elif kind == "external" and source.placement is None:
                 # Files in one folder, or named together, can loop or clash through the same external broker.
                 folder = source.folders[0] if workspace.searched_folder(source.broker.file) else None
                 yield source.slot, first_client.setdefault((folder, source.broker.family.name, host, port), source.slot)
+
+
+def _is_shared(source: Endpoint, host: str) -> bool:
+    """Return whether a host name may mean the same server in other folders."""
+    services = source.placement.other_services if source.placement else ()
+    return not is_loopback(host) and all(name != host for _, name in services)
 
 
 def _site_edges(peers: Peers) -> Iterator[tuple[str, str]]:

@@ -55,13 +55,7 @@ def deployments_of(kinds: Mapping[str, str], claimed: Collection[str], workspace
         if (kind == UNREAD or kind in FORMATS) and (path := real_path(file)) not in covered
         if (path not in read if kind == UNREAD else _has_gaps(file, workspace))
     ]
-    deployments = _with_unread(deployments, unread)
-    if yaml_files := [file for file in unread if file.endswith((".yaml", ".yml"))]:
-        from momlint.inputs.pipelines.selection import harmless_pipelines
-
-        harmless = harmless_pipelines(yaml_files, kinds, deployments, endpoints, workspace)
-        deployments = [one._replace(harmless=tuple(sorted(harmless & {*one.unread}))) for one in deployments]
-    return _with_unique_names(deployments)
+    return _with_unique_names(_with_unread(deployments, unread))
 
 
 def _link_targets(peers: Peers) -> set[Endpoint]:

@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 from collections.abc import Hashable, Iterator
 
+from momlint.base.hosts import server_name
 from momlint.base.labels import VARIANT_WORDS
 from momlint.inputs.endpoints import Endpoint
 from momlint.network.addresses import Address
@@ -15,6 +16,8 @@ _MAX_WORDS = 12
 
 def keys_of(endpoint: Endpoint) -> Iterator[Hashable]:
     """Yield the look-up keys, such as names and ports, by which an address can find a broker."""
+    if endpoint.broker.family.is_client:
+        return
     for host, port in endpoint.hosts:
         yield from (("declared", host, port), ("declared", host))
     if endpoint.broker.fragment and endpoint.name is None:
@@ -26,6 +29,8 @@ def keys_of(endpoint: Endpoint) -> Iterator[Hashable]:
     names = names_of(endpoint)
     yield from (("name", name) for name in names)
     yield from (("listener", host) for node in endpoint.broker.nodes for host in node.hosts)
+    if endpoint.broker.shares_nodes:
+        yield from (("cluster", server_name(host)) for node in endpoint.broker.nodes for host in node.hosts)
     placement = endpoint.placement
     if placement is None or placement.stack == "host":
         yield from (("port", port) for port in endpoint.ports)

@@ -49,7 +49,7 @@ def classify(path: str, data: bytes) -> str | None:
     name, data = path.lower(), as_utf8(data)
     if name.endswith(_YAML) and _is_topology(path, data):
         return TOPOLOGY
-    if may_be_native(name) and (kind := kind_of(path, data)) is not None:
+    if (may_be_native(name) or name.endswith(_YAML)) and (kind := kind_of(path, data)) is not None:
         return kind
     for product in () if "." in os.path.basename(name) else PRODUCTS.values():
         if product.start and re.match(product.start, data) and kind_of(path, data) == product.kind:

@@ -153,8 +153,6 @@ class Deployment(NamedTuple):
     unread: tuple[str, ...] = ()
     peers: tuple[tuple[PeerKey, Resolution], ...] = ()
     former_names: tuple[tuple[str, str], ...] = ()
-    #: The pipelines among `unread` that can cause neither a loop nor a duplicate.
-    harmless: tuple[str, ...] = ()
 
     @property
     def grouped_by(self) -> str:

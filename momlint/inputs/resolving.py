@@ -11,7 +11,7 @@ import re
 from collections import defaultdict
 from collections.abc import Callable, Hashable, Iterable, Sequence
 
-from momlint.base.hosts import ANY_DOMAIN, is_loopback
+from momlint.base.hosts import ANY_DOMAIN, is_loopback, server_name
 from momlint.inputs.broker_choice import (
     decide,
     ids_of,
@@ -60,6 +60,8 @@ class AddressIndex:
 
     def _any(self, source: Endpoint, address: Address) -> Resolution:
         """Resolve an address. A broker of another family counts only if none of the source's own is there."""
+        if source.broker.family.is_client:
+            return self._for_client(source, address)
         own = self._resolve(source, address)
         if not self._has_several_families or own.kind not in ("external", "service", "private", "similar"):
             return own
@@ -70,6 +72,25 @@ class AddressIndex:
         if foreign.kind == "found" or (foreign.kind == "closed" and source.placement is not None):
             return foreign._replace(kind="foreign")
         return foreign if foreign.kind == "ambiguous" else own
+
+    def _for_client(self, source: Endpoint, address: Address) -> Resolution:
+        """Resolve the address of a client, which may use a broker of any product."""
+        ends = (end for route in source.broker.routes for end in (route.local, route.remote))
+        if any(end.protocol == "kafka" and address in end.addresses for end in ends):
+            # Only the files that name a Kafka cluster describe it, and any of them will do.
+            found = self._nearest(source, [("cluster", server_name(address.host))])
+            found = same_environment(source, found)
+            return (
+                Resolution("found", ids_of(one for one in found if one.identity == found[0].identity))
+                if found
+                else EXTERNAL
+            )
+        resolution = self._resolve(source, address)
+        if resolution.kind == "external" and source.placement is None and "." not in address.host:
+            # The name of a standalone file often says nothing about its host, so a broker nearby may be meant.
+            nearby = self._nearest(source, [("port", address.port)], lambda one: not one.placement)
+            return Resolution("similar", ids_of(nearby)) if len({one.identity for one in nearby}) == 1 else resolution
+        return resolution
 
     def _resolve(self, source: Endpoint, address: Address) -> Resolution:
         host, port = address.host, address.port
@@ -232,7 +253,9 @@ class AddressIndex:
 
         def accept(one: Endpoint) -> bool:
             is_copy = (address.host, address.port) in one.addresses and names_of(one) == names_of(source)
-            return one.broker.family is source.broker.family and not is_copy
+            is_suitable = one.accepts(address.port) and not one.broker.shares_nodes
+            family = source.broker.family
+            return is_suitable if family.is_client else one.broker.family is family and not is_copy
 
         def accept_weak(one: Endpoint) -> bool:
             is_client = (address.host, address.port) in one.addresses

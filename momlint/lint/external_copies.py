@@ -1,7 +1,8 @@
-"""Reports duplicates at external MQTT brokers. The main check counts copies only at the checked brokers."""
+"""Reports duplicates that start or end at external brokers. The main check counts copies only between checked ones."""
 
 from __future__ import annotations
 
+from collections import Counter
 from typing import TYPE_CHECKING
 
 from momlint.analysers.interface import FleetServices
@@ -20,12 +21,14 @@ def add_external_copies(result: FileResult, opened: Opened, options: Options, se
     """Check a deployment again with subscribers at its external brokers, if one of them may receive duplicates."""
     if opened.assuming is None or result.proof.gaps or result.proof.codes & {"MOM801", "MOM807"}:
         return
-    names = {name for part in opened.joined.values() for name in _with_several_paths(part.network)}
+    networks = [part.network for part in opened.joined.values()]
+    names = {name for network in networks for name in (*_with_several_paths(network), *_behind_clients(network))}
     if not names:
         return
     again = run_checks(opened.assuming("external-subscribers"), options, services)
     copies = [one for one in again.findings if one.code == "MOM804" and one.data.get("broker") in names]
-    result.findings += copies
+    known = {one.data.get("broker") for one in result.findings if one.code == "MOM804"}
+    result.findings += [one for one in copies if one.data.get("broker") not in known]
     result.proof.codes |= {one.code for one in copies}
     if not result.summary.undecided:
         result.findings += [one for one in again.findings if one.code in NEVER]
@@ -44,3 +47,14 @@ def _with_several_paths(network: Network) -> set[str]:
             origin = None if link.tail in linked else link.tail
             bridges.setdefault((link.head, origin), set()).add((link.tail, link.route.connection))
     return {name for (name, _), found in bridges.items() if len(found) > 1}
+
+
+def _behind_clients(network: Network) -> set[str]:
+    """Return the brokers that several links feed, if a client with an external end may send messages to them."""
+    external, links = network.external, [*network.all_links()]
+    clients = (link for link in links if link.owner.family.is_client)
+    reached = {link.head for link in clients if not external.isdisjoint((link.tail, link.head))}
+    while more := {link.head for link in links if link.tail in reached} - reached:
+        reached |= more
+    fed = Counter(link.head for link in links)
+    return {name for name in reached if fed[name] > 1}

@@ -82,6 +82,24 @@ def account_for_gaps(result: FileResult, opened: Opened, options: Options, servi
             result.proof.may_loop = 0
 
 
+def account_for_conditions(
+    result: FileResult, found: set[str], opened: Opened, options: Options, services: FleetServices
+) -> FileResult:
+    """Add the gaps that may only block routes, if a loop or duplicate is in `result` or the first check `found` one."""
+    is_hiding = any(part.network.hides_conditions for part in opened.joined.values())
+    if not is_hiding or opened.assuming is None or not (found | result.proof.codes) & _EXTRA_COPIES:
+        return result
+    stated = opened.assuming("conditions")
+    stated.assuming = opened.assuming
+    complete = run_checks(stated, options, services)
+    complete.summary.deployments = result.summary.deployments
+    account_for_gaps(complete, stated, options, services)
+    before, after = (
+        {_key(fault) for fault in run.findings if fault.code in _EXTRA_COPIES} for run in (result, complete)
+    )
+    return complete if result.proof.gaps or before != after else result
+
+
 def account_for_optional_fragments(
     result: FileResult, opened: Opened, options: Options, services: FleetServices
 ) -> FileResult:

@@ -5,8 +5,8 @@ A product therefore implements protocols, and never knows its partner. A failed 
 
 from __future__ import annotations
 
-from collections import Counter
-from collections.abc import Mapping, Sequence
+from collections import defaultdict
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 from typing import Final, TypeAlias
 
@@ -15,17 +15,19 @@ from momlint.network.broker import Broker
 from momlint.network.locations import At
 from momlint.network.model import Destination, End, Filter, NodeId, Route
 from momlint.network.peers import Attachment, Peers, Request, Transfer, Unattached
-from momlint.network.protocols import NAME_SYNTAX, translated
-from momlint.source.gaps import Effect, gap
+from momlint.network.protocols import NAME_SYNTAX, SEPARATORS, translated
+from momlint.source.gaps import Effect, Gap, gap
 
 Answers: TypeAlias = Mapping[Request, Attachment | Unattached]
 
+#: Completes a name of which only the start is known.
+SAMPLE: Final = "value"
 _DECLARE: Final = "to check the messages that it forwards, declare equivalent `links` in a manifest"
 
 
 def requests_of(transfers: Sequence[Transfer], peers: Peers) -> tuple[Request, ...]:
     """Return the requests to the configured brokers at the ends of `transfers`."""
-    requests = (request for transfer in transfers for request in _requests(transfer, peers))
+    requests = (request for transfer in transfers if not transfer.is_repeat for request in _requests(transfer, peers))
     return tuple(dict.fromkeys(request for request in requests if request.broker))
 
 
@@ -34,36 +36,52 @@ def attach(
 ) -> tuple[list[Broker], tuple[Destination, ...]]:
     """Return the owners of `transfers` with the resulting routes and gaps, and the destinations at their ends."""
     owners = {transfer.owner: peers.brokers[transfer.owner] for transfer in transfers}
-    ends = [[_answer(request, peers, answers) for request in _requests(transfer, peers)] for transfer in transfers]
-    consumers = Counter(source.destination[:3] for source, _ in ends if isinstance(source, Attachment))
+    running = [transfer for transfer in transfers if not transfer.is_repeat]
+    ends = [[_answer(request, peers, answers) for request in _requests(transfer, peers)] for transfer in running]
+    consumers: dict[object, set[tuple[str, str]]] = defaultdict(set)
+    for (id_, route, *_), (source, _) in zip(running, ends, strict=True):
+        if isinstance(source, Attachment):
+            consumers[source.destination[:3]].add((id_, route.bridge or route.id))
     routes: dict[str, dict[str, Route | None]] = {
         id_: {route.id: route for route in owner.routes} for id_, owner in owners.items()
     }
-    for (id_, route), (source, target) in zip(transfers, ends, strict=True):
-        owner, file = owners[id_], owners[id_].file_of(route.at)
+    for transfer in transfers:
+        routes[transfer.owner][transfer.route.id] = None
+    for transfer, (source, target) in zip(running, ends, strict=True):
+        owner, route = owners[transfer.owner], transfer.route
         if isinstance(source, Attachment) and isinstance(target, Attachment):
-            attached = _route(route, source, target)
-            node, name, kind, _ = source.destination
-            if kind == "queue" and node.broker and consumers[node, name, kind] > 1:
-                message = phrase("shared-source-queue", name=name)
-                help_ = "give each link a queue of its own if each should get every message"
-                owners[id_] = owner.with_problems(gap(route.at.span, message, help_, file=file, effect=Effect.COUNT))
-                attached = attached.may_block()
-            for caveat in dict.fromkeys((*source.caveats, *target.caveats)):
-                message = phrase("selection-assumed", link=route.id, caveat=caveat)
-                doubt = gap(route.at.span, message, _DECLARE, file=file, effect=Effect.FILTER)
-                owners[id_], attached = owners[id_].with_problems(doubt), attached.may_block()
-            routes[id_][route.id] = attached
+            gaps = [*transfer.gaps, *_doubts(owner, transfer, source, target, len(consumers[source.destination[:3]]))]
+            attached = _route(transfer, source, target)
+            routes[owner.id][route.id] = attached.may_block() if gaps else attached
         else:
             reason = next(end.reason for end in (source, target) if isinstance(end, Unattached))
             message = phrase("transfer-not-checked", link=route.id, why=reason)
-            owners[id_] = owner.with_problems(gap(route.at.span, message, _DECLARE, file=file))
-            routes[id_][route.id] = None
+            gaps = [gap(route.at.span, message, _DECLARE, file=owner.file_of(route.at))]
+        owners[owner.id] = owner.with_problems(*gaps)
     destinations = (end.destination for pair in ends for end in pair if isinstance(end, Attachment))
     return (
         [replace(owner, routes=tuple(filter(None, routes[id_].values()))) for id_, owner in owners.items()],
         tuple(dict.fromkeys(destination for destination in destinations if destination.node.broker)),
     )
+
+
+def _doubts(owner: Broker, transfer: Transfer, source: Attachment, target: Attachment, consumers: int) -> Iterator[Gap]:
+    """Yield the reasons why a route may differ from its model. `consumers` counts the links that use its source."""
+    route = transfer.route
+    span, file = route.at.span, owner.file_of(route.at)
+    # Most clients have such a condition, so it is reported only where the verdict depends on it.
+    blocks = Effect.BLOCK if owner.family.is_client else Effect(0)
+    node, name, kind, _ = source.destination
+    if kind == "queue" and node.broker and consumers > 1:
+        message = phrase("shared-source-queue", name=name)
+        help_ = "give each link a queue of its own if each should get every message"
+        yield gap(span, message, help_, file=file, effect=Effect.COUNT | blocks)
+    for caveat in dict.fromkeys((*source.caveats, *target.caveats)):
+        message = phrase("selection-assumed", link=route.id, caveat=caveat)
+        yield gap(span, message, _DECLARE, file=file, effect=Effect.FILTER | blocks)
+    if route.target.is_prefix and _prefixes(transfer, source, target) is None:
+        message = phrase("target-topic-unknown")
+        yield gap(span, message, _DECLARE, file=file, effect=Effect.TOPIC)
 
 
 def _requests(transfer: Transfer, peers: Peers) -> tuple[Request, Request]:
@@ -82,7 +100,8 @@ def _request(owner: Broker, end: End, at: At, peers: Peers, *, consumes: bool) -
         address = end.addresses[0]
         target = peers.target(owner, address) or peers.foreign(owner, address)
         port, id_ = peers.port_at(owner, address), end.broker or (target.id if target else "")
-    return Request(id_, end.protocol, end.name, consumes, end.key, address, port, owner.id, at)
+    name = end.name + SAMPLE if end.is_prefix else end.name
+    return Request(id_, end.protocol, name, consumes, end.key, address, port, owner.id, at, end.is_prefix, end.user)
 
 
 def _answer(request: Request, peers: Peers, answers: Answers) -> Attachment | Unattached:
@@ -91,7 +110,7 @@ def _answer(request: Request, peers: Peers, answers: Answers) -> Attachment | Un
     if broker := peers.brokers.get(request.broker):
         name, family = peers.name_of(broker), broker.family
         listeners = [listener for listener in broker.listeners if listener.port == request.port]
-        if request.port is not None and broker.ports_known and not listeners:
+        if request.port is not None and broker.ports_known and not listeners and not broker.shares_nodes:
             return Unattached(phrase("no-listener", broker=name, port=request.port))
         if listeners and all(
             listener.protocols and request.protocol not in listener.protocols for listener in listeners
@@ -102,19 +121,36 @@ def _answer(request: Request, peers: Peers, answers: Answers) -> Attachment | Un
         if family.protocol != request.protocol or all(node.key != request.key for node in broker.nodes):
             return Unattached(phrase("attachment-unknown", address=request.name, name=name))
         syntax, pattern = family.syntax, translated(pattern, syntax, family.syntax)
+    elif request.address and peers.resolution(peers.brokers[request.owner], request.address).kind == "found":
+        return Unattached(phrase("broker-checked-separately", address=request.address.text))
     destination = Destination(NodeId(request.broker, request.key), request.name, "topic", request.at)
-    return Attachment(destination, syntax, (Filter(pattern, "", "", request.at),), pattern)
+    return Attachment(destination, syntax, (Filter(pattern, "", "", request.at),), pattern, prefix="")
 
 
-def _route(route: Route, source: Attachment, target: Attachment) -> Route:
-    """Return the route that publishes what `source` selects under the topic of `target`.
+def _prefixes(transfer: Transfer, source: Attachment, target: Attachment) -> tuple[str, str] | None:
+    """Return the prefixes to strip and to add, in the source's syntax, if a transfer keeps the rest of each topic."""
+    end = transfer.route.target
+    if not transfer.keeps_topic or end.protocol is None or source.prefix is None or target.prefix is None:
+        return None
+    parts = ((target.prefix, target.syntax), (end.name, NAME_SYNTAX[end.protocol]))
+    if any(syntax != source.syntax and SEPARATORS[source.syntax] in text for text, syntax in parts):
+        return None
+    add = "".join(translated(text, syntax, source.syntax) for text, syntax in parts)
+    return ("", "") if add == source.prefix else (source.prefix, add)
+
+
+def _route(transfer: Transfer, source: Attachment, target: Attachment) -> Route:
+    """Return the route that publishes what `source` selects under the topic or prefix of `target`.
 
     It acts as a client of both brokers, so no loop prevention applies.
     """
+    route, prefixes = transfer.route, _prefixes(transfer, source, target)
     to_syntax = None if target.syntax == source.syntax else target.syntax
     filters = tuple(
         Filter(entry.pattern, "", "", route.at, denied=True)
         if entry.denied
+        else Filter(entry.pattern, *prefixes, route.at)
+        if prefixes
         else Filter(entry.pattern, "", "", route.at, to=target.topic, to_syntax=to_syntax)
         for entry in source.filters
     )

@@ -34,7 +34,8 @@ class EndNames:
             broker.id: [
                 (route, self._local(broker, route.local), self._name(broker, route.remote)) for route in broker.routes
             ]
-            for broker in peers.brokers.values()
+            # An external broker gets the loop prevention of the first broker that names it, and a client has none.
+            for broker in sorted(peers.brokers.values(), key=lambda broker: broker.family.is_client)
         }
 
     def links(self, broker: Broker) -> Iterator[Link]:

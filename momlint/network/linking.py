@@ -11,6 +11,8 @@ from momlint.base.phrasing import phrase
 from momlint.network.attaching import attach, requests_of
 from momlint.network.broker import Broker
 from momlint.network.ends import EndNames
+from momlint.network.locations import TOP
+from momlint.network.model import Node
 from momlint.network.mqtt_bridges import adapt_bridges, with_bridges
 from momlint.network.network import Network
 from momlint.network.peers import (
@@ -25,13 +27,14 @@ from momlint.network.peers import (
     Transfer,
     Unattached,
 )
-from momlint.network.protocols import Family, common_syntax
+from momlint.network.protocols import NAME_SYNTAX, Family, Syntax, common_syntax
 from momlint.network.queues import QueueNetwork
 from momlint.source.gaps import gap
 
 #: A hypothesis about incomplete input: unknown filters pass everything, unevaluated access control blocks all that it
 #: can, similar names are the same broker, or external brokers have subscribers like the checked ones.
-Assumption: TypeAlias = Literal["open-filters", "blocked-links", "similar-names", "external-subscribers"]
+#: ``conditions`` links as usual, and also reports the gaps that may only block routes.
+Assumption: TypeAlias = Literal["open-filters", "blocked-links", "similar-names", "external-subscribers", "conditions"]
 
 
 def link(
@@ -45,7 +48,7 @@ def link(
     by_id = {broker.id: broker for broker in brokers}
     if assumption == "similar-names":
         resolutions = {key: _found_if_similar(resolution, by_id) for key, resolution in resolutions.items()}
-    syntax = manifest.syntax or common_syntax([broker.family.syntax for broker in brokers])
+    syntax = manifest.syntax or _syntax(brokers)
     families = {broker.family.name: broker.family for broker in brokers}
     peers = adapt_bridges(Peers(by_id, resolutions, names, manifest, syntax))
     transfers: list[Transfer] = [
@@ -70,12 +73,27 @@ def link(
     peers = _with_unchecked_queues(_with_brokers(peers, owners), checked)
     if assumption == "blocked-links":
         peers = _with_brokers(peers, [_blocked(broker) for broker in peers.brokers.values()])
+    if not any(broker.nodes or broker.routes for broker in peers.brokers.values()):
+        # A topology needs a broker, so clients without routes stand for themselves.
+        clients = [
+            replace(broker, nodes=(Node("", TOP),)) for broker in peers.brokers.values() if broker.family.is_client
+        ]
+        peers = _with_brokers(peers, clients)
     ends = EndNames(peers, are_external=assumption != "external-subscribers")
     links = {id_: tuple(ends.links(broker)) for id_, broker in peers.brokers.items()}
     implied = {id_: tuple(nodes) for id_, nodes in ends.implied.items()}
     problems = tuple(problem for broker in peers.brokers.values() for problem in broker.problems)
-    used = frozenset((owner, address) for owner, route in transfers for address in route.addresses())
+    used = frozenset((owner, address) for owner, route, *_ in transfers for address in route.addresses())
     return Network(peers, links, implied, guards, ends.spellings, destinations, used, checked, problems)
+
+
+def _syntax(brokers: Sequence[Broker]) -> Syntax:
+    """Choose the topic syntax. The protocols of clients count only if no broker has topics with levels."""
+    syntax = common_syntax([broker.family.syntax for broker in brokers])
+    ends = (end for broker in brokers for route in broker.routes for end in (route.local, route.remote))
+    if syntax != "kafka":
+        return syntax
+    return common_syntax([syntax, *(NAME_SYNTAX[end.protocol] for end in ends if end.protocol)])
 
 
 def _found_if_similar(resolution: Resolution, brokers: Mapping[str, Broker]) -> Resolution:
@@ -93,7 +111,7 @@ def _with_brokers(peers: Peers, brokers: Sequence[Broker]) -> Peers:
 
 def _with_unchecked_queues(peers: Peers, checked: Collection[Queue]) -> Peers:
     """Record a gap for each declared queue that no product has checked."""
-    first = next(iter(peers.brokers.values()))
+    first = max(peers.brokers.values(), key=lambda broker: bool(broker.nodes))
     help_ = "list only brokers that have a `config` and run the same product: ActiveMQ, Artemis or RabbitMQ"
     gaps = [
         gap(node.at.span, phrase("queue-not-checked", queue=queue.name), help_, file=first.file_of(node.at))

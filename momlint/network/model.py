@@ -92,6 +92,10 @@ class End(NamedTuple):
     name: str = ""
     #: Identifies an external broker, if different addresses can mean the same one.
     external_id: tuple[object, ...] = ()
+    #: Whether `name` is only the start of a producer's topics.
+    is_prefix: bool = False
+    #: The client's user name. It is empty without a login, and None if it is unknown.
+    user: str | None = None
 
 
 HERE: Final = End()

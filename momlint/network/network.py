@@ -53,6 +53,8 @@ class Network:
     problems: tuple[Problem, ...]
     #: Whether there are unknown topics, and none of their values causes a loop.
     is_loop_free: bool = False
+    #: Whether `problems` omits gaps that may only block routes.
+    hides_conditions: bool = False
 
     @property
     def brokers(self) -> Mapping[str, Broker]:

@@ -96,6 +96,12 @@ class Transfer(NamedTuple):
 
     owner: str
     route: Route
+    #: Whether a message's own topic completes the target's name, which is a prefix. Otherwise the rest is unknown.
+    keeps_topic: bool = False
+    #: The reasons why the route may carry less than it selects.
+    gaps: tuple[Gap, ...] = ()
+    #: Whether another transfer stands for this one, so that it gives no route.
+    is_repeat: bool = False
 
 
 class Request(NamedTuple):
@@ -114,6 +120,9 @@ class Request(NamedTuple):
     port: int | None
     owner: str
     at: At
+    #: Whether `name` ends with a sample, and stands for all names that start like it.
+    is_prefix: bool = False
+    user: str | None = None
 
 
 class Attachment(NamedTuple):
@@ -128,6 +137,8 @@ class Attachment(NamedTuple):
     topic: str = ""
     #: Says why messages may not pass: "access control at `hub` may block its messages". Each becomes a gap.
     caveats: tuple[str, ...] = ()
+    #: The text that the broker puts in front of the client's topics. It is None if the broker does not keep them.
+    prefix: str | None = None
 
 
 class Unattached(NamedTuple):

@@ -38,6 +38,8 @@ class Family(NamedTuple):
     mqtt_prefix: str = ""
     #: Whether the brokers forward along least-cost paths. Otherwise they are bridged.
     routed: bool = False
+    #: Whether its members have no nodes and no listeners, and only use other brokers through transfers.
+    is_client: bool = False
     #: ``(brokers, peers) -> Iterable[Transfer]`` yields the routes that have an end at a broker of another family.
     transfers: str | None = None
     #: ``(brokers, peers) -> Linked`` completes the routes that depend on several brokers, and answers `Peers.requests`.
@@ -47,7 +49,7 @@ class Family(NamedTuple):
 
     def connects_to(self, other: Family) -> bool:
         """Return whether the family's own routes can end at a broker of `other`."""
-        return self is other or (self.protocol == "mqtt" and other.accepts_mqtt)
+        return self is other or self.is_client or (self.protocol == "mqtt" and other.accepts_mqtt)
 
     def default_prefix(self, syntax: Syntax) -> str:
         """Return the prefix that a broker adds to the topics of another protocol, written in `syntax`."""

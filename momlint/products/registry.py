@@ -9,6 +9,7 @@ from momlint.products.artemis import ARTEMIS
 from momlint.products.kafka import MIRRORMAKER
 from momlint.products.mqtt import EMQX, MOSQUITTO, NANOMQ, RSMB, VERNEMQ
 from momlint.products.nats import NATS
+from momlint.products.pipelines import REDPANDA_CONNECT
 from momlint.products.product import Product, has, has_line
 from momlint.products.qpid import QPID
 from momlint.products.rabbitmq import RABBITMQ
@@ -17,10 +18,25 @@ from momlint.source.utf8 import as_utf8
 #: The products by kind. Detection tries them in this order.
 PRODUCTS: Final[dict[str, Product]] = {
     one.kind: one
-    for one in (QPID, RABBITMQ, VERNEMQ, RSMB, MOSQUITTO, NANOMQ, EMQX, NATS, ARTEMIS, ACTIVEMQ, MIRRORMAKER)
+    for one in (
+        REDPANDA_CONNECT,
+        QPID,
+        RABBITMQ,
+        VERNEMQ,
+        RSMB,
+        MOSQUITTO,
+        NANOMQ,
+        EMQX,
+        NATS,
+        ARTEMIS,
+        ACTIVEMQ,
+        MIRRORMAKER,
+    )
 }
 #: The file name suffixes of all products.
-SUFFIXES: Final = tuple(dict.fromkeys(suffix for one in PRODUCTS.values() for suffix in one.suffixes))
+_ALL_SUFFIXES: Final = tuple(dict.fromkeys(suffix for one in PRODUCTS.values() for suffix in one.suffixes))
+#: The suffixes that suggest a broker's configuration. Topologies and packaging files are YAML too.
+SUFFIXES: Final = tuple(suffix for suffix in _ALL_SUFFIXES if suffix not in (".yaml", ".yml"))
 
 _BY_NAME: Final = {name: one.kind for one in PRODUCTS.values() for name in one.names}
 _TEMPLATE_SUFFIXES: Final = (".template", ".tpl", ".tmpl", ".j2", ".jinja", ".jinja2")
@@ -49,7 +65,7 @@ def kind_of(name: str, data: bytes) -> str | None:
         return _BY_NAME[base]
     if "." not in base:
         base += ".conf"
-    if not base.endswith(SUFFIXES):
+    if not base.endswith(_ALL_SUFFIXES):
         return None
     data = as_utf8(data)
     if b"momlint" in data and (has_line(data, rb"[\"']?momlint[\"']?[ \t]*:") or has(data, rb'"momlint"\s*:')):

@@ -23,6 +23,8 @@ class Effect(enum.Flag):
     TOPIC = enum.auto()
     #: It may change the number of copies. Repairs stay safe.
     COUNT = enum.auto()
+    #: It may only block routes. It is reported only if they form a loop or a duplicate, or if delivery is checked.
+    BLOCK = enum.auto()
 
 
 @dataclass(frozen=True, slots=True)

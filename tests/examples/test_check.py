@@ -45,8 +45,6 @@ BAD = [
 #: tests/bridged/test_examples.py.
 ELSEWHERE = [
     "qpid/topology.yaml",
-    "redpanda-connect/archive.yaml",
-    "redpanda-connect/replay.yaml",
     "sites/seven-sites.yaml",
     "sites/report/crash.yaml",
     "simulation/six-brokers.yaml",

@@ -67,7 +67,7 @@ def source(tmp_path_factory: pytest.TempPathFactory) -> CopiedSource:
     files = {"__init__": DESCRIPTION, "reader": READER, "writer": WRITER}
     copy.add({f"momlint/products/toy/{name}.py": text for name, text in files.items()})
     copy.replace(REGISTRY, "import RABBITMQ\n", "import RABBITMQ\nfrom momlint.products.toy import TOY\n")
-    copy.replace(REGISTRY, "(QPID, ", "(TOY, QPID, ")
+    copy.replace(REGISTRY, " QPID,\n", " TOY,\n        QPID,\n")
     return copy
 
 

@@ -69,6 +69,11 @@ BROKERS = {
         '<amqp-connection uri="tcp://PEER:5672?trustStorePassword=SECRET" name="out" password="SECRET">\n'
         '<sender address-match="#"/></amqp-connection></broker-connections></core></configuration>\n',
     ),
+    "redpanda-connect": (
+        "yaml",
+        'input:\n  mqtt:\n    urls: ["tcp://fed:SECRET@SELF:1883"]\n    password: "SECRET"\n    topics: ["#"]\n'
+        'output:\n  mqtt:\n    urls: ["tcp://fed:SECRET@PEER:1883"]\n    topic: ${! @mqtt_topic }\n',
+    ),
     "mm2": (
         "properties",
         "clusters = SELF, PEER\nSELF.bootstrap.servers = SELF:9092\nPEER.bootstrap.servers = PEER:9092\n"

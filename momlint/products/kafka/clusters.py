@@ -11,12 +11,12 @@ from typing import TypeAlias
 from momlint.base.phrasing import phrase
 from momlint.network.broker import Broker
 from momlint.network.locations import At
-from momlint.network.model import Filter, NodeId, Route
-from momlint.network.peers import Linked, Peers
+from momlint.network.model import Destination, Filter, NodeId, Route
+from momlint.network.peers import Attachment, Linked, Peers, Request, Unattached
 from momlint.products.builder import BrokerBuilder
 from momlint.products.kafka.flows import Flow, flows_of
 from momlint.products.kafka.globs import covers
-from momlint.products.kafka.hosts import SITE, is_local, is_route_to
+from momlint.products.kafka.hosts import SITE, canonical, is_local, is_route_to
 from momlint.products.linker import Linker
 
 #: The name of each cluster, by broker id and alias.
@@ -222,7 +222,26 @@ def link(brokers: Sequence[Broker], peers: Peers) -> Linked:
         if owned.runs:
             owned.broker.routes.append(owned.route)
     _report_twin_sites(linker.brokers)
+    for request in linker.requests:
+        linker.attachments[request] = _attachment(request, brokers, names)
     return linker.build()
+
+
+def _attachment(request: Request, brokers: Sequence[Broker], names: Names) -> Attachment | Unattached:
+    """Attach a client to the cluster that has its bootstrap server."""
+    if request.protocol != "kafka" or request.address is None:
+        return Unattached(phrase("cluster-refuses-protocol", protocol=request.protocol))
+    server = canonical(f"{request.address.host}:{request.address.port}", "")
+    found = {
+        names[NodeId(broker.id, node.key)]: NodeId(broker.id, node.key)
+        for broker in brokers
+        for node in broker.nodes
+        if any(host.partition(" ")[0] == server for host in node.hosts)
+    }
+    if len(found) != 1:
+        return Unattached(phrase("client-cluster-unknown", address=request.address.text))
+    destination = Destination(found.popitem()[1], request.name, "stream", request.at)
+    return Attachment(destination, "kafka", (Filter(request.name, "", "", request.at),), request.name, prefix="")
 
 
 def _owned_flows(broker: BrokerBuilder, names: Names) -> Iterator[_Owned]:

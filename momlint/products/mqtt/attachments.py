@@ -37,4 +37,5 @@ def attachment(request: Request, broker: BrokerView, name: str) -> Attachment | 
     is_remote = request.address is not None and not is_loopback(request.address.host)
     if server.access_at(port).at or (request.consumes and is_remote and server.stock_acl_denies(topic)):
         caveats.append(f"access control at `{name}` may block its messages")
-    return Attachment(destination, "mqtt", (Filter(topic, "", "", request.at),), topic, tuple(caveats))
+    prefix = mount.text if mount else ""
+    return Attachment(destination, "mqtt", (Filter(topic, "", "", request.at),), topic, tuple(caveats), prefix)

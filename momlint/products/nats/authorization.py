@@ -30,6 +30,7 @@ def read_authorization(accounts: Accounts, root: Map, context: Context) -> None:
     if user := text_of(root.get("no_auth_user")):
         server.default_user = user.text
     _check_default_user(accounts, root)
+    server.client_users, server.client_default = {**server.users}, server.default_user
     if single_user and not server.version.at_least(2, 12):
         del server.users[single_user.text]  # Older servers check this user for clients only.
     for name in (text_of(root.get("system_account", "system")), *accounts.importers):

@@ -19,6 +19,7 @@ from momlint.network.model import End, Filter, NodeId, Route
 from momlint.network.peers import Linked, Peers
 from momlint.products.builder import BrokerBuilder
 from momlint.products.linker import Linker
+from momlint.products.nats.clients import attach_clients
 from momlint.products.nats.handshakes import check_handshakes
 from momlint.products.nats.leaf_faults import (
     check_cluster_names,
@@ -56,6 +57,7 @@ def link(brokers: Sequence[Broker], peers: Peers) -> Linked:
     restrict_routes(meshes)
     leaves.link(remotes)
     apply_mappings(meshes, leaves.links)
+    attach_clients(linker)
     check_mesh_names(meshes)
     uplinks = ((one.broker, (one.hub.id, one.leaf.account, one.user.account)) for one in remotes if one.hub)
     check_leaf_names(uplinks, linker)

@@ -52,7 +52,7 @@ def apply_mappings(meshes: Meshes, leaf_links: Sequence[Held]) -> None:
     # A mapping yields at most one message, so it cannot cause a loop or a duplicate where links ignore subjects.
     subjects_matter = (
         linker.manifest.declares_interest
-        or bool(linker.mqtt_bridges)
+        or bool(linker.mqtt_bridges or linker.requests)
         or any(entry.pattern != ">" for held in links for entry in held.route.filters)
     )
     exact = {}

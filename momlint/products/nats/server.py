@@ -100,6 +100,9 @@ class Server(Settings):
     leaves: list[Leaf] = field(default_factory=list)
     users: dict[str, User] = field(default_factory=dict)
     leaf_account: str | None = None
+    #: The logins for clients, and the user of a client without a login.
+    client_users: dict[str, User] = field(default_factory=dict)
+    client_default: str = ""
     accounts: list[str] = field(default_factory=list)
     #: Whether an operator, an unread include or a template may declare more accounts or users.
     open_accounts: bool = False

@@ -1,1 +1,0 @@
-"""Decides whether Redpanda Connect, Benthos and Bento pipelines can cause loops or duplicates."""

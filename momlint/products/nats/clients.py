@@ -1,0 +1,93 @@
+"""Says which subjects a NATS or MQTT client of another product consumes or publishes, and in which account."""
+
+from __future__ import annotations
+
+import re
+
+from momlint.base.phrasing import phrase
+from momlint.network.locations import Token
+from momlint.network.model import Destination, Filter, NodeId
+from momlint.network.peers import Attachment, Request, Unattached
+from momlint.network.protocols import translated
+from momlint.products.builder import BrokerBuilder
+from momlint.products.linker import Linker
+from momlint.products.nats.permissions import UNKNOWN, UNRESTRICTED, Rule
+from momlint.products.nats.server import Server, User, server_of
+from momlint.products.nats.subjects import collide, covers, is_valid
+from momlint.products.nats.values import block_of
+from momlint.source.template_variables import unknown_names
+
+_LISTENERS = {"nats": ("client", "client advertised", "websocket", "websocket advertised"), "mqtt": ("mqtt",)}
+
+
+def attach_clients(linker: Linker) -> None:
+    """Answer the requests to the servers."""
+    for request in linker.requests:
+        linker.attachments[request] = _attachment(request, linker.by_id[request.broker], linker)
+
+
+def _attachment(request: Request, broker: BrokerBuilder, linker: Linker) -> Attachment | Unattached:
+    server, name = server_of(broker), linker.peers.name_of(broker)
+    ports = {server.ports.get(kind) for kind in _LISTENERS.get(request.protocol, ())}
+    if not ports or (request.port in broker.ports and request.port not in ports):
+        return Unattached(phrase("protocol-not-accepted", name=name, protocol=request.protocol, port=request.port))
+    user = _user(server, request)
+    if user is None or all(node.key != user.account for node in broker.nodes):
+        return Unattached(phrase("client-account-unknown", name=name))
+    subjects = _subjects(request)
+    if not subjects:
+        return Unattached(phrase("attachment-unknown", address=request.name, name=name))
+    subject, at = subjects[0], request.at
+    # The subjects that the client may use. The last token of an open name is only a sample.
+    used = ".".join([*subject.split(".")[:-1], ">"]) if request.is_prefix else subject
+    mappings = server.mappings.get(user.account)
+    for rename in (mappings and mappings.renames) or ():
+        image = rename.add + rename.pattern.removeprefix(rename.strip)
+        if not (request.consumes or request.is_prefix) and request.protocol == "nats" and covers(rename.pattern, used):
+            subject = rename.add + used.removeprefix(rename.strip)
+        elif any(collide(rename.pattern, text) for text in (used, *subjects)) or (
+            request.consumes and linker.manifest.declares_interest and collide(image, used)
+        ):
+            return Unattached(phrase("client-subject-mapped", name=name, subject=rename.pattern))
+    rule = user.permissions.subscribe if request.consumes else user.permissions.publish
+    is_allowed = user.permissions.is_known and _allows(rule, used)
+    caveats = () if is_allowed else (phrase("client-permissions-may-block", name=name),)
+    destination = Destination(NodeId(broker.id, user.account), request.name, "topic", at)
+    filters = tuple(Filter(text, "", "", at) for text in subjects)
+    return Attachment(destination, "nats", filters, subject, caveats, prefix="")
+
+
+def _subjects(request: Request) -> list[str]:
+    """Return the subjects for a name, or none if it is invalid or the server would escape a part of it."""
+    if request.protocol == "nats":
+        return [request.name] if is_valid(request.name) else []
+    subject = translated(request.name, "mqtt", "nats")
+    if re.search(r"[.*>]|^\$", request.name) or not is_valid(subject):
+        return []
+    return [subject, subject.removesuffix(".>")] if subject.endswith(".>") else [subject]  # `a/#` also matches `a`.
+
+
+def _user(server: Server, request: Request) -> User | None:
+    """Return the client's user, or a stand-in if all users have the same account. Return None if it is unknown."""
+    if server.operator or server.open_accounts:
+        return None
+    login = request.user
+    if request.protocol == "mqtt" and block_of(server.settings, "mqtt").get("no_auth_user", "authorization"):
+        login = None
+    user = None if login is None else server.client_users.get(login or server.client_default)
+    if user is None:
+        # Users of the system account alone do not make a login necessary.
+        users = [user for user in server.client_users.values() if user.account in ("", "$G", *server.accounts)]
+        is_open = server.open_users or any(map(unknown_names, server.client_users))
+        accounts = {user.account for user in users}.union(server.accounts if is_open else ()) or {""}
+        if len(accounts) > 1:
+            return None
+        is_free = all(user.permissions == UNRESTRICTED for user in users) and (not users or login is None or is_open)
+        user = User(accounts.pop(), UNRESTRICTED if is_free else UNKNOWN)
+    return user._replace(account="") if user.account == "$G" else user
+
+
+def _allows(rule: Rule, subject: str) -> bool:
+    allow: tuple[Token, ...] | None = rule.allow
+    is_listed = allow is None or any(covers(allowed.text, subject) for allowed in allow)
+    return is_listed and not any(collide(denied.text, subject) for denied in rule.deny)

@@ -1,0 +1,101 @@
+"""Finds the pipelines that a Redpanda Connect, Benthos or Bento container runs."""
+
+from __future__ import annotations
+
+import posixpath
+import re
+from collections.abc import Sequence
+from fnmatch import fnmatchcase
+from typing import Final
+
+from momlint.base.phrasing import phrase
+from momlint.formats.commands import commands_of
+from momlint.formats.containers import Container
+from momlint.products.builder import BrokerBuilder
+from momlint.products.context import Context
+from momlint.products.pipelines import REDPANDA_CONNECT
+from momlint.products.pipelines.model import DECLARE
+from momlint.source.files import File
+from momlint.source.origin import Sourced
+from momlint.source.utf8 import as_utf8
+
+_PROGRAM: Final = re.compile(r"benthos|\bbento(?![a-z])|redpanda(?:data/|-| )connect|\brpk connect")
+#: The flags that change the settings in the files.
+_OVERRIDE: Final = re.compile(r"--?(?:s|set|e|env-file)(?:=|$)")
+_RESOURCES: Final = ("r", "resources")
+_GENERAL: Final = ("c", "config", "o", "observability")
+#: The subcommands that run no pipeline.
+_TOOLS: Final = frozenset(("lint", "test", "echo", "create", "list", "blobl"))
+#: The files that the program loads if its command names none.
+_DEFAULT: Final = re.compile(r"(?:/etc)?/(?:benthos|bento|connect|redpanda-connect)(?:/config)?\.yaml")
+
+
+def launch(container: Container, context: Context) -> BrokerBuilder | None:
+    """Read the pipelines of a container. Return None if it runs none that connects brokers."""
+    words = [word for command in commands_of(container)[-1:] for word in command]
+    values = [word.value for word in words]
+    if not _PROGRAM.search(" ".join([container.repository, *values[:2]])) or _TOOLS.intersection(values):
+        return None
+    paths = [path for path in container.paths if path.endswith(REDPANDA_CONNECT.suffixes)]
+    named: dict[str, list[str]] = {}
+    for flag, word in _arguments(words):
+        named.setdefault(flag, []).extend(path for path in paths if _names(word, path))
+    shared = [path for flag in _RESOURCES for path in named.get(flag, ())]
+    general, operands = [path for flag in _GENERAL for path in named.get(flag, ())], named.get("", [])
+    if "streams" in values:
+        streams, shared = operands, [*shared, *general]
+    elif general or operands or any(flag in named for flag in _GENERAL):
+        streams = [*general, *operands][:1]
+    else:
+        streams = [*filter(_DEFAULT.fullmatch, paths)][:1]
+    try:
+        files = {path: context.files.read("", path) for path in dict.fromkeys([*streams, *shared])}
+    except (OSError, ValueError):
+        return None  # Discovery reports an unreadable file.
+    if not streams or not _connects_brokers([*files.values()]):
+        return None
+    from momlint.products.pipelines.reader import Process  # Most containers run no pipeline.
+
+    process = Process(context, context.id.partition("#")[0], knows_environment=True)
+    roots = {path: process.load(file) for path, file in files.items()}
+    for path in dict.fromkeys(streams):
+        name = f"{posixpath.splitext(posixpath.relpath(path, _folder(streams)))[0]}." if len(streams) > 1 else ""
+        process.add_stream(roots[path], [roots[other] for other in shared], name)
+    broker = process.broker
+    if override := next((word for word in words if _OVERRIDE.match(word.value)), None):
+        option = override.value.partition("=")[0]
+        message = phrase("pipeline-overridden", flag=option)
+        broker.incomplete(broker.at(override), message, DECLARE)
+        broker.routes.clear()
+    elif edit := next((container.edited[path] for path in files if path in container.edited), None):
+        broker.incomplete(broker.at(edit), phrase("command-writes-config"), DECLARE)
+    return broker
+
+
+def _arguments(words: Sequence[Sourced]) -> list[tuple[str, str]]:
+    """Return each argument with the name of the flag that takes it as a file. Operands have an empty name."""
+    found, flag = [], ""
+    for word in words:
+        name, has_value, value = word.value.lstrip("-").partition("=")
+        if not word.value.startswith("-"):
+            found.append((flag, word.value))
+        elif has_value:
+            found.append((name, value))
+        takes_file = word.value.startswith("-") and not has_value and name in (*_RESOURCES, *_GENERAL, "t", "templates")
+        flag = name if takes_file else ""
+    return found
+
+
+def _names(argument: str, path: str) -> bool:
+    """Return whether an argument is a file's path, a pattern for it or one of its folders."""
+    pattern = posixpath.normpath(posixpath.join("/", argument))
+    is_tail = not argument.startswith("/") and path.endswith(pattern)
+    return is_tail or fnmatchcase(path, pattern) or (argument != "connect" and path.startswith(f"{pattern}/"))
+
+
+def _folder(paths: Sequence[str]) -> str:
+    return posixpath.commonpath([posixpath.dirname(path) for path in paths])
+
+
+def _connects_brokers(files: Sequence[File]) -> bool:
+    return REDPANDA_CONNECT.detect(b"\n".join(as_utf8(file.data) for file in files))

@@ -1,0 +1,204 @@
+"""Reads a pipeline as one route from each of its inputs to each of its outputs."""
+
+from __future__ import annotations
+
+import re
+from collections import Counter
+from collections.abc import Iterator, Sequence
+from itertools import product
+from typing import Final
+
+from momlint.base.phrasing import phrase
+from momlint.network.model import Route
+from momlint.products.builder import BrokerBuilder
+from momlint.products.context import Context
+from momlint.products.pipelines import REDPANDA_CONNECT
+from momlint.products.pipelines.model import DECLARE, Flow, Pipelines, Terminal, condition
+from momlint.products.pipelines.processors import all_processors, droppers, may_change
+from momlint.products.pipelines.terminals import PROTOCOLS, Terminals
+from momlint.products.support import support_of
+from momlint.products.text import read_text
+from momlint.source.files import File
+from momlint.source.gaps import Gap
+from momlint.source.value_parsing import parse
+from momlint.source.values import Invalid, Scalar, Source, Table, folder_of
+
+#: The largest number of inputs, outputs and wrappers in one pipeline, after resources are resolved.
+MAX_COMPONENTS: Final = 100
+#: The largest number of pairs of an input topic and an output in one pipeline.
+MAX_FLOWS: Final = 200
+#: The patterns of a ``broker`` output that send each message to every child.
+_FAN_OUT: Final = re.compile(r"|fan_out\w*")
+
+
+def read(file: File, context: Context) -> BrokerBuilder:
+    """Read a pipeline that no container runs. Bad content becomes a problem, never an exception."""
+    process = Process(context, folder_of(file.name), knows_environment=False)
+    process.add_stream(process.load(file), ())
+    return process.broker
+
+
+class Process:
+    """Collects the pipelines of one process in `broker`."""
+
+    def __init__(self, context: Context, place: str, *, knows_environment: bool) -> None:
+        self._pipelines = Pipelines(place)
+        self.broker = BrokerBuilder(REDPANDA_CONNECT.kind, [], id=context.id, settings=self._pipelines)
+        self._terminals = Terminals(self.broker, context.variables, complete=knows_environment)
+
+    def load(self, file: File) -> Table:
+        """Parse a file. Report it, and return an empty mapping, if it is not one YAML document."""
+        text, problems, is_text = read_text(file.data, file.name)
+        if file.name not in dict(self.broker.texts):
+            self.broker.texts.append((file.name, text))
+        self.broker.problems += problems
+        source = Source(file.name, text, folder_of(file.name))
+        try:
+            if tag := re.search(r"(?m)^[ #]*\{[{%]", text.text):
+                raise Invalid(Scalar("", source, tag.start(), tag.end()), phrase("pipeline-is-template"))
+            documents = parse(source) if is_text else []
+            if len(documents) > 1:
+                raise Invalid(Scalar("", source), phrase("not-one-pipeline"))
+        except Invalid as error:
+            self.broker.problems.append(error.problem)
+            return Table()
+        return documents[0] if documents else Table()
+
+    def add_stream(self, root: Table, resources: Sequence[Table], name: str = "") -> None:
+        """Add the routes of one pipeline. `resources` are the other files of its process, and `name` starts the ids."""
+        try:
+            flows = [*_Stream(self._terminals, [root, *resources]).flows()]
+        except Invalid as error:
+            self.broker.problems.append(error.problem)
+            return
+        for id_, flow in flows:
+            self._pipelines.flows[name + id_] = flow
+            bridge = name + id_.partition("->")[0]
+            route = Route(name + id_, flow.target.at, True, (), flow.target.end, flow.source.end, bridge=bridge)
+            self.broker.routes.append(route._replace(removable=False, unmodelled="is a pipeline"))
+
+
+class _Stream:
+    def __init__(self, terminals: Terminals, roots: Sequence[Table]) -> None:
+        self._terminals = terminals
+        self._broker = terminals.broker
+        self._roots = roots
+        self._support = support_of(REDPANDA_CONNECT.kind)
+        self._components = 0
+
+    def flows(self) -> Iterator[tuple[str, Flow]]:
+        """Yield each flow with its route id."""
+        root = self._roots[0]
+        if "input" not in root or "output" not in root:
+            return
+        for kind in (kind for file in self._roots for kind in all_processors(file)):
+            self._support.check(self._broker, "processors", kind.value, self._terminals.at(kind))
+        conditions = self._drops(root.table("pipeline"))
+        sources, targets = (self._read(root.table(side), side, root.at[side]) for side in ("input", "output"))
+        if len(sources) * len(targets) > MAX_FLOWS:
+            raise Invalid(root.at["input"], phrase("pipeline-too-many-flows", limit=MAX_FLOWS))
+        stable = {key for key in {target.topic_key for target in targets} if key and not may_change(self._roots, key)}
+        for (first, source), (second, target) in product(enumerate(sources, 1), enumerate(targets, 1)):
+            # The same text has other levels in another protocol.
+            is_kept = source.end.protocol == target.end.protocol and source.topic_key == target.topic_key
+            flow = Flow(source.under(*conditions), target, is_kept and target.topic_key in stable)
+            yield f"input{first}->output{second}", flow
+
+    def _condition(self, at: Scalar, message: str) -> Gap:
+        return condition(self._broker, self._terminals.at(at), message)
+
+    def _drops(self, component: Table) -> list[Gap]:
+        message = phrase("pipeline-processor-drops")
+        return [self._condition(kind, message) for kind in droppers(component)]
+
+    def _read(self, component: Table, side: str, parent: Scalar) -> list[Terminal]:
+        """Return the terminals of an ``input`` or ``output``. Each stands for one copy of a message."""
+        self._components += 1
+        kinds = [key for key in component if key not in ("label", "processors")]
+        if component.string("type") in kinds:  # Benthos 3 names the type, and ignores the other blocks.
+            kinds = [component.string("type")]
+        if self._components > MAX_COMPONENTS:
+            raise Invalid(parent, phrase("pipeline-too-many-components", limit=MAX_COMPONENTS))
+        if len(kinds) != 1:
+            raise Invalid(parent, phrase("pipeline-end-ambiguous", side=side))
+        kind, key = kinds[0], component.at[kinds[0]]
+        if kind in PROTOCOLS:
+            found = self._connected(component.table(kind), side, key)
+        elif (setting := self._support.find("components", kind)) is None:
+            message = phrase("pipeline-end-unknown", kind=kind, side=side)
+            self._broker.incomplete(self._terminals.at(key), message, DECLARE)
+            found = []
+        else:
+            found = self._wrapped(component, side, key) if setting.status == "modelled" else []
+        return [terminal.under(*self._drops(component)) for terminal in found]
+
+    def _connected(self, settings: Table, side: str, key: Scalar) -> list[Terminal]:
+        at = self._terminals.at(key)
+        shared = next((root.table("redpanda") for root in self._roots if "redpanda" in root), Table())
+        server = self._terminals.server(PROTOCOLS[key.value], settings, shared)
+        if server is None:
+            self._broker.incomplete(at, phrase("pipeline-address-missing", side=side), "add the address")
+            return []
+        return [*(self._terminals.inputs if side == "input" else self._terminals.outputs)(server, settings, at)]
+
+    def _wrapped(self, component: Table, side: str, key: Scalar) -> list[Terminal]:
+        """Return the terminals inside a wrapper."""
+        kind, text = key.value, self._terminals.text
+        choice = self._condition(key, phrase("pipeline-wrapper-selects", kind=kind))
+        if kind == "resource":
+            resources = (table for root in self._roots for table in _tables(root, f"{side}_resources"))
+            found = next((table for table in resources if text(table, "label") == text(component, kind)), None)
+            if found is None:
+                self._broker.incomplete(
+                    self._terminals.at(key), phrase("pipeline-resource-missing", side=side), DECLARE
+                )
+            return [] if found is None else self._read(found, side, key)
+        if kind == "fallback":
+            branches = [self._read(child, side, key) for child in _tables(component, kind)]
+            return _any_of([*branches[:1], *(_under(branch, choice) for branch in branches[1:])])
+        body = component.table(kind)
+        if kind == "switch":
+            cases = _tables(body, "cases")
+            branches = [self._read(case.table(side), side, key) for case in cases]
+            if len(cases) > 1 or any(case.get("check") for case in cases):
+                branches = [_under(branch, choice) for branch in branches]
+            continues = any(self._terminals.is_set(case, "continue") for case in cases)
+            return _all_of(branches) if continues else _any_of(branches)
+        if kind in ("broker", "sequence"):
+            branches = [self._read(child, side, key) for child in _tables(body, f"{side}s")]
+            copies = text(body, "copies") or "1"
+            if not copies.isdigit():
+                branches += [_under(branch, choice) for branch in branches]
+            elif copies != "1":
+                branches *= 2  # Further copies add no finding.
+            if kind == "broker" and (_FAN_OUT.fullmatch(text(body, "pattern")) or len(branches) == 1):
+                return _all_of(branches)
+            is_exclusive = text(body, "pattern") in ("round_robin", "greedy")
+            return (_any_of if is_exclusive else _all_of)([_under(branch, choice) for branch in branches])
+        child = body if kind == "reject_errored" else body.table("child" if kind == "batched" else side)
+        terminals = self._read(child, side, key)
+        return _under(terminals, choice) if kind in ("reject_errored", "read_until") else terminals
+
+
+def _tables(parent: Table, key: str) -> list[Table]:
+    """Return a list of mappings. Any other entry becomes an empty mapping, which is not a valid component."""
+    return [entry if isinstance(entry, Table) else Table() for entry in parent.entries(key)]
+
+
+def _under(terminals: Sequence[Terminal], choice: Gap) -> list[Terminal]:
+    return [terminal.under(choice) for terminal in terminals]
+
+
+def _all_of(branches: Sequence[Sequence[Terminal]]) -> list[Terminal]:
+    return [terminal for branch in branches for terminal in branch]
+
+
+def _any_of(branches: Sequence[Sequence[Terminal]]) -> list[Terminal]:
+    """Join branches of which a message takes only one. A terminal that several of them have counts once."""
+    found: dict[object, Terminal] = {}
+    for branch in branches:
+        seen: Counter[object] = Counter()
+        for terminal in branch:
+            seen[terminal.identity] += 1
+            found.setdefault((terminal.identity, seen[terminal.identity]), terminal)
+    return [*found.values()]
