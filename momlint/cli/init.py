@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 import os
 from collections.abc import Sequence
+from dataclasses import replace
 
 from momlint.base.access import reason
 from momlint.base.errors import UsageError
@@ -63,7 +64,9 @@ def manifest(kind: str, paths: Sequence[str], name: str | None, reading: Reading
     networks = {}
     for one in deployments(_open(kind, paths, reading), paths, name):
         network = one.opened.joined[one.loaded.index].network
-        members = network.brokers.values()
+        # A manifest lists routers only in their routed topology.
+        own = {id_: broker for id_, broker in network.brokers.items() if not broker.family.is_proxy}
+        network, members = replace(network, peers=replace(network.peers, brokers=own)), own.values()
         if all(broker.kind != kind for broker in members):
             continue
         if len({broker.file for broker in members if broker.has_config} - {*one.opened.origins}) < len(members):

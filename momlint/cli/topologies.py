@@ -27,7 +27,7 @@ def load(
     """Load the topology called `name`, or the only one, from a file, a folder or standard input (``-``).
 
     The topology must have the given `section`. With `tables`, also read its recovery table file. Raise `UsageError`
-    unless exactly one topology matches.
+    unless exactly one topology matches. Only `name` selects the topology of a router network's addresses.
     """
     from momlint.analysers.registry import complete
 
@@ -36,6 +36,7 @@ def load(
         for opened in open_all([path], reading)
         for one in opened.topologies
         if one.topology is not None and _has(one.topology, section)
+        if name is not None or one.index not in opened.joined or not opened.joined[one.index].is_auxiliary
     ]
     file = shown(path)
     if not loaded:

@@ -65,6 +65,7 @@ MOVED_MODULES = {
     "momlint.inputs.formats.terraform.aws_mq": "momlint.products.activemq.packaging.terraform",
     "momlint.inputs.formats.terraform.rabbitmq": "momlint.products.rabbitmq.packaging.terraform",
     "momlint.inputs.formats.terraform.rabbitmq_resources": "momlint.products.rabbitmq.packaging.terraform_resources",
+    "momlint.inputs.routers": "momlint.products.qpid.grouping",
     "momlint.inputs.searched_folders": "momlint.formats.searched_folders",
     "momlint.inputs.variables": "momlint.formats.env_variables",
     "momlint.memory": "momlint.base.memory",

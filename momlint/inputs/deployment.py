@@ -3,12 +3,13 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from functools import partial
 from typing import NamedTuple
 
 from momlint.base.components import connected
+from momlint.base.loading import load
 from momlint.findings import Problem
 from momlint.formats.model import Project
 from momlint.inputs.brokers import BROKERS, PROJECTS, read_loose, read_projects, read_service
@@ -17,12 +18,12 @@ from momlint.inputs.model import Deployment, LooseFile, Package, Workspace
 from momlint.inputs.opened import Opened
 from momlint.inputs.optional_fragments import has_optional_fragments, without_optional_fragments
 from momlint.inputs.packagings import known_products
-from momlint.inputs.routers import networks
 from momlint.network.broker import Broker
 from momlint.network.comments import LineComments
 from momlint.network.linking import Assumption
 from momlint.network.lowering import Lowered
 from momlint.network.peers import PeerKey, Resolution
+from momlint.network.protocols import Routing
 from momlint.source import Source
 from momlint.source.continuation import continuation
 from momlint.source.decoding import Text, decode
@@ -70,14 +71,13 @@ def _read(deployment: Deployment, workspace: Workspace, *, widen: bool, skip_opt
 
 def _open(deployment: Deployment, workspace: Workspace, read: _Read, assumption: Assumption | None) -> Opened:
     brokers, names, projects = read
-    peers = dict(deployment.peers)
-    parts = [join(part, peers, names, None, assumption) for part in _parts(brokers, peers)]
+    parts = _parts(deployment, brokers, partial(join, preferred_names=names, assumption=assumption))
     origins = {name: origin for project in projects for name, origin in project.origins.items()}
     origins.update(item for broker in brokers for item in broker.origins.items())
     read_only = {*origins, *(file for project in projects for file in project.texts)}
     topologies = []
     for index, joined in enumerate(parts):
-        name = deployment.name if len(parts) == 1 else f"{deployment.name}/{_part_name(joined, parts)}"
+        name = _part_name(deployment, joined, parts)
         topologies.append(load_configuration(joined, workspace.access(deployment.files[0]), name, index))
         topologies[-1].kinds.update(dict.fromkeys(read_only, deployment.grouped_by))
     topologies += _packaging(deployment, projects, workspace, len(topologies))
@@ -120,25 +120,47 @@ def _project(package: Package, workspace: Workspace) -> Project:
     raise OSError("it changed while it was being read")
 
 
-def _parts(brokers: Sequence[Broker], peers: Mapping[PeerKey, Resolution]) -> Iterator[list[Broker]]:
-    """Group brokers by link protocol, but keep the bridged ones together that an address connects."""
-    family = {broker.id: broker.family.name for broker in brokers}
-    routed = {broker.id for broker in brokers if broker.family.routed}
+def _parts(
+    deployment: Deployment,
+    brokers: Sequence[Broker],
+    join_part: Callable[[Sequence[Broker], Mapping[PeerKey, Resolution]], Lowered],
+) -> list[Lowered]:
+    """Join each router network, and each set of bridged families that addresses connect.
+
+    Routers that exchange messages with brokers are in both a routed and a bridged topology.
+    """
+    peers, group_of = dict(deployment.peers), dict(deployment.router_groups)
+    groups: dict[Routing, dict[str, list[Broker]]] = {}
+    for broker in brokers:
+        if routing := broker.family.routing:
+            groups.setdefault(routing, {}).setdefault(group_of.get(broker.id, ""), []).append(broker)
+    parts, bridged = [], [broker for broker in brokers if not broker.family.routed]
+    for routing, routers in groups.items():
+        networks = [
+            join_part(part, peers) for group in routers.values() for part in load(routing.networks)(group, peers)
+        ]
+        bridged += load(routing.bridged)([joined.network for joined in networks], peers)
+        parts += networks
+    family = {broker.id: broker.family.name for broker in bridged}
     edges = [
         (family[source], family[target])
         for (source, _, _), resolution in peers.items()
         for target in resolution.targets
-        if source in family and target in family and routed.isdisjoint((source, target))
+        if source in family and target in family
     ]
     for names in connected(family.values(), edges):
-        part = [broker for broker in brokers if broker.family.name in names]
-        yield from networks(part, peers) if part[0].family.routed else [part]
+        joined = join_part([broker for broker in bridged if broker.family.name in names], peers)
+        if not joined.is_auxiliary or joined.problems or any(joined.network.all_links()):
+            parts.append(joined)
+    return sorted(parts, key=lambda joined: min(joined.network.guards))
 
 
-def _part_name(joined: Lowered, parts: Sequence[Lowered]) -> str:
-    """Name a topology after its link protocol, or after its first router if there are several router networks."""
-    is_one_of_many = joined.routed and sum(one.routed for one in parts) > 1
-    return min(joined.network.peers.names.values() if is_one_of_many else joined.network.guards)
+def _part_name(deployment: Deployment, joined: Lowered, parts: Sequence[Lowered]) -> str:
+    """Name one of several topologies after its link protocol, or one of several networks after its first router."""
+    if not joined.is_auxiliary and sum(not part.is_auxiliary for part in parts) == 1:
+        return deployment.name
+    is_one_of_many = joined.routed and sum(part.routed for part in parts) > 1
+    return f"{deployment.name}/{min(joined.network.peers.names.values() if is_one_of_many else joined.network.guards)}"
 
 
 def _packaging(

@@ -8,12 +8,13 @@ from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence
 from itertools import pairwise
 
+from momlint.base.components import connected
 from momlint.base.hosts import is_loopback
 from momlint.base.labels import VARIANT_WORDS
+from momlint.base.loading import load
 from momlint.inputs.discovery_edges import discovery_edges
 from momlint.inputs.endpoints import Endpoint
 from momlint.inputs.model import Workspace, enclosing_folders
-from momlint.inputs.routers import router_peers, takes_part
 from momlint.network.peers import PeerKey, Resolution
 from momlint.products.naming import stem_of
 
@@ -22,7 +23,32 @@ Peers = Mapping[Endpoint, Mapping[PeerKey, Resolution]]
 
 def joined_slots(peers: Peers, workspace: Workspace) -> list[tuple[str, str]]:
     """Return the pairs of projects or standalone files that are checked together (see `Candidate`)."""
-    peers = {one: router_peers(one.broker, own) if one.broker.family.routed else own for one, own in peers.items()}
+    return _edges({source: _evidence(source, own, with_brokers=True) for source, own in peers.items()}, workspace)
+
+
+def router_groups(peers: Peers, workspace: Workspace) -> dict[str, str]:
+    """Return a group name for each router id. Routers that share only a broker are in different groups."""
+    routers = [source for source in peers if source.broker.family.routed]
+    if not routers:
+        return {}
+    edges = _edges({source: _evidence(source, own, with_brokers=False) for source, own in peers.items()}, workspace)
+    groups = map(sorted, connected({source.slot for source in peers}, edges))
+    names = {slot: slots[0] for slots in groups for slot in slots}
+    return {router.broker.id: names[router.slot] for router in routers}
+
+
+def _evidence(
+    source: Endpoint, peers: Mapping[PeerKey, Resolution], *, with_brokers: bool
+) -> Mapping[PeerKey, Resolution]:
+    """Keep the addresses that join a deployment. Unless `with_brokers`, drop those between routers and brokers."""
+    routing = source.broker.family.routing
+    if routing is None:
+        return peers if with_brokers else {key: found for key, found in peers.items() if found.kind != "foreign"}
+    hooks = (routing.router_peers, routing.broker_peers) if with_brokers else (routing.router_peers,)
+    return {key: found for hook in hooks for key, found in load(hook)(source.broker, peers).items()}
+
+
+def _edges(peers: Peers, workspace: Workspace) -> list[tuple[str, str]]:
     return [
         *_router_edges(peers),
         *_address_edges(peers, workspace),
@@ -88,13 +114,18 @@ def _router_edges(peers: Peers) -> Iterator[tuple[str, str]]:
     siblings: dict[str, list[Endpoint]] = defaultdict(list)
     for one in peers:
         broker = one.broker
-        is_router = broker.family.routed and one.placement is None and not broker.fragment and takes_part(broker)
+        routing = broker.family.routing
+        is_router = routing and one.placement is None and not broker.fragment and load(routing.takes_part)(broker)
         if is_router and VARIANT_WORDS.isdisjoint(re.split(r"[\W_]", stem_of(broker.file).lower())):
             siblings[os.path.dirname(own_folder(broker.file) or os.path.abspath(broker.file))].append(one)
     for group in siblings.values():
         files = {one.broker.id for one in group}
         has_unique_ids = len({one.broker.called or one.slot for one in group}) == len(group)
-        if has_unique_ids and any(files.issuperset(each.targets) for one in group for each in peers[one].values()):
+        if has_unique_ids and any(
+            found.kind != "foreign" and files.issuperset(found.targets)
+            for router in group
+            for found in peers[router].values()
+        ):
             yield from pairwise(one.slot for one in group)
 
 

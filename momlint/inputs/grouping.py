@@ -16,7 +16,7 @@ from momlint.base.labels import VARIANT_WORDS, reserve
 from momlint.base.read_cache import real_path
 from momlint.formats.registry import FORMATS
 from momlint.inputs.candidates import Candidate, collect, resolve
-from momlint.inputs.edges import Peers, joined_slots, own_folder
+from momlint.inputs.edges import Peers, joined_slots, own_folder, router_groups
 from momlint.inputs.endpoints import Endpoint
 from momlint.inputs.ignored import IGNORED
 from momlint.inputs.kinds import UNREAD
@@ -40,11 +40,11 @@ def deployments_of(kinds: Mapping[str, str], claimed: Collection[str], workspace
     for candidate in candidates:
         slots[candidate.slot].append(candidate)
     peers = _with_claimed_peers(peers, kinds, claimed)
-    edges = joined_slots(peers, workspace)
+    edges, groups = joined_slots(peers, workspace), router_groups(peers, workspace)
     peers = _with_ignored_peers(peers, kinds, candidates)
     former = _former_names(endpoints)
     deployments = [
-        _deployment(variant, chosen, peers, former)
+        _deployment(variant, chosen, peers, former, groups)
         for group in connected(slots, edges)
         for variant, chosen in _variants(_with_folder_variants([slots[slot] for slot in group], peers))
     ]
@@ -101,7 +101,10 @@ def _with_claimed_peers(peers: Peers, kinds: Mapping[str, str], claimed: Collect
     def marked(broker: Broker, host: str, resolution: Resolution) -> Resolution:
         if resolution.kind == "private" or any(parent(broker.file) in folders[one] for one in resolution.targets):
             return resolution
-        return listed.get((parent(broker.file), broker.family.name, host.partition(".")[0]), resolution)
+        # A router's connectors lead to brokers of any family.
+        families = sorted({product.family.name for product in PRODUCTS.values()}) if broker.family.routed else []
+        keys = ((parent(broker.file), family, host.partition(".")[0]) for family in (broker.family.name, *families))
+        return next((listed[key] for key in keys if key in listed), resolution)
 
     return {one: {key: marked(one.broker, key[1], value) for key, value in own.items()} for one, own in peers.items()}
 
@@ -152,7 +155,9 @@ def _variants(slots: Sequence[Sequence[Candidate]]) -> Iterator[tuple[str, list[
         yield variant, [slot.get(variant) or slot[min(slot)] for slot in labelled]
 
 
-def _deployment(variant: str, chosen: Sequence[Candidate], peers: Peers, former: Mapping[str, str]) -> Deployment:
+def _deployment(
+    variant: str, chosen: Sequence[Candidate], peers: Peers, former: Mapping[str, str], groups: Mapping[str, str]
+) -> Deployment:
     endpoints = [one for candidate in chosen for one in candidate.endpoints]
     return Deployment(
         variant,
@@ -161,6 +166,9 @@ def _deployment(variant: str, chosen: Sequence[Candidate], peers: Peers, former:
         tuple(one.source for one in chosen if isinstance(one.source, Package)),
         peers=tuple(item for one in endpoints for item in peers[one].items()),
         former_names=tuple((one.broker.id, former[one.broker.file]) for one in endpoints if one.broker.has_config),
+        router_groups=tuple(
+            (source.broker.id, groups[source.broker.id]) for source in endpoints if source.broker.id in groups
+        ),
     )
 
 

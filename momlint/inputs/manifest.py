@@ -132,6 +132,7 @@ def _settings(loaded: LoadedTopology, others: tuple[str, ...], prefixes: Mapping
     for entry in (entry for model in models for entry in model.subscriptions or ()):
         subscriptions.setdefault(entry.at, []).append((entry.filter, entry.syntax))
     return Manifest(
+        exists=True,
         routing=frozenset(key for key in keys if any(f"routing.{key}" in present for present, _ in routing)),
         syntax=next((one.syntax for present, one in routing if "routing.syntax" in present), None),
         others=others,

@@ -153,6 +153,8 @@ class Deployment(NamedTuple):
     unread: tuple[str, ...] = ()
     peers: tuple[tuple[PeerKey, Resolution], ...] = ()
     former_names: tuple[tuple[str, str], ...] = ()
+    #: A group name for each router id. Routers of different groups never form one network.
+    router_groups: tuple[tuple[str, str], ...] = ()
 
     @property
     def grouped_by(self) -> str:

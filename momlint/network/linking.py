@@ -51,12 +51,11 @@ def link(
     syntax = manifest.syntax or _syntax(brokers)
     families = {broker.family.name: broker.family for broker in brokers}
     peers = adapt_bridges(Peers(by_id, resolutions, names, manifest, syntax))
-    transfers: list[Transfer] = [
-        transfer
-        for family in families.values()
-        if family.transfers is not None
-        for transfer in load(family.transfers)(_members(family, peers), peers)
-    ]
+    transfers: list[Transfer] = []
+    for family in sorted(families.values(), key=lambda family: family.is_proxy):
+        if family.transfers is not None:
+            known = replace(peers, requests=requests_of(transfers, peers)) if family.is_proxy else peers
+            transfers += load(family.transfers)(_members(family, peers), known)
     peers = replace(peers, requests=requests_of(transfers, peers))
     guards = {name: family.guard for name, family in families.items()}
     answers: dict[Request, Attachment | Unattached] = {}

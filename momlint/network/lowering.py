@@ -44,6 +44,11 @@ class Lowered(NamedTuple):
         return self.network.routed
 
     @property
+    def is_auxiliary(self) -> bool:
+        """Return whether every configured broker is a router, and therefore also in a routed topology."""
+        return all(broker.family.is_proxy for broker in self.network.brokers.values())
+
+    @property
     def has_unknown_links(self) -> bool:
         """Return whether input that was not understood may add links or change their costs."""
         return any(problem.code in ("MOM101", "MOM813") or may_hide_route(problem) for problem in self.problems)

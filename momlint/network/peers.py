@@ -75,6 +75,8 @@ class Manifest(NamedTuple):
     topics: tuple[str, ...] = ()
     declares_failures: bool = False
     declares_links: bool = False
+    #: False for a discovered deployment.
+    exists: bool = False
 
 
 class MqttBridge(NamedTuple):

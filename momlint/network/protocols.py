@@ -22,6 +22,21 @@ SEPARATORS: Final[dict[Syntax, str]] = {"mqtt": "/", "amqp": ".", "nats": ".", "
 _WILDCARDS: Final = {"amqp": ("*", "#"), "nats": ("*", ">"), "jms": ("*", ">"), "mqtt": ("+", "#")}
 
 
+class Routing(NamedTuple):
+    """The functions that group the brokers of a family that forwards along least-cost paths."""
+
+    #: ``(router) -> bool`` says whether a router may be meant to link to other routers.
+    takes_part: str
+    #: ``(router, resolutions) -> resolutions`` keeps the addresses that are evidence of a shared network.
+    router_peers: str
+    #: The same for the addresses of brokers, which join a deployment without joining networks.
+    broker_peers: str
+    #: ``(routers, resolutions) -> Iterable[list[Broker]]`` splits routers into the networks that they should form.
+    networks: str
+    #: ``(networks, resolutions) -> Iterable[Broker]`` yields the routers that also take part in a bridged topology.
+    bridged: str
+
+
 class Family(NamedTuple):
     """Products that link to each other with their own protocol. `guard` is its loop prevention, as in a topology file.
 
@@ -36,16 +51,23 @@ class Family(NamedTuple):
     #: Whether an MQTT bridge can connect, and the dotted prefix under which the broker then stores its topics.
     accepts_mqtt: bool = True
     mqtt_prefix: str = ""
-    #: Whether the brokers forward along least-cost paths. Otherwise they are bridged.
-    routed: bool = False
     #: Whether its members have no nodes and no listeners, and only use other brokers through transfers.
     is_client: bool = False
+    #: Set if the brokers are routers. Otherwise they are bridged.
+    routing: Routing | None = None
+    #: Whether the brokers pass their clients on to other brokers. `transfers` then sees the others' `Peers.requests`.
+    is_proxy: bool = False
     #: ``(brokers, peers) -> Iterable[Transfer]`` yields the routes that have an end at a broker of another family.
     transfers: str | None = None
     #: ``(brokers, peers) -> Linked`` completes the routes that depend on several brokers, and answers `Peers.requests`.
     link: str | None = None
     #: ``(network) -> Network`` removes the gaps that cannot change the verdict.
     review: str | None = None
+
+    @property
+    def routed(self) -> bool:
+        """Return whether the brokers forward along least-cost paths."""
+        return self.routing is not None
 
     def connects_to(self, other: Family) -> bool:
         """Return whether the family's own routes can end at a broker of `other`."""

@@ -25,6 +25,8 @@ class Effect(enum.Flag):
     COUNT = enum.auto()
     #: It may only block routes. It is reported only if they form a loop or a duplicate, or if delivery is checked.
     BLOCK = enum.auto()
+    #: It may add routes to another topology, and leaves this one as it is.
+    OUTSIDE = enum.auto()
 
 
 @dataclass(frozen=True, slots=True)
@@ -68,5 +70,5 @@ def is_unread(problem: Problem) -> bool:
 
 
 def may_hide_route(problem: Problem) -> bool:
-    """Return whether a problem is a gap that wide filters do not cover."""
-    return isinstance(problem, Gap) and Effect.FILTER not in problem.effect
+    """Return whether a problem is a gap in this topology that wide filters do not cover."""
+    return isinstance(problem, Gap) and not problem.effect & (Effect.FILTER | Effect.OUTSIDE)

@@ -1,6 +1,6 @@
 """Describes Qpid Dispatch and the Skupper router for the product registry."""
 
-from momlint.network.protocols import Family
+from momlint.network.protocols import Family, Routing
 from momlint.products.product import Product, has, has_line
 
 _SECTION = rb"(?:router|listener|connector|autoLink|linkRoute)"
@@ -15,7 +15,14 @@ def _detect(data: bytes) -> bool:
     return has_section and has(data, _SETTING)
 
 
-_FAMILY = Family("qpid", "amqp", {}, accepts_mqtt=False, link=f"{__name__}.connections:link", routed=True)
+_ROUTING = Routing(
+    f"{__name__}.grouping:takes_part",
+    f"{__name__}.grouping:router_peers",
+    f"{__name__}.grouping:relayed_peers",
+    f"{__name__}.grouping:networks",
+    f"{__name__}.address_space:bridged_routers",
+)
+_FAMILY = Family("qpid", "amqp", {}, accepts_mqtt=False, link=f"{__name__}.connections:link", routing=_ROUTING)
 QPID = Product(
     "qpid",
     "Qpid Dispatch and Skupper",

@@ -17,6 +17,11 @@ from momlint.source.gaps import Effect
 from momlint.source.template_variables import PLACEHOLDER, unknown_names
 
 
+def may_be_enabled(value: str) -> bool:
+    """Return whether a Boolean attribute is true or unknown."""
+    return is_enabled(value) or bool(unknown_names(value))
+
+
 def is_enabled(value: str) -> bool:
     """Return whether a Boolean attribute is true."""
     return value.lower() in ("yes", "true", "on")
@@ -49,7 +54,7 @@ def diversions(sections: Sequence[Section]) -> Iterator[Diversion]:
             setting = support.find(one.kind, name)
             is_neutral = value.lower() in ("no", "false", "off", "0", "balanced", "closest", "multicast")
             if setting and setting.status == "not_modelled" and not is_neutral:
-                words = _words(PLACEHOLDER.sub("*", one.text("prefix", "pattern", "address", "addr")))
+                words = address_words(PLACEHOLDER.sub("*", one.text("prefix", "pattern", "address", "addr")))
                 prefix = tuple(takewhile(lambda word: "*" not in word and word != "#", words))
                 yield Diversion(prefix, f"`{name}` of `{one.kind}`, which {setting.effect}", at)
 
@@ -57,10 +62,19 @@ def diversions(sections: Sequence[Section]) -> Iterator[Diversion]:
 def report_diversions(broker: BrokerBuilder, topics: Sequence[str]) -> None:
     """Report the settings that may apply to a declared topic. They do not change the routes between routers."""
     for prefix, setting, at in router_of(broker).diversions:
-        if topic := next((one for one in topics if _words(one)[: len(prefix)] == prefix), None):
+        if topic := next((one for one in topics if address_words(one)[: len(prefix)] == prefix), None):
             help_ = f"review its effect on the topic `{topic}`, and then suppress this note"
             broker.incomplete(at, phrase("setting-not-modelled", setting=setting), help_, effect=Effect.FILTER)
 
 
-def _words(address: str) -> tuple[str, ...]:
+def report_unchecked_auto_links(broker: BrokerBuilder) -> None:
+    """Record a gap for a manifest's router that has auto links, because the manifest cannot list their brokers."""
+    for auto_link in router_of(broker).auto_links[:1]:
+        message = "the auto links of this router are not checked, because a manifest cannot list their brokers"
+        help_ = "check the routers and brokers together without the manifest, and then suppress this note"
+        broker.incomplete(auto_link.at, message, help_, effect=Effect.OUTSIDE)
+
+
+def address_words(address: str) -> tuple[str, ...]:
+    """Split an address or a pattern at both separators."""
     return tuple(re.findall(r"[^./]+", address))

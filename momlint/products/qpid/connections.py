@@ -13,7 +13,7 @@ from momlint.network.model import End, Route
 from momlint.network.peers import Linked, Peers
 from momlint.products.builder import BrokerBuilder
 from momlint.products.linker import Linker
-from momlint.products.qpid.addressing import report_diversions
+from momlint.products.qpid.addressing import report_diversions, report_unchecked_auto_links
 from momlint.products.qpid.model import ROUTER_ROLES, Connector, RouterListener, router_of
 from momlint.products.qpid.network_checks import check_network
 from momlint.products.settings import report_wrong_listener
@@ -37,6 +37,8 @@ def link(brokers: Sequence[Broker], peers: Peers) -> Linked:
             else:
                 _connect(broker, connector, linker)
         report_diversions(broker, linker.manifest.topics)
+        if linker.manifest.exists:
+            report_unchecked_auto_links(broker)
     _link_meshes(routers, linker)
     if len(routers) == 1 and not linker.manifest.declares_failures:
         _merge_uplinks(routers[0], linker)

@@ -1,4 +1,4 @@
-"""The settings of a router that determine its connections."""
+"""The settings of a router that determine its connections and the paths of its messages."""
 
 from __future__ import annotations
 
@@ -26,6 +26,7 @@ class RouterListener(NamedTuple):
     is_local: bool
     requires_tls: bool
     failover: tuple[Address, ...]
+    is_multi_tenant: bool
 
 
 class Connector(NamedTuple):
@@ -37,6 +38,38 @@ class Connector(NamedTuple):
     cost: int
     uses_tls: bool
     at: At
+
+
+class AutoLink(NamedTuple):
+    """A link that the router attaches to the node `name` of a broker. A field is None if it is unknown."""
+
+    address: str | None
+    phase: int | None
+    outward: bool | None
+    name: str
+    container: Address | None
+    at: At
+    is_fallback: bool = False
+
+
+class LinkRoute(NamedTuple):
+    """Passes the links of the clients that consume, or else produce, to a broker. A field is None if it is unknown."""
+
+    pattern: tuple[str, ...] | None
+    consumes: bool | None
+    container: Address | None
+    strip: str
+    add: str
+    at: At
+
+
+class AddressRule(NamedTuple):
+    """An ``address`` section. Clients send to the phase `ingress` and consume `egress`. None is an unknown value."""
+
+    pattern: tuple[str, ...] | None
+    distribution: str
+    ingress: int | None
+    egress: int | None
 
 
 class Diversion(NamedTuple):
@@ -57,6 +90,12 @@ class Router(Settings):
     listeners: list[RouterListener] = field(default_factory=list)
     connectors: list[Connector] = field(default_factory=list)
     diversions: list[Diversion] = field(default_factory=list)
+    auto_links: list[AutoLink] = field(default_factory=list)
+    link_routes: list[LinkRoute] = field(default_factory=list)
+    address_rules: list[AddressRule] = field(default_factory=list)
+    exchanges: list[At] = field(default_factory=list)
+    default_distribution: str = "balanced"
+    has_vhost_policy: bool = False
 
 
 def router_of(broker: BrokerView) -> Router:

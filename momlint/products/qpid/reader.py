@@ -14,7 +14,8 @@ from momlint.network.locations import TOP, At, Token
 from momlint.network.model import Listener, Node
 from momlint.products.builder import BrokerBuilder
 from momlint.products.context import Context
-from momlint.products.qpid.addressing import check_containers, diversions, is_enabled
+from momlint.products.qpid.address_rules import read_address_rules
+from momlint.products.qpid.addressing import check_containers, diversions, is_enabled, may_be_enabled
 from momlint.products.qpid.model import ROUTER_ROLES, Connector, Router, RouterListener
 from momlint.products.qpid.syntax import Section, parse
 from momlint.products.settings import MAX_UNKNOWN, open_config, peer_address, refuse, report_unknown_setting
@@ -57,17 +58,21 @@ def read_router(broker: BrokerBuilder, sections: Sequence[Section], context: Con
         hosts.update(re.sub(r"[._]", joiner, router.id.text.lower()) for joiner in ("-", ""))
     broker.nodes.append(Node("", main.at, frozenset(hosts), transit=router.mode != "edge"))
     uses: Counter[str] = Counter()
+    containers: dict[str, Address] = {}
     for one in sections:
         if one.kind == "listener":
             router.listeners.append(_listener(broker, one, _role(broker, one, router.mode)))
         elif one.kind == "connector":
             connector = _connector(broker, one, _role(broker, one, router.mode), context)
+            if connector.role == "route-container" and one.text("name"):
+                containers.setdefault(one.text("name"), connector.address)
             uses[connector.name] += 1
             suffix = f" #{uses[connector.name]}" if uses[connector.name] > 1 else ""
             router.connectors.append(connector._replace(name=connector.name + suffix))
     broker.peers += [one.address for one in router.connectors]
     broker.peers += [address for one in router.listeners for address in one.failover]
     router.diversions += diversions(sections)
+    read_address_rules(router, sections, containers)
     if broker.ports_known:
         check_containers(broker, sections)
     _check_names(broker, sections)
@@ -146,6 +151,7 @@ def _listener(broker: BrokerBuilder, section: Section, role: str | None) -> Rout
         is_local=host not in ANY_HOST and is_loopback(host),
         requires_tls=is_enabled(section.text("requireSsl")),
         failover=tuple(one._replace(port=one.port or 5672) for one in failover),
+        is_multi_tenant=may_be_enabled(section.text("multiTenant")),
     )
 
 

@@ -50,6 +50,22 @@ def takes_part(broker: Broker) -> bool:
     return router_of(broker).mode != "standalone"
 
 
+def relayed_peers(broker: Broker, peers: Mapping[PeerKey, Resolution]) -> dict[PeerKey, Resolution]:
+    """Keep the addresses of configured brokers, and of the external ones between which the router moves messages."""
+    auto_links = router_of(broker).auto_links
+    phases = {(link.address, link.phase, link.outward) for link in auto_links}
+    relayed = {
+        (link.container.host, link.container.port)
+        for link in auto_links
+        if link.container and (link.address, link.phase, not link.outward) in phases
+    }
+    return {
+        key: found
+        for key, found in peers.items()
+        if found.kind == "foreign" or (found.kind == "external" and key[1:] in relayed)
+    }
+
+
 def router_peers(broker: Broker, peers: Mapping[PeerKey, Resolution]) -> dict[PeerKey, Resolution]:
     """Keep the addresses that are evidence of a shared network. A shared broker or external host is not."""
     linking = {(one.address.host, one.address.port) for one in router_of(broker).connectors if one.role in ROUTER_ROLES}

@@ -1,0 +1,192 @@
+"""Links the addresses of router networks to brokers: by auto links, by link routes, and for brokers that connect."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Container, Iterator, Sequence
+from typing import Final
+
+from momlint.base.labels import reserve
+from momlint.network.addresses import Address
+from momlint.network.broker import Broker
+from momlint.network.locations import At
+from momlint.network.model import Destination, DestinationKind, End, Filter, NodeId, Route
+from momlint.network.peers import Attachment, Linked, Peers, Request, Transfer, Unattached
+from momlint.products.linker import Linker
+from momlint.products.qpid.address_space import AddressSpace, Phase, RoutedLink, settings_of
+from momlint.products.qpid.model import AutoLink
+from momlint.source.template_variables import unknown_names
+
+_REVIEW: Final = "make sure that its messages cannot return to it, and then suppress this note"
+
+
+def transfers(routers: Sequence[Broker], peers: Peers) -> Iterator[Transfer]:
+    """Yield the auto links, and the part of each routed link that lies between a router and its broker."""
+    for links in _links_of(routers, peers):
+        yield from links.transfers
+
+
+def link(routers: Sequence[Broker], peers: Peers) -> Linked:
+    """Merge the routers of each network into one node, and attach the links that end there."""
+    linker = Linker(routers, peers)
+    for links in _links_of(routers, peers):
+        name = f"{peers.name_of(links.space.first)}/addresses"
+        linker.rename({NodeId(id_): name for id_ in links.space.routers})
+        linker.attachments.update(links.attachments(linker.requests))
+        for router, at, message, help_ in links.gaps:
+            linker.by_id[router.id].incomplete(at, message, help_)
+    return linker.build()
+
+
+def _links_of(routers: Sequence[Broker], peers: Peers) -> Iterator[_Links]:
+    ids = {router.id for router in routers}
+    targets = (
+        peers.target(router, auto_link.container)
+        for router in routers
+        for auto_link in settings_of(router).auto_links
+        if auto_link.container
+    )
+    containers = {target.id for target in targets if target}
+    for space in AddressSpace.all_of(routers):
+        requests = [
+            request for request in peers.requests if request.broker in space.routers and request.owner not in ids
+        ]
+        yield _Links(space, peers, requests, containers)
+
+
+class _Links:
+    """The links of one router network. `requests` come from brokers. Auto links lead to `containers`."""
+
+    def __init__(
+        self, space: AddressSpace, peers: Peers, requests: Sequence[Request], containers: Container[str]
+    ) -> None:
+        self.space = space
+        self.transfers: list[Transfer] = []
+        self.gaps: list[tuple[Broker, At, str, str]] = []
+        self._peers = peers
+        self._ids: dict[str, set[str]] = {id_: set() for id_ in space.routers}
+        #: The phase that each topic of the network's own transfers stands for.
+        self._phases: dict[str, Phase] = {}
+        self._clients = {request: self._attach(request) for request in requests}
+        uses = [(phase, request.consumes) for request, phase in self._clients.items() if isinstance(phase, Phase)]
+        uses += [(_phase_of(auto_link), auto_link.outward) for _, auto_link in space.auto_links]
+        if any(id_ in containers for id_ in space.routers):
+            uses.append((Phase(None, None), None))
+        self._producers = Counter(phase for phase, consumes in uses if consumes is not True)
+        self._consumers = Counter(phase for phase, consumes in uses if consumes is not False)
+        self._add_auto_links()
+        for router in space.routers.values() if self._consumers else ():
+            message = "momlint does not model the exchange, which forwards messages by their subject"
+            self.gaps += [(router, at, message, _REVIEW) for at in settings_of(router).exchanges]
+
+    def attachments(self, requests: Sequence[Request]) -> Iterator[tuple[Request, Attachment | Unattached]]:
+        """Answer the requests to this network, including those of its own transfers."""
+        phases = {request: self._answer(request) for request in requests if request.broker in self.space.routers}
+        fed = {phase for request, phase in phases.items() if not request.consumes}
+        consumers: Counter[Phase] = Counter()
+        for request, phase in phases.items():
+            if isinstance(phase, Unattached):
+                yield request, phase
+                continue
+            topic, copies = phase.topic, self.space.copies(phase.address or "")
+            consumers[phase] += request.consumes
+            if copies == {False} and phase not in fed and consumers[phase] > 1:
+                # Each message of an application reaches only one consumer. Separate topics express that exactly.
+                topic = f"share-{consumers[phase]}.{topic}"
+            kind: DestinationKind = "topic" if copies == {True} else "queue"
+            destination = Destination(NodeId(self.space.first.id), topic, kind, request.at)
+            yield request, Attachment(destination, "amqp", (Filter(topic, "", "", request.at),), topic)
+
+    def _answer(self, request: Request) -> Phase | Unattached:
+        if request.address is None and request.name in self._phases:
+            return self._phases[request.name]
+        found = self._clients.get(request) or self.space.attach(request)
+        if isinstance(found, RoutedLink):
+            return Unattached("momlint does not follow a link from a router into another router's link route")
+        return found
+
+    def _attach(self, request: Request) -> Phase | Unattached:
+        """Attach a broker's link. A routed link bypasses the router's addresses, so it gets a topic of its own."""
+        found = self.space.attach(request)
+        if not isinstance(found, RoutedLink):
+            return found
+        router, route, name = found
+        if route.container is None or route.container.unknown:
+            return Unattached(f"the address of the broker behind the link route for `{request.name}` is unknown")
+        phase = Phase(f"link-{len(self.transfers) + 1}.{request.name}", 0)
+        self._add(router, route.at, phase, route.container, name, outward=not request.consumes)
+        return phase
+
+    def _add_auto_links(self) -> None:
+        seen: set[tuple[object, ...]] = set()
+        for router, auto_link in self.space.auto_links:
+            address, phase = auto_link.container, _phase_of(auto_link)
+            kind = self._peers.resolution(router, address).kind if address else "private"
+            if kind == "claimed":
+                message = "the auto link is not checked: its broker belongs to a manifest, which cannot list routers"
+                self.gaps.append((router, auto_link.at, message, _REVIEW))
+            elif unknown := _unknown(auto_link):
+                if self._can_matter(auto_link):
+                    self.gaps.append((router, auto_link.at, f"the auto link is not checked: {unknown[0]}", unknown[1]))
+            elif address and (kind in ("foreign", "found", "external", "private") or self._can_matter(auto_link)):
+                is_configured = bool(self._peers.foreign(router, address) or self._peers.target(router, address))
+                name = auto_link.name if is_configured else self._external_name(auto_link)
+                # Routers often repeat an auto link for resilience. The repeats share the messages of a queue.
+                key = phase, auto_link.outward, name, address.host, address.port, kind == "private" and router.id
+                if key not in seen or (self._copies(phase) if auto_link.outward else is_configured):
+                    seen.add(key)
+                    self._add(router, auto_link.at, phase, address, name, outward=bool(auto_link.outward))
+
+    def _external_name(self, auto_link: AutoLink) -> str:
+        """Return the name at an external broker. A consumer of ``ADDRESS::QUEUE`` gets what is sent to the address."""
+        is_sent_to = any(other.outward and other.name == auto_link.name for _, other in self.space.auto_links)
+        return auto_link.name if is_sent_to else auto_link.name.partition("::")[0] or auto_link.name
+
+    def _copies(self, phase: Phase) -> bool:
+        return phase.address is None or True in self.space.copies(phase.address)
+
+    def _can_matter(self, auto_link: AutoLink) -> bool:
+        """Return whether an auto link can be part of a loop or a duplicate, whichever broker it leads to.
+
+        It cannot if only applications use its phase from the other side, as with an ordinary waypoint.
+        """
+        phase = _phase_of(auto_link)
+        producers, consumers = (
+            sum(count for other, count in uses.items() if phase.may_equal(other))
+            for uses in (self._producers, self._consumers)
+        )
+        if auto_link.is_fallback:  # The router does not return a fallback's messages to a fallback.
+            fallbacks = [other for _, other in self.space.auto_links if other.is_fallback and _phase_of(other) == phase]
+            others = sum(other.outward is (not auto_link.outward) for other in fallbacks)
+            producers, consumers = (
+                (producers - others, consumers) if auto_link.outward else (producers, consumers - others)
+            )
+        return bool(producers and consumers) or (consumers > 1 and self._copies(phase))
+
+    def _add(self, router: Broker, at: At, phase: Phase, address: Address, name: str, *, outward: bool) -> None:
+        self._phases[phase.topic] = phase
+        id_ = reserve(f"{phase.address}.{'out' if outward else 'in'}", self._ids[router.id])
+        remote = End(addresses=(address,), protocol="amqp10", name=name)
+        local = End(router.id, protocol="amqp10", name=phase.topic)
+        self.transfers.append(Transfer(router.id, Route(id_, at, outward, (), remote, local)))
+
+
+def _phase_of(auto_link: AutoLink) -> Phase:
+    return Phase(auto_link.address, auto_link.phase)
+
+
+def _unknown(auto_link: AutoLink) -> tuple[str, str] | None:
+    """Return the reason why an auto link cannot become a transfer, and advice."""
+    container = auto_link.container
+    if names := unknown_names(f"{auto_link.name} {container.text if container else ''}"):
+        return (
+            f"it depends on `{names[0]}`, which has no value",
+            "set the value with `--var`, or check the rendered file",
+        )
+    if None in (auto_link.address, auto_link.phase, auto_link.outward):
+        return "its address, phase or direction is unknown", "write an `autoLink` with literal values"
+    if container is None or container.unknown:
+        return "momlint does not know which broker it uses", "set `connection` to a route-container connector"
+    if auto_link.is_fallback and auto_link.outward:
+        return "it gets only the messages that have no other consumer", _REVIEW
+    return None
