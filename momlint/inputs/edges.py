@@ -42,6 +42,8 @@ def _evidence(
 ) -> Mapping[PeerKey, Resolution]:
     """Keep the addresses that join a deployment. Unless `with_brokers`, drop those between routers and brokers."""
     routing = source.broker.family.routing
+    if source.broker.family.is_client and not with_brokers:
+        return {}
     if routing is None:
         return peers if with_brokers else {key: found for key, found in peers.items() if found.kind != "foreign"}
     hooks = (routing.router_peers, routing.broker_peers) if with_brokers else (routing.router_peers,)

@@ -37,6 +37,7 @@ def attach(
     """Return the owners of `transfers` with the resulting routes and gaps, and the destinations at their ends."""
     owners = {transfer.owner: peers.brokers[transfer.owner] for transfer in transfers}
     running = [transfer for transfer in transfers if not transfer.is_repeat]
+    running = [*_without_equivalents(running, peers, answers)]
     ends = [[_answer(request, peers, answers) for request in _requests(transfer, peers)] for transfer in running]
     consumers: dict[object, set[tuple[str, str]]] = defaultdict(set)
     for (id_, route, *_), (source, _) in zip(running, ends, strict=True):
@@ -63,6 +64,19 @@ def attach(
         [replace(owner, routes=tuple(filter(None, routes[id_].values()))) for id_, owner in owners.items()],
         tuple(dict.fromkeys(destination for destination in destinations if destination.node.broker)),
     )
+
+
+def _without_equivalents(transfers: Sequence[Transfer], peers: Peers, answers: Answers) -> Iterator[Transfer]:
+    """Drop each link of a router that repeats an earlier one's source queue and target. Together they act as one."""
+    first: dict[object, Transfer] = {}
+    for transfer in transfers:
+        if peers.brokers[transfer.owner].family.is_proxy:
+            source, target = (_answer(request, peers, answers) for request in _requests(transfer, peers))
+            if isinstance(source, Attachment) and isinstance(target, Attachment) and not transfer.route.outward:
+                key = source.destination[:2], target.destination[:2]
+                if source.destination.kind == "queue" and first.setdefault(key, transfer) is not transfer:
+                    continue
+        yield transfer
 
 
 def _doubts(owner: Broker, transfer: Transfer, source: Attachment, target: Attachment, consumers: int) -> Iterator[Gap]:

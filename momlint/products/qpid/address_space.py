@@ -62,7 +62,8 @@ class RoutedLink(NamedTuple):
 def bridged_routers(networks: Sequence[Network], resolutions: Mapping[PeerKey, Resolution]) -> Iterator[Broker]:
     """Yield the linked routers that may exchange messages with brokers, as brokers of a bridged topology."""
     routers = [router for network in networks for router in network.brokers.values()]
-    addressed = {id_ for found in resolutions.values() if found.kind == "foreign" for id_ in found.targets}
+    ids = {router.id for router in routers}
+    addressed = {id_ for (source, _, _), found in resolutions.items() if source not in ids for id_ in found.targets}
     for router in routers:
         for auto_link in router_of(router).auto_links:
             addressed.add(router.id)
