@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from typing import TypeVar
 
 from momlint.network.addresses import Address
@@ -50,9 +50,9 @@ def normalised(address: str) -> str | None:
     return None if unknown_names(address) or {"", "*", "#"}.intersection(address.split(".")) else address
 
 
-def best_matches(rules: Iterable[Rule], address: str) -> list[Rule]:
+def best_matches(rules: Collection[Rule], address: str) -> list[Rule]:
     """Return the rules that may apply: those with the most specific matching pattern, and those with an unknown one."""
-    words, rules = address_words(address), [*rules]
+    words = address_words(address)
     patterns = [rule.pattern for rule in rules if rule.pattern is not None and _matches(rule.pattern, words)]
     best = min(patterns, key=_rank, default=None)
     return [rule for rule in rules if rule.pattern in (best, None)]

@@ -68,7 +68,9 @@ class _Links:
         #: The phase that each topic of the network's own transfers stands for.
         self._phases: dict[str, Phase] = {}
         self._clients = {request: self._attach(request) for request in requests}
-        uses = [(phase, request.consumes) for request, phase in self._clients.items() if isinstance(phase, Phase)]
+        uses: list[tuple[Phase, bool | None]] = [
+            (phase, request.consumes) for request, phase in self._clients.items() if isinstance(phase, Phase)
+        ]
         uses += [(_phase_of(auto_link), auto_link.outward) for _, auto_link in space.auto_links]
         if any(id_ in containers for id_ in space.routers):
             uses.append((Phase(None, None), None))
