@@ -7,9 +7,11 @@ from pathlib import Path
 
 import pytest
 
+from momlint.cli.topologies import load
 from momlint.findings import Report
 from momlint.lint import Options, lint_files
 from momlint.report.closing import proof_line
+from momlint.run.reading import Reading
 from tests.products.test_qpid import check, codes, manifest, router, section, to
 from tests.products.told import told
 
@@ -227,6 +229,12 @@ def test_an_auto_link_to_a_broker_of_a_manifest_is_a_gap(tmp_path: Path) -> None
 def test_a_comment_suppresses_a_loop(tmp_path: Path) -> None:
     text = HUB + STORE + auto("out") + "# momlint: ignore[MOM801]\n" + auto("in", phase=0)
     assert check(tmp_path, {"hub.conf": text}).findings == []
+
+
+def test_commands_for_one_topology_select_the_routers(tmp_path: Path) -> None:
+    check(tmp_path, {"a.conf": router("a") + STORE + PAIR, "b.conf": router("b") + to("a")})
+    topology = load(str(tmp_path), None, Reading()).topology
+    assert (topology.name, [broker.id for broker in topology.brokers]) == (tmp_path.name, ["a", "b"])
 
 
 @pytest.mark.slow

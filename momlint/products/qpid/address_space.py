@@ -7,6 +7,7 @@ from dataclasses import dataclass, replace
 from typing import Final, NamedTuple
 
 from momlint.base.components import connected
+from momlint.base.phrasing import phrase
 from momlint.network.broker import Broker, Settings
 from momlint.network.model import Node
 from momlint.network.network import Network
@@ -128,11 +129,11 @@ class AddressSpace:
         router, address = settings_of(self.routers[request.broker]), normalised(request.name)
         listeners = [listener for listener in router.listeners if request.port in (listener.port, None)]
         if listeners and all(listener.role in ROUTER_ROLES for listener in listeners):
-            return Unattached(f"the router's port {listeners[0].port} accepts only other routers")
+            return Unattached(phrase("port-for-routers", port=listeners[0].port))
         if router.has_vhost_policy or any(listener.is_multi_tenant for listener in listeners):
-            return Unattached("momlint does not model the router's vhost policies and tenants")
+            return Unattached(phrase("router-tenants"))
         if address is None:
-            return Unattached(f"momlint does not know which address of the router `{request.name}` means")
+            return Unattached(phrase("router-address-unknown", address=request.name))
         if routed := self._link_route(address, request):
             return routed
         rules = best_matches(router.address_rules, address)
@@ -142,9 +143,9 @@ class AddressSpace:
             phases.add(0)
             distributions.add(router.default_distribution)
         if len(phases) > 1 or None in phases:
-            return Unattached(f"the phase of the router's address `{address}` is unknown")
+            return Unattached(phrase("phase-unknown", address=address))
         if "unavailable" in distributions:
-            return Unattached(f"the router may refuse the address `{address}` as unavailable")
+            return Unattached(phrase("address-unavailable", address=address))
         return Phase(address, phases.pop())
 
     def _link_route(self, address: str, request: Request) -> RoutedLink | Unattached | None:
@@ -161,5 +162,5 @@ class AddressSpace:
         ends = {(other.container and other.container.text, other.strip, other.add) for other in routes}
         is_known = all(other.pattern is not None and other.consumes is not None for other in routes)
         if len(ends) > 1 or not is_known or route.container is None or unknown_names(route.strip + route.add):
-            return Unattached(f"momlint does not know which broker the link route for `{address}` leads to")
+            return Unattached(phrase("link-route-broker-unknown", address=address))
         return RoutedLink(owners[route], route, route.add + (request.name.removeprefix(route.strip) or request.name))

@@ -7,6 +7,7 @@ from collections.abc import Container, Iterator, Sequence
 from typing import Final
 
 from momlint.base.labels import reserve
+from momlint.base.phrasing import phrase
 from momlint.network.addresses import Address
 from momlint.network.broker import Broker
 from momlint.network.locations import At
@@ -78,7 +79,7 @@ class _Links:
         self._consumers = Counter(phase for phase, consumes in uses if consumes is not False)
         self._add_auto_links()
         for router in space.routers.values() if self._consumers else ():
-            message = "momlint does not model the exchange, which forwards messages by their subject"
+            message = phrase("router-exchange")
             self.gaps += [(router, at, message, _REVIEW) for at in settings_of(router).exchanges]
 
     def attachments(self, requests: Sequence[Request]) -> Iterator[tuple[Request, Attachment | Unattached]]:
@@ -104,7 +105,7 @@ class _Links:
             return self._phases[request.name]
         found = self._clients.get(request) or self.space.attach(request)
         if isinstance(found, RoutedLink):
-            return Unattached("momlint does not follow a link from a router into another router's link route")
+            return Unattached(phrase("auto-link-to-link-route"))
         return found
 
     def _attach(self, request: Request) -> Phase | Unattached:
@@ -114,7 +115,7 @@ class _Links:
             return found
         router, route, name = found
         if route.container is None or route.container.unknown:
-            return Unattached(f"the address of the broker behind the link route for `{request.name}` is unknown")
+            return Unattached(phrase("link-route-broker-unknown", address=request.name))
         phase = Phase(f"link-{len(self.transfers) + 1}.{request.name}", 0)
         self._add(router, route.at, phase, route.container, name, outward=not request.consumes)
         return phase
@@ -125,11 +126,11 @@ class _Links:
             address, phase = auto_link.container, _phase_of(auto_link)
             kind = self._peers.resolution(router, address).kind if address else "private"
             if kind == "claimed":
-                message = "the auto link is not checked: its broker belongs to a manifest, which cannot list routers"
+                message = phrase("auto-link-to-manifest")
                 self.gaps.append((router, auto_link.at, message, _REVIEW))
             elif unknown := _unknown(auto_link):
                 if self._can_matter(auto_link):
-                    self.gaps.append((router, auto_link.at, f"the auto link is not checked: {unknown[0]}", unknown[1]))
+                    self.gaps.append((router, auto_link.at, *unknown))
             elif address and (kind in ("foreign", "found", "external", "private") or self._can_matter(auto_link)):
                 is_configured = bool(self._peers.foreign(router, address) or self._peers.target(router, address))
                 name = auto_link.name if is_configured else self._external_name(auto_link)
@@ -178,17 +179,17 @@ def _phase_of(auto_link: AutoLink) -> Phase:
 
 
 def _unknown(auto_link: AutoLink) -> tuple[str, str] | None:
-    """Return the reason why an auto link cannot become a transfer, and advice."""
+    """Return a message and advice if an auto link cannot become a transfer."""
     container = auto_link.container
     if names := unknown_names(f"{auto_link.name} {container.text if container else ''}"):
         return (
-            f"it depends on `{names[0]}`, which has no value",
+            phrase("auto-link-placeholder", name=names[0]),
             "set the value with `--var`, or check the rendered file",
         )
     if None in (auto_link.address, auto_link.phase, auto_link.outward):
-        return "its address, phase or direction is unknown", "write an `autoLink` with literal values"
+        return phrase("auto-link-unknown"), "write an `autoLink` with literal values"
     if container is None or container.unknown:
-        return "momlint does not know which broker it uses", "set `connection` to a route-container connector"
+        return phrase("auto-link-broker-unknown"), "set `connection` to a route-container connector"
     if auto_link.is_fallback and auto_link.outward:
-        return "it gets only the messages that have no other consumer", _REVIEW
+        return phrase("auto-link-fallback"), _REVIEW
     return None
