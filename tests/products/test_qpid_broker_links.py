@@ -167,6 +167,25 @@ def test_brokers_that_connect_to_a_router(case: str, tmp_path: Path) -> None:
     assert (codes(report), report.summary.deployments) == (expected, 1)
 
 
+ARTEMIS = """<configuration xmlns="urn:activemq"><core xmlns="urn:activemq:core">
+  <acceptors><acceptor name="all">tcp://0.0.0.0:5672</acceptor></acceptors>
+  <broker-connections>
+    <amqp-connection name="hub" uri="tcp://hub:5672"><sender address-match="jobs"/></amqp-connection>
+  </broker-connections>
+  <addresses>
+    <address name="jobs"><anycast><queue name="jobs"/></anycast></address>
+    <address name="done"><anycast><queue name="done"/></anycast></address>
+  </addresses>
+</core></configuration>
+"""
+
+
+@pytest.mark.parametrize(("queue", "expected"), [("jobs", {801}), ("done", set())])
+def test_an_artemis_sender_and_an_auto_link(queue: str, expected: set[int], tmp_path: Path) -> None:
+    config = HUB + container("store", "shop") + auto("out", externalAddress=queue)
+    assert codes(check(tmp_path, {"hub/qdrouterd.conf": config, "shop/broker.xml": ARTEMIS})) == expected
+
+
 @pytest.mark.parametrize(("link", "expected"), [(to("a"), {801}), (to("a", port=1), {203, 301, 808})])
 def test_only_linked_routers_share_addresses(link: str, expected: set[int], tmp_path: Path) -> None:
     files = {"a.conf": router("a") + STORE + auto("out"), "b.conf": router("b") + link + STORE + auto("in", phase=0)}
