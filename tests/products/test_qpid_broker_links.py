@@ -186,6 +186,15 @@ def test_an_artemis_sender_and_an_auto_link(queue: str, expected: set[int], tmp_
     assert codes(check(tmp_path, {"hub/qdrouterd.conf": config, "shop/broker.xml": ARTEMIS})) == expected
 
 
+@pytest.mark.parametrize(("rule", "expected"), [("", {801}), (WAYPOINT, set())])
+def test_a_pipeline_between_two_phases(rule: str, expected: set[int], tmp_path: Path) -> None:
+    pipeline = "".join(
+        f"{side}:\n  amqp_1:\n    urls: [amqp://hub:5672]\n    {key}_address: jobs\n"
+        for side, key in (("input", "source"), ("output", "target"))
+    )
+    assert codes(check(tmp_path, {"hub.conf": HUB + rule, "connect.yaml": pipeline})) == expected
+
+
 @pytest.mark.parametrize(("link", "expected"), [(to("a"), {801}), (to("a", port=1), {203, 301, 808})])
 def test_only_linked_routers_share_addresses(link: str, expected: set[int], tmp_path: Path) -> None:
     files = {"a.conf": router("a") + STORE + auto("out"), "b.conf": router("b") + link + STORE + auto("in", phase=0)}

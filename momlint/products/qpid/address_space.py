@@ -132,7 +132,7 @@ class AddressSpace:
             return Unattached(phrase("port-for-routers", port=listeners[0].port))
         if router.has_vhost_policy or any(listener.is_multi_tenant for listener in listeners):
             return Unattached(phrase("router-tenants"))
-        if address is None:
+        if address is None or request.is_prefix:
             return Unattached(phrase("router-address-unknown", address=request.name))
         if routed := self._link_route(address, request):
             return routed
