@@ -1,4 +1,4 @@
-"""Tests the recipe for a new broker rule: one module in ``momlint/checks/`` and one file in ``rules/``."""
+"""Tests the recipe for a new broker rule: a module in ``momlint/checks/``, its message and its file in ``rules/``."""
 
 from __future__ import annotations
 
@@ -10,6 +10,7 @@ from tests.inputs.support import mosquitto, write
 from tests.recipes.copied_source import CopiedSource
 
 CHECK = """\
+from momlint.base.phrasing import phrase
 from momlint.findings import Problem
 
 
@@ -17,9 +18,10 @@ def find(network):
     for link in network.all_links():
         for entry in link.route.filters:
             if entry.pattern == "#":
-                message = f"`{link.tail}` forwards every topic to `{link.head}`"
+                message = phrase("forwards-everything", source=link.tail, target=link.head)
                 yield Problem("MOM899", entry.at.span, message, file=link.owner.file_of(entry.at))
 """
+MESSAGES = '{"forwards-everything": "`{source}` forwards every topic to `{target}`"}'
 RULE = """\
 code: MOM899
 id: forwards-everything
@@ -37,7 +39,11 @@ NANOMQ = 'bridges.mqtt.up {\n  server = "mqtt-tcp://hub:1883"\n  forwards = ["#"
 def source(tmp_path_factory: pytest.TempPathFactory) -> CopiedSource:
     copy = CopiedSource(tmp_path_factory.mktemp("source"))
     copy.add(
-        {"momlint/checks/find_forwards_everything.py": CHECK, "rules/native/MOM899-forwards-everything.yaml": RULE}
+        {
+            "momlint/checks/find_forwards_everything.py": CHECK,
+            "momlint/messages/everything.json": MESSAGES,
+            "rules/native/MOM899-forwards-everything.yaml": RULE,
+        }
     )
     return copy
 

@@ -28,6 +28,7 @@ TOY = Product(
 )
 """
 READER = """\
+from momlint.base.phrasing import phrase
 from momlint.network.locations import TOP, At
 from momlint.network.model import End, Filter, Route
 from momlint.products.mqtt.server import add_ports, add_server
@@ -45,7 +46,7 @@ def read(file, context):
                 remote = End(addresses=(peer_address(broker, f"{host}:1883", at, "address", context.variables),))
                 broker.routes.append(Route(f"line-{number + 1}", at, True, (Filter(pattern, "", "", at),), remote))
             case [_, *_]:
-                broker.incomplete(at, "this line is not read", "write `forward FILTER HOST`")
+                broker.incomplete(at, phrase("toy-line-not-read"), "write `forward FILTER HOST`")
     return broker
 """
 WRITER = """\
@@ -66,6 +67,7 @@ def source(tmp_path_factory: pytest.TempPathFactory) -> CopiedSource:
     copy = CopiedSource(tmp_path_factory.mktemp("source"))
     files = {"__init__": DESCRIPTION, "reader": READER, "writer": WRITER}
     copy.add({f"momlint/products/toy/{name}.py": text for name, text in files.items()})
+    copy.add({"momlint/messages/toy.json": '{"toy-line-not-read": "this line is not read"}'})
     copy.replace(REGISTRY, "import RABBITMQ\n", "import RABBITMQ\nfrom momlint.products.toy import TOY\n")
     copy.replace(REGISTRY, " QPID,\n", " TOY,\n        QPID,\n")
     return copy

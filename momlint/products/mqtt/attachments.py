@@ -31,11 +31,11 @@ def attachment(request: Request, broker: BrokerView, name: str) -> Attachment | 
     shared = SHARED.match(topic) if request.consumes else None
     if shared and (shared[1] or broker.kind == "emqx"):  # Only EMQX has `$queue/`.
         destination, topic = destination._replace(kind="queue"), topic[shared.end() :]
-        caveats.append(f"another member of the shared subscription `{shared[1] or '$queue'}` may get its messages")
+        caveats.append(phrase("shared-subscription-competes", group=shared[1] or "$queue"))
     elif broker.kind == "emqx" and topic.startswith(("$delayed/", "$exclusive/")):
-        return Unattached(phrase("partition-not-modelled", partition=topic.partition("/")[0], name=name))
+        return Unattached(phrase("topic-prefix-not-modelled", prefix=topic.partition("/")[0], name=name))
     is_remote = request.address is not None and not is_loopback(request.address.host)
     if server.access_at(port).at or (request.consumes and is_remote and server.stock_acl_denies(topic)):
-        caveats.append(f"access control at `{name}` may block its messages")
+        caveats.append(phrase("client-may-be-blocked", name=name))
     prefix = mount.text if mount else ""
     return Attachment(destination, "mqtt", (Filter(topic, "", "", request.at),), topic, tuple(caveats), prefix)

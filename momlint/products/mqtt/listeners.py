@@ -51,6 +51,8 @@ def link(brokers: Sequence[Broker], peers: Peers) -> Linked:
         if request.protocol == "mqtt":
             remote = linker.by_id[request.broker]
             linker.report_incoming(remote)
+            for plugin in server_of(remote).plugins:
+                support_of(remote.kind).check(remote, "general", *plugin)
             linker.attachments[request] = attachment(request, remote, peers.name_of(remote))
     return linker.build()
 

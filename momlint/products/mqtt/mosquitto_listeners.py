@@ -96,10 +96,13 @@ class Listeners:
         self.server.duplicates = _flag(self.general, "allow_duplicate_messages")
         if self.server.duplicates is None and version.numbers:
             self.server.duplicates = version.at_least(2, 1)
-        for line in self.plugins if self.broker.routes else ():
-            # Access control does not apply to the broker's own bridges.
-            if not _ACCESS_PLUGIN.search(line.raw):
-                support_of("mosquitto").check(self.broker, "general", line.key, line.at)
+        # Access control does not apply to the broker's own bridges.
+        plugins = [(line.key, line.at) for line in self.plugins if not _ACCESS_PLUGIN.search(line.raw)]
+        if self.broker.routes:
+            for plugin in plugins:
+                support_of("mosquitto").check(self.broker, "general", *plugin)
+        else:
+            self.server.plugins = plugins
 
     def record_admissions(self) -> None:
         """Record who may connect. Mosquitto 2 is local only without a listener, and needs a login with one."""

@@ -54,6 +54,8 @@ class Server(Settings):
     access: dict[int | None, Access] = field(default_factory=dict)
     #: The section, name and location of each unmodelled setting that affects only incoming bridges.
     incoming: list[tuple[str, str, At]] = field(default_factory=list)
+    #: The name and location of each Mosquitto plugin that may rewrite messages, unless reading has reported them.
+    plugins: list[tuple[str, At]] = field(default_factory=list)
     #: Whether the broker sends an MQTT 3 bridge its own messages despite ``try_private``. None means unknown.
     echoes: bool | None = False
     #: Whether an MQTT 3 client gets a copy for each matching subscription. None means that the version decides.
