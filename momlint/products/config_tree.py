@@ -68,7 +68,7 @@ class Map:
 
     def get(self, *names: str) -> Entry | None:
         """Return the last entry that has one of these lower-case keys, ignoring case."""
-        return next((one for one in reversed(self.entries) if one.key.lower() in names), None)
+        return next((entry for entry in reversed(self.entries) if entry.key.lower() in names), None)
 
 
 @dataclass(slots=True)

@@ -76,8 +76,8 @@ def start(program: Program, container: Container, context: Context) -> Startup |
         image == program.product.kind or image in program.names or _is_variant(image, program.product.kind)
     )
     commands = commands_of(container)
-    runs = [one for one in commands if program_of(one) in program.names]
-    own = next((one for one in reversed(runs) if not _is_tool(program, one)), None)
+    runs = [command for command in commands if program_of(command) in program.names]
+    own = next((command for command in reversed(runs) if not _is_tool(program, command)), None)
     arguments = None if own is None else own[1:]
     if own is None:
         if commands and commands[-1][0].value.startswith("-"):
@@ -92,7 +92,11 @@ def start(program: Program, container: Container, context: Context) -> Startup |
     if selected is None:
         paths = [path for path in paths if path in container.paths]
     changes = [at for path, at in container.edited.items() if path in paths or path.endswith(program.product.suffixes)]
-    changes += [one[0] for one in commands if one is not own and one not in runs and not is_harmless(program_of(one))]
+    changes += [
+        command[0]
+        for command in commands
+        if command is not own and command not in runs and not is_harmless(program_of(command))
+    ]
 
     file, error = _read(context, paths[0]) if paths else (None, None)
     provided = [] if file else list(_configs(program.product, container, context))

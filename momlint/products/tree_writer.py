@@ -170,15 +170,15 @@ class ConfWriter(TreeWriter):
         if isinstance(value, Map):
             entries = [(self.place(entry.key_at)[0], entry) for entry in value.entries if entry.value.at.text == 0]
             found = Part("map", start, end)
-            for begin, entry in sorted(entries, key=lambda one: one[0]):
+            for begin, entry in sorted(entries, key=lambda pair: pair[0]):
                 found.parts.append(self.part(entry.value))
                 found.keys.append(entry.key)
                 found.begins.append(begin)
             # A map implied by a dotted key ends where its last value ends.
-            found.end = max([end, *(one.end for one in found.parts)])
+            found.end = max([end, *(item.end for item in found.parts)])
             return found
         if isinstance(value, Items):
-            return Part("list", start, end, "", [self.part(one) for one in value.values if one.at.text == 0])
+            return Part("list", start, end, "", [self.part(item) for item in value.values if item.at.text == 0])
         return Part("scalar", start, end, value.text)
 
     def place(self, at: At) -> tuple[int, int]:

@@ -71,9 +71,9 @@ class ActiveMQWriter(Writer):
 
     def element(self, site: Site) -> Element:
         """Return the network connector at the given source location."""
-        for one in self.root.all("networkConnector"):
-            if one.at.span == site.span:
-                return one
+        for connector in self.root.all("networkConnector"):
+            if connector.at.span == site.span:
+                return connector
         raise self.unsupported(site)
 
     def write(self, element: Element, key: str, value: str) -> None:
@@ -84,7 +84,7 @@ class ActiveMQWriter(Writer):
         """Return the offsets of an attribute's value, or of the place for a new attribute."""
         if held := element.attributes.get(key):
             return self.patches.range(held.at.span)
-        last = max((one.at for one in element.attributes.values()), default=None)
+        last = max((attribute.at for attribute in element.attributes.values()), default=None)
         if last is None or last == element.at:
             at = self.patches.index(element.at.end_line, element.at.end_column)
         else:

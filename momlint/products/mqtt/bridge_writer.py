@@ -49,14 +49,14 @@ class BridgeWriter(Writer):
         if direction == "both" and site.outward is not None:
             word = topic.words[1]
             self.put(topic.row, word, "in" if site.outward else "out")
-        elif sum(one.key == "topic" for one in self.of(topic.bridge)) == 1:
+        elif sum(setting.key == "topic" for setting in self.of(topic.bridge)) == 1:
             self.disconnect(site)
         else:
             self.cut_lines([topic.row])
 
     def disconnect(self, site: Site) -> None:
         """Remove a bridge and the comments between its lines."""
-        rows = [one.row for one in self.of(self.at(site).bridge)]
+        rows = [setting.row for setting in self.of(self.at(site).bridge)]
         first, last = min(rows), max(rows)
         lines = self.patches.text.lines
         between = [row for row in range(first, last) if row not in rows]
@@ -66,10 +66,10 @@ class BridgeWriter(Writer):
 
     def join(self, first: Site, second: Site) -> None:
         """Merge two bridges that differ only in name, client id and address."""
-        one, other = self.at(first).bridge, self.at(second).bridge
-        if one == other or self.forwarding_settings(one) != self.forwarding_settings(other):
+        kept, other = self.at(first).bridge, self.at(second).bridge
+        if kept == other or self.forwarding_settings(kept) != self.forwarding_settings(other):
             raise Unpatchable("the two connections have different settings")
-        here, there = self.addresses(one), self.addresses(other)
+        here, there = self.addresses(kept), self.addresses(other)
         known = {word.text for word in here.words}
         more = [word.text for word in there.words if word.text not in known]
         if not more:
@@ -151,17 +151,17 @@ class BridgeWriter(Writer):
 
     def at(self, site: Site) -> _Setting:
         """Return the setting at the given source location."""
-        for one in self.settings:
-            if one.row == site.row:
-                return one
+        for setting in self.settings:
+            if setting.row == site.row:
+                return setting
         raise self.unsupported(site)
 
     def topic(self, site: Site) -> _Setting:
         """Return the topic line at the given source location."""
-        one = self.at(site)
-        if one.key != "topic" or not one.words:
+        setting = self.at(site)
+        if setting.key != "topic" or not setting.words:
             raise self.unsupported(site)
-        return one
+        return setting
 
     def direction(self, topic: _Setting) -> str:
         """Return the direction of a topic line: `out`, `in` or `both`."""
@@ -169,17 +169,21 @@ class BridgeWriter(Writer):
 
     def of(self, bridge: str) -> list[_Setting]:
         """Return all settings of a bridge."""
-        return [one for one in self.settings if one.bridge == bridge]
+        return [setting for setting in self.settings if setting.bridge == bridge]
 
     def forwarding_settings(self, bridge: str) -> list[tuple[str, str]]:
         """Return the sorted settings of a bridge, without its name, client ids and addresses."""
-        return sorted((one.key, one.value()) for one in self.of(bridge) if one.key not in _OF_ONE or one.key == "topic")
+        return sorted(
+            (setting.key, setting.value())
+            for setting in self.of(bridge)
+            if setting.key not in _OF_ONE or setting.key == "topic"
+        )
 
     def addresses(self, bridge: str) -> _Setting:
         """Return the address setting of a bridge."""
-        for one in self.of(bridge):
-            if one.key in ("address", "addresses") and one.words:
-                return one
+        for setting in self.of(bridge):
+            if setting.key in ("address", "addresses") and setting.words:
+                return setting
         raise Unpatchable("the connection has no address")
 
     # Patches
@@ -221,7 +225,9 @@ class VerneMQWriter(BridgeWriter):
         """Add a topic line with the next free number."""
         topic = self.topic(site)
         text = self.patches.text.line(topic.row)
-        taken = [int(found[1]) for one in self.of(topic.bridge) if (found := _NUMBERED.search(self.line_of(one)))]
+        taken = [
+            int(found[1]) for setting in self.of(topic.bridge) if (found := _NUMBERED.search(self.line_of(setting)))
+        ]
         numbered = _NUMBERED.search(text[: topic.words[0].start])
         if numbered is None or any(word.text != '""' for word in topic.words[3:]):
             raise Unpatchable("this topic line rewrites topics")
@@ -230,9 +236,13 @@ class VerneMQWriter(BridgeWriter):
         new += f"{self.written(filter_)} {self.way(topic, site)}" + (f" {rest}" if rest else "")
         self.patches.insert_line(topic.row, new)
 
-    def line_of(self, one: _Setting) -> str:
+    def line_of(self, setting: _Setting) -> str:
         """Return the text before the value of a topic line."""
-        return self.patches.text.line(one.row)[: one.words[0].start] if one.key == "topic" and one.words else ""
+        return (
+            self.patches.text.line(setting.row)[: setting.words[0].start]
+            if setting.key == "topic" and setting.words
+            else ""
+        )
 
     def written(self, filter_: str) -> str:
         """Return a filter with ``*`` in place of ``#``."""

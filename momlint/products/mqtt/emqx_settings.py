@@ -51,7 +51,7 @@ def _in_effect(root: Map, path: str) -> Entry | None:
         return None
     if path == "aws.bridge":
         bridges = last_entries(map_of(entry_at(map_of(entry), "mqtt")))
-        return entry if any(value_of(entry_at(map_of(one), "bridge_mode")) == "true" for one in bridges) else None
+        return entry if any(value_of(entry_at(map_of(bridge), "bridge_mode")) == "true" for bridge in bridges) else None
     return entry if entry and (value_of(entry) not in _DEFAULTS[path] if path in _DEFAULTS else is_set(entry)) else None
 
 
@@ -76,8 +76,8 @@ def _report_unknown(broker: BrokerBuilder, root: Map) -> None:
     support = support_of(broker.kind)
     known = {path.partition(".")[0] for section in ("root", "incoming") for path in support.sections[section]}
     known.update(name.lower() for _, text in broker.texts for name in re.findall(r"\$\{\??([\w-]+)", text.text))
-    blocks = (one for one in last_entries(root) if map_of(one) and one.key.lower() not in known)
-    for entry in [one for one in blocks if not support.find("root", one.key.lower())][:MAX_UNKNOWN]:
+    blocks = (block for block in last_entries(root) if map_of(block) and block.key.lower() not in known)
+    for entry in [block for block in blocks if not support.find("root", block.key.lower())][:MAX_UNKNOWN]:
         report_unknown_setting(broker, entry.key_at, entry.key)
 
 
@@ -100,11 +100,11 @@ def _read_authorisation(broker: BrokerBuilder, root: Map, context: Context) -> A
     paths = [root.get("acl_file")]
     if sources is not None:
         items = sources.value.values if isinstance(sources.value, Items) else [sources.value]
-        blocks = [one if isinstance(one, Map) else None for one in items]
-        enabled = [one for one in blocks if not is_off(entry_at(one, "enable"))]
-        if any(value_of(entry_at(one, "type")) != "file" for one in enabled):
+        blocks = [source if isinstance(source, Map) else None for source in items]
+        enabled = [source for source in blocks if not is_off(entry_at(source, "enable"))]
+        if any(value_of(entry_at(source, "type")) != "file" for source in enabled):
             return sources.key_at
-        paths = [entry_at(one, "path") for one in enabled]
+        paths = [entry_at(source, "path") for source in enabled]
     for path in paths:
         rules = _acl_text(broker, value_of(path), context)
         if rules is None and _STOCK_PATH.fullmatch(value_of(path)):

@@ -36,11 +36,11 @@ def covers(wide: str, narrow: str) -> bool:
     return len(left) == len(right)
 
 
-def overlap(one: str, other: str) -> bool:
+def overlap(pattern: str, other: str) -> bool:
     """Return whether some topic matches both filters."""
-    if one.startswith("$") != other.startswith("$"):
+    if pattern.startswith("$") != other.startswith("$"):
         return False
-    short, long = sorted((one.split("/"), other.split("/")), key=len)
+    short, long = sorted((pattern.split("/"), other.split("/")), key=len)
     for pair in zip(short, long, strict=False):
         if "#" in pair:
             return True
@@ -49,11 +49,11 @@ def overlap(one: str, other: str) -> bool:
     return long[len(short) :] in ([], ["#"])
 
 
-def intersection(one: str, other: str) -> str | None:
+def intersection(pattern: str, other: str) -> str | None:
     """Return the filter for the topics that match both filters, or None if there are none."""
-    if not overlap(one, other):
+    if not overlap(pattern, other):
         return None
-    left, right = one.split("/"), other.split("/")
+    left, right = pattern.split("/"), other.split("/")
     levels: list[str] = []
     for index, (first, second) in enumerate(zip(left, right, strict=False)):
         if "#" in (first, second):

@@ -35,4 +35,4 @@ def bridge_guarantees(settings: Mapping[str, str], *, tls: bool) -> frozenset[st
 
 def settings_digest(settings: Iterable[tuple[str, str]]) -> str:
     """Return a digest of a bridge's settings, without its name, client ids and addresses."""
-    return hashlib.sha256(ascii(sorted(one for one in settings if one[0] not in _IDENTIFIERS)).encode()).hexdigest()
+    return hashlib.sha256(ascii(sorted(pair for pair in settings if pair[0] not in _IDENTIFIERS)).encode()).hexdigest()

@@ -112,8 +112,8 @@ class _Substitutions:
             for entry in value.entries:
                 self.resolve(entry.value, depth + 1)
         elif isinstance(value, Items):
-            for one in value.values:
-                self.resolve(one, depth + 1)
+            for item in value.values:
+                self.resolve(item, depth + 1)
         else:
             value.text = _VARIABLE.sub(lambda found: self.replacement(found, value), value.text)
             value.variable = value.variable and _VARIABLE.search(value.text) is not None

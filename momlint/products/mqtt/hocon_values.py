@@ -52,12 +52,12 @@ def is_set(entry: Entry) -> bool:
     """Return whether an entry has a value that is neither empty nor turned off."""
     waiting = [entry]
     while waiting:
-        one = waiting.pop()
-        if isinstance(one.value, Map):
-            waiting += () if is_off(one.value.get("enable")) else last_entries(one.value)
-        elif isinstance(one.value, Items):
-            if any(not (isinstance(item, Map) and is_off(item.get("enable"))) for item in one.value.values):
+        inner = waiting.pop()
+        if isinstance(inner.value, Map):
+            waiting += () if is_off(inner.value.get("enable")) else last_entries(inner.value)
+        elif isinstance(inner.value, Items):
+            if any(not (isinstance(item, Map) and is_off(item.get("enable"))) for item in inner.value.values):
                 return True
-        elif one.value.text and not is_off(one):
+        elif inner.value.text and not is_off(inner):
             return True
     return False

@@ -53,7 +53,7 @@ class HoconWriter(ConfWriter):
         for (holder, key), (part, _) in pairwise(chain):
             name = holder.keys[key].lower() if holder.kind == "map" else ""
             if name in ("forwards", "subscription") and part.kind == "list" and '"' not in filter_:
-                scalars = all(one.kind == "scalar" for one in part.parts)
+                scalars = all(item.kind == "scalar" for item in part.parts)
                 self.add_item(part, f'"{filter_}"' if scalars else f'{{ topic = "{filter_}" }}')
                 return
         raise self.unsupported(site)

@@ -139,7 +139,11 @@ class Refusals:
                 yield Refusal(at, phrase("before-plugin"), help_)
         elif key == "mount_point" or key in _NEED_LISTENER or (is_security and self.per_listener):
             releases = () if (text, "any listener") in self.open else SINCE_2_1
-            older = RELEASES[:2] if key == "mount_point" and all(one.key == "port" for one in self.listeners) else ()
+            older = (
+                RELEASES[:2]
+                if key == "mount_point" and all(listener.key == "port" for listener in self.listeners)
+                else ()
+            )
             yield Refusal(at, phrase("before-listener", key=key), "move it below its `listener` line", older + releases)
         if key in ("listener", "port"):
             self.listeners.append(line)

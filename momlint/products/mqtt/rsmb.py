@@ -121,9 +121,9 @@ def _add_bridge(broker: BrokerBuilder, bridge: Connection) -> None:
         add_connection(broker, bridge, widen=False)
 
 
-def _compete(one: Topic, other: Topic) -> bool:
+def _compete(topic: Topic, other: Topic) -> bool:
     """Return whether two lines rename a topic differently. RSMB then uses the more specific one."""
-    local = overlap(one.local_prefix + one.pattern, other.local_prefix + other.pattern)
-    remote = overlap(one.remote_prefix + one.pattern, other.remote_prefix + other.pattern)
-    differ = (one.local_prefix, one.remote_prefix) != (other.local_prefix, other.remote_prefix)
-    return differ and ((one.outward and other.outward and local) or (one.inward and other.inward and remote))
+    local = overlap(topic.local_prefix + topic.pattern, other.local_prefix + other.pattern)
+    remote = overlap(topic.remote_prefix + topic.pattern, other.remote_prefix + other.pattern)
+    differ = (topic.local_prefix, topic.remote_prefix) != (other.local_prefix, other.remote_prefix)
+    return differ and ((topic.outward and other.outward and local) or (topic.inward and other.inward and remote))

@@ -52,9 +52,9 @@ def has_sample(entry: Filter) -> bool:
     return SAMPLE.search(entry.pattern + entry.add + entry.to) is not None
 
 
-def may_overlap(one: str, other: str) -> bool:
+def may_overlap(pattern: str, other: str) -> bool:
     """Return whether a topic may match both filters. A sample may stand for several levels and for wildcards."""
-    short, long = sorted((one.split("/"), other.split("/")), key=len)
+    short, long = sorted((pattern.split("/"), other.split("/")), key=len)
     for pair in zip(short, long, strict=False):
         if "#" in pair:
             return True

@@ -61,8 +61,8 @@ class RabbitMQWriter(TreeWriter):
         """Set ``max-hops`` on an upstream or on a member of an upstream set."""
         for part, index in reversed(self.around(site)):
             here = [part, part.parts[index]] if part.parts[index].kind == "map" else [part]
-            for one in here:
-                inner = one.get("value") if one.kind == "map" and one.get("component") is not None else one
+            for item in here:
+                inner = item.get("value") if item.kind == "map" and item.get("component") is not None else item
                 if inner is None or inner.kind != "map":
                     continue
                 held = inner.get("max-hops")
@@ -77,17 +77,21 @@ class RabbitMQWriter(TreeWriter):
     def fan_out(self, site: Site, exchange: str) -> None:
         """Change an exchange to fanout if it has at most one destination, so that no queue gets unwanted copies."""
         chain = self.around(site)
-        owner = next((one for one, _ in reversed(chain) if one.kind == "map" and one.get("vhost") is not None), None)
+        owner = next(
+            (item for item, _ in reversed(chain) if item.kind == "map" and item.get("vhost") is not None), None
+        )
         if owner is None:
             raise self.unsupported(site)
         vhost = _text(owner, "vhost")
         bound = {
-            (_text(one, "destination_type"), _text(one, "destination"))
-            for one in self.things("bindings")
-            if (_text(one, "vhost"), _text(one, "source")) == (vhost, exchange)
+            (_text(item, "destination_type"), _text(item, "destination"))
+            for item in self.things("bindings")
+            if (_text(item, "vhost"), _text(item, "source")) == (vhost, exchange)
         }
         found = [
-            one for one in self.things("exchanges") if (_text(one, "vhost"), _text(one, "name")) == (vhost, exchange)
+            item
+            for item in self.things("exchanges")
+            if (_text(item, "vhost"), _text(item, "name")) == (vhost, exchange)
         ]
         kind = found[0].get("type") if len(found) == 1 else None
         if kind is None or len(bound) > 1:
@@ -97,7 +101,7 @@ class RabbitMQWriter(TreeWriter):
     def things(self, section: str) -> Sequence[Part]:
         """Return the objects in a top-level section."""
         part = self.root.get(section)
-        return [] if part is None else [one for one in part.parts if one.kind == "map"]
+        return [] if part is None else [item for item in part.parts if item.kind == "map"]
 
     def key(self, key: str) -> str:
         """Return a key in double quotes."""
