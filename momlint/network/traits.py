@@ -20,10 +20,13 @@ _LOGIN: Final = re.compile(r"(?<=://)[^/@]+@")
 
 def link_traits(network: Network) -> dict[str, LinkTraits]:
     """Return the traits of every link, by its id in the topology."""
-    return {
-        f"{(name := network.peers.name_of(link.owner))}.{link.route.id}": _traits(link.owner, name, link.route)
-        for link in network.all_links()
-    }
+    found = {}
+    for link in network.all_links():
+        name, route = network.peers.name_of(link.owner), link.route
+        found[f"{name}.{route.id}"] = _traits(link.owner, name, route)
+        if link.tail == link.head and route.republishes:  # Lowering adds this link, which no file has.
+            found[f"{name}.{route.id} return"] = _traits(link.owner, name, route._replace(removable=False))
+    return found
 
 
 def _traits(broker: Broker, owner: str, route: Route) -> LinkTraits:

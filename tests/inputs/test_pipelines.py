@@ -65,6 +65,8 @@ def outcome(paths="."):
         (mqtt("${TOPIC:out}"), GAP),
         (mqtt("out", "${HOST}"), GAP),
         (mqtt("out/#"), GAP),
+        (kafka("?", topic="a"), GAP),
+        ({"amqp_1": {"urls": ["amqp://far.example"], "target_address": "/"}}, GAP),
         (kafka(topic="${! @mqtt_topic }"), ""),
         (nats("in.a"), ""),
         (amqp(exchange="x"), ""),
@@ -149,6 +151,8 @@ def test_input(source, expected):
         (kafka(topics=["vent"], regexp_topics=True), "in/a", "a", LOOP),
         (kafka(topics=["^vent"], regexp_topics=True), "in/a", "a", ""),
         (kafka("log:29092", topics=["events"]), "in/a", "a", LOOP),
+        (kafka(topics=["(?P<name>vent)"], regexp_topics=True), "out", "a", ""),
+        (kafka(topics=["(?P<name>vent)"], regexp_topics=True), "in/a", "a", GAP),
         (kafka("other:9092", topics=["events"]), "in/a", "a", ""),
         (kafka(topics=["events"]), "in/a", "b", GAP),
     ],
@@ -260,6 +264,23 @@ def test_rabbitmq(host, source, target, expected):
     assert outcome() == expected
 
 
+@pytest.mark.parametrize(("address", "expected"), [("orders", LOOP), ("audit", "")])
+def test_artemis(address, expected):
+    addresses = "".join(
+        f'<address name="{name}"><anycast><queue name="{name}"/></anycast></address>' for name in ("orders", "audit")
+    )
+    acceptor = '<acceptors><acceptor name="amqp">tcp://0.0.0.0:5672?protocols=AMQP</acceptor></acceptors>'
+    core = f'<core xmlns="urn:activemq:core"><name>jms</name>{acceptor}<addresses>{addresses}</addresses></core>'
+    source, target = (
+        {"amqp_1": {"urls": ["amqp://jms"], key: name}}
+        for key, name in (("source_address", "orders"), ("target_address", address))
+    )
+    write(
+        {"jms.xml": f'<configuration xmlns="urn:activemq">{core}</configuration>', "p.yaml": pipeline(source, target)}
+    )
+    assert outcome() == expected
+
+
 def compose(**fields):
     services = {
         "edge": {"image": "eclipse-mosquitto:2", "volumes": ["./edge.conf:/mosquitto/config/mosquitto.conf"]},
@@ -321,6 +342,7 @@ def test_a_kept_topic_changes_its_mount_point(mount, expected):
 def test_fix_leaves_a_pipeline_alone():
     text = pipeline(mqtt(["in/#"]), mqtt("in/a"))
     write({"p.yaml": text})
+    assert "remove the link" not in check().findings[0].help
     run("fix", ".")
     assert Path("p.yaml").read_text(encoding="utf-8") == text
 

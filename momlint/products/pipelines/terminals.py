@@ -89,7 +89,7 @@ class Terminals:
             for url in re.split(_separator(protocol), self._filled(scalar.value, use_defaults=True))
             if url.strip()
         ]
-        if not urls:
+        if not urls or not all(read_address(*url).host for url in urls):
             return None
         user = self._user(urls[0].text, settings.table("auth")) if protocol == "nats" else ""
         return End(addresses=tuple(self._address(protocol, url) for url in urls), protocol=protocol, user=user)
@@ -117,7 +117,7 @@ class Terminals:
             self.broker.incomplete(at, phrase("pipeline-stream-unknown"), DECLARE)
         elif protocol == "kafka":
             yield from self._kafka_inputs(base, settings, names)
-        elif not names:
+        elif not names or (protocol == "amqp10" and not names[0].text.strip("/")):
             self.broker.incomplete(at, phrase("pipeline-source-missing"), DECLARE)
         elif protocol in ("amqp091", "amqp10"):
             yield from self._amqp_inputs(base, settings, names[0])
@@ -162,8 +162,12 @@ class Terminals:
         # A topic may be followed by its partitions.
         topics = {text.partition(":")[0]: at for text, at in items}
         for expression in expressions:
-            exact, enclosing = read_topic_list(self.broker, [_anchored(expression)], "topics")
-            topics.update((*exact, *enclosing))
+            # The client's regular expressions differ from Java's, so one that Java rejects may still be valid.
+            scratch = BrokerBuilder(self.broker.kind, self.broker.texts)
+            topics.update(read_topic_list(scratch, [_anchored(expression)], "topics")[0])
+            if scratch.problems:
+                yield self._widened(base._replace(at=expression.at), "*")
+                return
         for number, (topic, at) in enumerate(topics.items()):
             terminal = _named(base, topic, at)
             if expressions and number:
@@ -196,7 +200,11 @@ class Terminals:
         unknown = _UNKNOWN.search(name)
         known = name[: unknown.start()] if unknown else name
         is_address = protocol == "amqp10" or (protocol == "amqp091" and not exchange)
-        if _UNKNOWN.search(exchange) or (unknown and is_address) or not (name or exchange):
+        if (
+            _UNKNOWN.search(exchange)
+            or (unknown and is_address)
+            or not (name.strip("/") if is_address else name or exchange)
+        ):
             self.broker.incomplete(at, phrase("pipeline-destination-unknown"), DECLARE)
             return
         if re.search(_WILDCARD[protocol], known):
