@@ -1,0 +1,84 @@
+"""Test the baselines whose keys differ from today's. ``releases/README.md`` says how the releases wrote them."""
+
+from __future__ import annotations
+
+import json
+import shutil
+from pathlib import Path
+
+import pytest
+
+import momlint
+from momlint.compat.addresses import credentials_in
+from tests.cli.conftest import Run, run
+
+__all__ = ["run"]
+
+CASES = Path(__file__).parent / "releases/baselines"
+
+
+@pytest.fixture
+def case(request: pytest.FixtureRequest, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    shutil.copytree(CASES / request.param, tmp_path, dirs_exist_ok=True)
+    monkeypatch.chdir(tmp_path)
+
+
+def edit(file: str, old: str, new: str) -> None:
+    text = Path(file).read_text("utf-8")
+    assert old in text
+    Path(file).write_text(text.replace(old, new), "utf-8")
+
+
+def new_codes(baseline: str) -> list[str]:
+    return [finding.code for finding in momlint.check(".", baseline=baseline, jobs=1).findings]
+
+
+@pytest.mark.parametrize(
+    ("case", "baseline"), [(file.parent.name, file.name) for file in sorted(CASES.glob("*/*.json"))], indirect=["case"]
+)
+def test_every_entry_hides_a_finding_and_no_finding_is_new(case: None, baseline: str) -> None:
+    report = momlint.check(".", baseline=baseline, jobs=1)
+    assert (report.findings, report.outdated) == ([], 0)
+    assert len(report.known) == len(momlint.check(".", jobs=1).findings) > 0
+
+
+@pytest.mark.parametrize("case", ["password"], indirect=True)
+def test_a_digest_does_not_hide_another_address(case: None) -> None:
+    assert "sha256" in Path("bb19cf7.json").read_text("utf-8")
+    edit("leaf.conf", "hub.example", "other.example")
+    assert new_codes("bb19cf7.json") == ["MOM808"]
+
+
+def test_addresses_with_credentials_are_found_in_each_syntax() -> None:
+    lines = [
+        'urls: ["nats://u:p@a:7422", nats://b:7422]',
+        '<networkConnector uri="static:(tcp://c:61616?jms.userName=u&amp;jms.password=p)"/>',
+        "uri=amqp://u:p@[::1]/vhost",
+    ]
+    assert credentials_in(lines) == [
+        ("nats://a:7422", "nats://u:p@a:7422"),
+        ("tcp://c:61616", "tcp://c:61616?jms.userName=u&jms.password=p"),
+        ("amqp://[::1]/vhost", "amqp://u:p@[::1]/vhost"),
+    ]
+
+
+@pytest.mark.parametrize("case", ["replicas"], indirect=True)
+def test_a_new_fault_of_the_replicas_is_reported(case: None) -> None:
+    edit("edge/mosquitto.conf", "jobs/#", "tasks/#")
+    assert new_codes("bb19cf7.json") == ["MOM804"] * 3
+
+
+@pytest.mark.parametrize("case", ["large"], indirect=True)
+def test_a_new_baseline_of_a_large_topology_compares_the_examples(case: None, run: Run) -> None:
+    assert run("baseline", "write", ".", "-o", "new.json").code == 0
+    assert new_codes("new.json") == []
+    written, released = (json.loads(Path(name).read_bytes()) for name in ("new.json", "491d104.json"))
+    assert written == {**released, "exact_examples": True}
+    edit("new.json", '"a hop limit", "topic": "x"', '"a hop limit", "topic": "y"')
+    assert new_codes("new.json") == ["MOM802"]
+
+
+@pytest.mark.parametrize("case", ["replicas"], indirect=True)
+def test_a_small_topology_compares_the_examples(case: None) -> None:
+    edit("491d104.json", '"topic": "d"', '"topic": "e"')
+    assert new_codes("491d104.json") == ["MOM804"] * 3
