@@ -65,7 +65,11 @@ def plain_messages(found: list[tuple[str, ast.AST]]) -> Iterator[str]:
             yield f"{file}:{node.lineno}"
         if isinstance(node, ast.Call) and callee(node) in positions:
             # Functions share names, so the message is the first text among the arguments.
-            texts = (n for n, arg in enumerate(node.args) if is_prose(arg) or re.match("phrase|mess", ast.unparse(arg)))
+            texts = (
+                n
+                for n, arg in enumerate(node.args)
+                if is_prose(arg) or re.match("phrase|message|why", ast.unparse(arg))
+            )
             first = next(texts, None)
             if first is not None and first in positions[callee(node)] and is_prose(node.args[first]):
                 yield f"{file}:{node.lineno}"
@@ -97,7 +101,7 @@ def test_each_reason_is_defined_once() -> None:
     assert [name for name, count in counts.items() if count > 1 or not re.fullmatch(r"[a-z0-9-]+", name)] == []
 
 
-@pytest.mark.parametrize(("release", "digest"), [("0.1.0", "DIGEST1"), ("0.2.0", "DIGEST2")])
+@pytest.mark.parametrize(("release", "digest"), [("0.1.0", "f06c2cf2d134fd05"), ("0.2.0", "5035eebc8690736f")])
 def test_the_released_wordings_are_frozen(release: str, digest: str) -> None:
     assert hashlib.sha256(json.dumps(table(release)).encode()).hexdigest()[:16] == digest
 

@@ -72,13 +72,13 @@ def host_mount(target: str, source: Scalar, access: Access, folder: str | None =
     """Return the mount of the host path `source`, which is relative to `folder` if given."""
     name = source.path(folder)
     if source.unset:
-        why = f"its source depends on `${{{source.unset}}}`, which has no value"
+        why = phrase("source-depends-on", name=source.unset)
     elif name is None or not access.has(name):
-        why = f"its source `{source.value}` is outside the checked folder"
+        why = phrase("source-outside-folder", source=source.value)
     elif exists(access, name) or os.path.isdir(name):
         return Mount(target, source, name)
     else:
-        why = f"its source `{source.value}` does not exist"
+        why = phrase("source-missing", source=source.value)
     return Mount(target, source, unknown=why)
 
 
@@ -159,7 +159,7 @@ class ContainerFiles:
 
     def _missing(self, path: str) -> OSError:
         reasons = (mount.unknown for mount, _ in self._covering(path) if mount.unknown)
-        return FileNotFoundError(errno.ENOENT, next(reasons, "no mount or `COPY` provides it"))
+        return FileNotFoundError(errno.ENOENT, next(reasons, phrase("not-provided")))
 
     def _absolute(self, parent: str, path: str) -> str:
         folder = posixpath.dirname(self._read_at[parent]) if parent in self._read_at else self.working_dir

@@ -10,6 +10,7 @@ from typing import NamedTuple
 
 from momlint.base.components import connected
 from momlint.base.loading import load
+from momlint.base.phrasing import phrase
 from momlint.findings import Problem
 from momlint.formats.model import Project
 from momlint.inputs.brokers import BROKERS, PROJECTS, read_loose, read_projects, read_service
@@ -117,7 +118,7 @@ def _project(package: Package, workspace: Workspace) -> Project:
     for project in read_projects(package.format, package.files, workspace):
         if (project.file, project.variant) == (package.file, package.variant):
             return project
-    raise OSError("it changed while it was being read")
+    raise OSError(phrase("changed-while-read"))
 
 
 def _parts(

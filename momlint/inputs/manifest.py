@@ -54,7 +54,7 @@ def join_manifest(
             version = _version(entry.version, version_place(number, name), reject)
             read = partial(_read_once, known, workspace, file, version, assumption == "open-filters")
             if file in endpoints:
-                message = f"`{entry.config}` is the file of `{endpoints[file].name}` too"
+                message = phrase("shared-config", config=entry.config, broker=endpoints[file].name)
                 reject(place, message, "give each broker its own file")
             elif broker := _read(file, entry.kind, loaded, read, partial(reject, place)):
                 if conflict := _routing_conflict(broker, next(iter(endpoints.values()), None), loaded):
@@ -84,17 +84,17 @@ def _read_once(known: ReadBrokers, workspace: Workspace, file: str, version: Ver
 def _routing_conflict(broker: Broker, first: Endpoint | None, loaded: LoadedTopology) -> tuple[str, str] | None:
     """Return a message and advice if a broker routes differently from the manifest or from its `first` broker."""
     if first is not None and first.broker.family.routed != broker.family.routed:
-        return "one manifest cannot list both routers and bridged brokers", "write a separate manifest for the routers"
+        return phrase("mixed-manifest"), "write a separate manifest for the routers"
     stated = (one.model.routing for one in loaded.checked if one.model and "routing.protocol" in one.order)
     if broker.family.routed and any(one and one.protocol != "shortest-path" for one in stated):
-        return f"`{broker.file}` configures a router, which uses shortest paths", "remove `routing.protocol`"
+        return phrase("router-in-bridged-manifest", file=broker.file), "remove `routing.protocol`"
     return None
 
 
 def _version(text: str | None, place: Place, reject: Reject) -> Version:
     version = parse_version(text or "", "the manifest")
     if text is not None and not version.numbers:
-        reject(place, f"`{text}` is not a version number", "write a release such as `3.13`, or remove `version`")
+        reject(place, phrase("invalid-version", version=text), "write a release such as `3.13`, or remove `version`")
     return version
 
 

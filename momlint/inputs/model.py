@@ -10,6 +10,7 @@ from momlint.base.access import MAX_MEGABYTES, MEGABYTE, Access
 from momlint.base.clock import limited
 from momlint.base.errors import MomlintError
 from momlint.base.globs import matches
+from momlint.base.phrasing import phrase
 from momlint.base.read_cache import once_per_run
 
 if TYPE_CHECKING:
@@ -74,7 +75,7 @@ class Workspace(NamedTuple):
         seconds = max(self.timeout, _MIN_READ_SECONDS)
         result = limited(seconds, lambda: [read()])
         if result is None:
-            raise ReadTimeout(f"reading it takes longer than {seconds:g} s")
+            raise ReadTimeout(phrase("read-timeout", seconds=seconds))
         return result[0]
 
 

@@ -334,7 +334,7 @@ class _Load:
         if key in self.done:
             return  # A file is included only once.
         if len(self.chain) > _DEEPEST or len(self.done) >= _MAX_FILES:
-            message = "too many nested includes"
+            message = phrase("includes-too-many")
             self.too_many.add(place, message, f"at most {_DEEPEST} deep, {_MAX_FILES} in all")
             self.lost.update(SECTIONS)
             return

@@ -53,7 +53,7 @@ CASES = {
     },
     "unmatched-filter": manifest("cloud"),
     "withdrawn-filter": manifest("${HUB}"),
-    "hidden-loop": {"edge.conf": LISTENER + bridge("hub-1.example"), "hub-1.conf": LISTENER + bridge("edge")},
+    "hidden-loop": {"edge.conf": LISTENER + bridge("mqtt-hub.prod.example"), "hub.conf": LISTENER + bridge("edge")},
     "secret": {"nats.conf": 'port: 4222\nauthorization {user: a, password: "example-password" }}\n'},
     "not-ignored": ignoring("something else"),
     "ignored-by-0.1.0": ignoring("the estate declares none"),

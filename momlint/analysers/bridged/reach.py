@@ -183,10 +183,10 @@ def _related(outcomes: Outcomes, cause: _Cause, changes: Sequence[Change]) -> tu
     relay, seen = outcomes.relay, {cause.place}
     found: list[RelatedDraft] = []
 
-    def add(place: Place, message: str) -> None:
+    def relate(place: Place, label: str) -> None:
         if place not in seen and len(found) < _MAX_RELATED:
             seen.add(place)
-            found.append(RelatedDraft(place, message))
+            found.append(RelatedDraft(place, label))
 
     for one in changes:
         tail, head = relay.names[one.tail], relay.names[one.head]
@@ -195,7 +195,7 @@ def _related(outcomes: Outcomes, cause: _Cause, changes: Sequence[Change]) -> tu
             "renamed": "the topic is remapped here",
             "backwards": f"this link forwards only from `{head}` to `{tail}`",
         }
-        add(one.place, what.get(one.kind, f"the topic is also blocked from `{tail}` to `{head}`"))
+        relate(one.place, what.get(one.kind, f"the topic is also blocked from `{tail}` to `{head}`"))
     for other in cause.missing:
-        add(other.need.place, f"`{relay.names[other.need.broker]}` subscribes here")
+        relate(other.need.place, f"`{relay.names[other.need.broker]}` subscribes here")
     return tuple(found)

@@ -138,7 +138,7 @@ class _Reader:
     def atom(self) -> Formula:
         token = self.token
         if token.kind not in ("word", "quoted") or token.text in ("and", "or"):
-            self.refuse(token, "a predicate")
+            self.refuse(token, phrase("a-predicate"))
         self.at += 1
         if token.kind == "word":
             if token.text in ("true", "false"):

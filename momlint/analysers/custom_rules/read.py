@@ -114,8 +114,8 @@ class _File:
     def place(self, span: Span) -> str:
         return f"{self.file}:{span.start.line}:{span.start.column}"
 
-    def wrong(self, node: Node, message: str) -> _Wrong:
-        self.mistakes.append(f"{self.place(node.span)}: {message}")
+    def wrong(self, node: Node, mistake: str) -> _Wrong:
+        self.mistakes.append(f"{self.place(node.span)}: {mistake}")
         return _Wrong()
 
     def read(self, data: bytes) -> Iterator[tuple[Policy, str]]:

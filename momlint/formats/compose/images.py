@@ -250,7 +250,7 @@ class _Builder:
             if source.value.startswith("<<"):
                 continue
             if instruction.keyword == "ADD" and source.value.endswith(_ARCHIVES):
-                yield "", Mount("", source, unknown="it may come from an archive")
+                yield "", Mount("", source, unknown=phrase("from-archive"))
             elif folder is None:
                 yield from self._from_stage(origin, source)
             else:
@@ -286,7 +286,7 @@ class _Builder:
         if found:
             problems = (*stage.problems, *(problem for step in stage.steps for problem in step.problems))
             self._image.problems += tuple(problem for problem in problems if problem not in self._image.problems)
-        unknown = Mount("", source, unknown=f"it comes from the image or build stage `{origin}`")
+        unknown = Mount("", source, unknown=phrase("from-build-stage", origin=origin))
         yield from found or [(_file_name(unknown, path), unknown)]
 
     def _add_step(self, instruction: Instruction) -> None:

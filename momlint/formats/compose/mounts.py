@@ -55,7 +55,7 @@ def _volume(model: Model, target: Scalar, volume: Table) -> Mount:
         return host_mount(target.value, device.with_value(path), model.sources.access)
     # Docker fills a new volume with the image's files, unless `nocopy` is set.
     hides = kind != "volume" or volume.table("volume").string("nocopy") == "true"
-    return Mount(target.value, source, unknown=f"it is in the volume `{source.value}`", hides=hides)
+    return Mount(target.value, source, unknown=phrase("in-volume", source=source.value), hides=hides)
 
 
 def _config(model: Model, service: str, section: str, target: Scalar, name: str) -> Mount:
@@ -64,7 +64,7 @@ def _config(model: Model, service: str, section: str, target: Scalar, name: str)
     if variable := definition.scalar("environment"):
         value = model.scopes.get(service, model.variables).get(variable.value)
         if value is None:
-            return Mount(target.value, target, unknown=f"it comes from `${{{variable.value}}}`, which has no value")
+            return Mount(target.value, target, unknown=phrase("from-variable", variable=variable.value))
         content = variable.with_value(value)
     if content is not None:
         suffix = posixpath.splitext(target.value)[1]
@@ -73,4 +73,4 @@ def _config(model: Model, service: str, section: str, target: Scalar, name: str)
         )
     if file := definition.scalar("file"):
         return host_mount(target.value, in_checkout(file, model.sources.access), model.sources.access)
-    return Mount(target.value, target, unknown=f"`{name}` under `{section}` is external or undefined")
+    return Mount(target.value, target, unknown=phrase("external-entry", name=name, section=section))

@@ -26,7 +26,7 @@ class Sources:
         if file not in self.texts:
             text, _, is_text = decode(self.access.read(file))
             if not is_text:
-                raise OSError(errno.EINVAL, "it is not a text file")
+                raise OSError(errno.EINVAL, phrase("not-text"))
             self.texts[file] = text
         return Source(file, self.texts[file], folder or folder_of(file))
 

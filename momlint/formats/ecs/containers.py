@@ -43,7 +43,7 @@ def service_of(definition: Table, name: Scalar, fill: Callable[[Scalar], Scalar]
         (),
         [path.sourced() for path in volumes],
     )
-    mounts = [Mount(path.value, path, unknown="it is on a volume of the task") for path in volumes]
+    mounts = [Mount(path.value, path, unknown=phrase("on-task-volume")) for path in volumes]
     files = ContainerFiles(mounts, definition.string("workingdirectory") or "/", access)
     service = Service(name.value, container, files, problems=list(_gaps(definition)))
     service.volumes = {path.value: volume for path, volume in volumes.items()}

@@ -165,7 +165,7 @@ def _mount(call: Call, disk: Disk, source: Str, target: str) -> Mount:
     root, at = disk.files.mounts[0], source.scalar()
     inside = below(disk.locate(call.state.path(source.value)), root.target)
     if inside is None or not source.known or not source.value.startswith((".", "/")):
-        return Mount(target, at, unknown="its source is not in the repository")
+        return Mount(target, at, unknown=phrase("source-not-in-repository"))
     return host_mount(target, at.with_value(inside or "."), disk.files.access, root.name)
 
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 import posixpath
 from collections.abc import Iterable, Iterator, Mapping
 
+from momlint.base.phrasing import phrase
 from momlint.formats.filesystem import ContainerFiles, Mount, below, exists
 from momlint.formats.known_products import Products
 from momlint.formats.model import Project, Service
@@ -68,7 +69,7 @@ def _mount(project: Project, service: Service, base: ContainerFiles, path: str, 
         return Mount(path, owner)
     if content.doubt and not (content.value.strip() and path.endswith((".conf", ".properties"))):
         # Unlike a list of settings, a part of an XML or JSON document cannot be read.
-        return Mount(path, owner, unknown="the start command writes it, and momlint cannot evaluate how")
+        return Mount(path, owner, unknown=phrase("written-by-command"))
     if (original := copied_file(content)) and exists(base.access, original):
         return Mount(path, owner, original)
     first = content.pieces[0]

@@ -90,12 +90,12 @@ def unmodelled(broker: Element) -> Iterator[tuple[At, str]]:
         for name, at in [*used, *((_element_name(child), child.at) for child in element.children)]:
             setting = support.find(element.name, name)
             if name in _FEATURES:
-                yield at, f"momlint does not check {_FEATURES[name]}"
+                yield at, phrase("feature-not-checked", what=_FEATURES[name])
             elif setting is None:
                 if element.name in _BEAN_LISTS and name != "include":
-                    yield at, f"momlint does not know how this entry of `{element.name}` affects messages"
+                    yield at, phrase("unknown-plugin", element=element.name)
             elif setting.status == "not_modelled" and name not in _REPORTED:
-                yield at, f"momlint does not model `{name}`, which {setting.effect}"
+                yield at, phrase("unmodelled-setting", name=name, effect=setting.effect)
 
 
 def _element_name(element: Element) -> str:

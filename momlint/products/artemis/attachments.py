@@ -118,7 +118,7 @@ def attach_termini(brokers: Brokers) -> None:
         if request.consumes and terminus.queue:
             members = {request.broker, *(end for end in groups if groups[end] == group)}
             if len(consumers[group, terminus.queue]) > 1 or _is_forwarded(brokers, members, terminus):
-                caveats.append("has a queue that another link also consumes")
+                caveats.append(phrase("queue-shared-with-link"))
         taken = {divert.source.text for divert in server.diverts if divert.exclusive}
         denied = [Filter(name, "", "", request.at, True) for name in sorted(taken) if is_match(terminus.topic, name)]
         filters = () if terminus.topic in taken else (*denied, Filter(terminus.topic, "", "", request.at))
@@ -137,15 +137,15 @@ def _caveats(request: Request, terminus: Terminus, server: Server) -> Iterator[s
     action = "consume" if request.consumes else "send"
     restricted = (match.text for withdrawn, match in server.restricted if withdrawn == action)
     if request.address is not None and any(overlaps(match, terminus.topic) for match in restricted):
-        yield f"has a security setting that may deny `{action}`"
+        yield phrase("security-may-deny", action=action)
     queue = server.declared_queues.get(terminus.queue) if request.consumes else None
     if queue is not None and queue.has_filter:
-        yield "has a queue with a message filter"
+        yield phrase("filtered-queue")
     if queue is not None and queue.is_anycast and len(server.queues_of(queue.address, only_anycast=True)) > 1:
-        yield "shares its messages among several anycast queues"
+        yield phrase("several-anycast-queues")
     is_strict = any(cluster.balancing == "STRICT" and terminus.topic in cluster.carries for cluster in server.clusters)
     if request.consumes and terminus.is_anycast and is_strict:
-        yield "shares its messages with cluster members that may have no consumer"
+        yield phrase("shared-with-cluster")
 
 
 def _is_forwarded(brokers: Brokers, members: set[str], terminus: Terminus) -> bool:

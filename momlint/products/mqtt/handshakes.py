@@ -76,7 +76,7 @@ def _tls_faults(bridge: Mapping[str, str], settings: Mapping[str, str]) -> Itera
     if expects and not uses:
         yield "expects TLS on this port, but the bridge does not use it", "set `bridge_cafile` or `bridge_psk`"
     elif uses and not expects:
-        yield "has no TLS on this port, but the bridge uses it", "use the port of a TLS listener"
+        yield phrase("bridge-uses-tls"), "use the port of a TLS listener"
     elif has_certificate and settings.get("require_certificate") in _TRUE and not _has_any(bridge, _BRIDGE_KEYS):
         yield "requires a client certificate on this port", "set `bridge_certfile` and `bridge_keyfile`"
 

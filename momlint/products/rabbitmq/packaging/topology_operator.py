@@ -102,7 +102,7 @@ def _uris(resource: KubernetesObject, cluster: Cluster, key: str, causes: dict[s
     else:
         state = "is encrypted or is not a URI" if value and value.value.strip() else "is empty"
     variable = unknown(name, f"{name.value}_{key}")
-    causes[variable.value] = f"the key `{key}` of the Secret `{name.value}` {state}"
+    causes[variable.value] = phrase("secret-key-unusable", key=key, secret=name.value, state=state)
     return [variable]
 
 
