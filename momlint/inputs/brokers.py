@@ -83,12 +83,13 @@ def read_service(project: Project, service: Service, workspace: Workspace, *, wi
     environment = {name: one.value for name, one in service.container.environment.items()}
     variables = {**project.variables, **environment, **workspace.variables}
     files = RecordingFiles(service.files)
-    context = Context(f"{project.file}#{service.name}", files, variables, widen)
+    context = Context(f"{project.file}#{service.name}", files, variables, widen, project=project.file)
     broker = read_container(service.container, context)
     if broker is None:
         return None
     broker = replace(
         broker,
+        project=project.file,
         consulted=tuple(name for name in files.names if name not in project.origins),
         problems=(*broker.problems, *service.problems),
         has_config=all(broker.file not in names for names in (project.texts, project.origins, broker.origins)),

@@ -42,6 +42,7 @@ class BrokerView:
     peers: Sequence[Address]
     ports_known: bool
     has_own_network: bool
+    project: str
 
     @property
     def file(self) -> str:
@@ -117,6 +118,8 @@ class Broker(BrokerView):
     consulted: tuple[str, ...] = ()
     #: The hosts that come from a README, and may be mere examples.
     example_hosts: frozenset[str] = frozenset()
+    #: The packaging file that starts the broker, or an empty string.
+    project: str = ""
 
     def with_problems(self, *problems: Problem) -> Broker:
         """Return the broker with further problems."""

@@ -38,6 +38,7 @@ class BrokerBuilder(BrokerView):
     origins: dict[str, Origin] = field(default_factory=dict)
     has_own_network: bool = False
     has_config: bool = True
+    project: str = ""
 
     def __post_init__(self) -> None:
         self.id = self.id or (self.file if self.texts else "")
@@ -64,6 +65,7 @@ class BrokerBuilder(BrokerView):
             {**broker.origins},
             broker.has_own_network,
             broker.has_config,
+            broker.project,
         )
 
     def build(self, base: Broker) -> Broker:

@@ -15,7 +15,7 @@ class Context(NamedTuple):
     `id` identifies the broker, because several brokers may run the same file. `variables` fills placeholders.
     `widen` selects how to read a topic filter that cannot be evaluated: it passes everything if true, else nothing.
     `siblings` names the other fragments in the same folder, if the main file that includes them is missing.
-    `version` comes from a manifest or from the image tag.
+    `version` comes from a manifest or from the image tag. `project` is the packaging file that starts the broker.
     """
 
     id: str
@@ -24,3 +24,4 @@ class Context(NamedTuple):
     widen: bool = False
     siblings: Sequence[str] = ()
     version: Version = CURRENT
+    project: str = ""

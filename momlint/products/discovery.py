@@ -70,7 +70,7 @@ class Discovery:
     def __init__(self, files: Sequence[BrokerBuilder]) -> None:
         self._files = files
         self._near: dict[str, set[str]] = defaultdict(set)
-        for members in segments([one for one in files if not _project(one)]):
+        for members in segments([one for one in files if not one.project]):
             for broker in members:
                 self._near[broker.id].update(one.id for one in members)
 
@@ -79,8 +79,8 @@ class Discovery:
         every = [one for one in self._files if one is not broker and group.host in _member(one).broadcasts]
         if own := _namespaces(broker):
             every = [one for one in every if own.issuperset(_namespaces(one))]
-        project = _project(broker)
-        near = [one for one in every if (_project(one) == project if project else one.id in self._near[broker.id])]
+        project = broker.project
+        near = [one for one in every if (one.project == project if project else one.id in self._near[broker.id])]
         if near and len(near) < len(every):
             broker.incomplete(
                 group.at,
@@ -93,8 +93,3 @@ class Discovery:
 def _namespaces(broker: BrokerView) -> set[str]:
     """Return the Kubernetes namespaces in a broker's own addresses. Discovery there uses a Service of one namespace."""
     return {name for host, _ in _member(broker).advertised for name in re.findall(r"\.([^.]+)\.svc\b", host)}
-
-
-def _project(broker: BrokerView) -> str:
-    """Return the packaging file that starts a broker, or an empty string."""
-    return broker.id.rpartition("#")[0]

@@ -42,9 +42,8 @@ def check_leaf_names(leaves: Iterable[tuple[BrokerBuilder, Hashable]], linker: L
 
 def _run_together(one: BrokerBuilder, other: BrokerBuilder) -> bool:
     """Return false for what may be two versions of one server: loose files with one port, or separate projects."""
-    project, other_project = (broker.id.rpartition("#")[0] for broker in (one, other))
-    if project or other_project:
-        return project == other_project
+    if one.project or other.project:
+        return one.project == other.project
     return server_of(one).ports.get("client") != server_of(other).ports.get("client")
 
 

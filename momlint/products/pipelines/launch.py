@@ -56,7 +56,7 @@ def launch(container: Container, context: Context) -> BrokerBuilder | None:
         return None
     from momlint.products.pipelines.reader import Process  # Most containers run no pipeline.
 
-    process = Process(context, context.id.partition("#")[0], knows_environment=True)
+    process = Process(context, context.project or context.id, knows_environment=True)
     roots = {path: process.load(file) for path, file in files.items()}
     for path in dict.fromkeys(streams):
         name = f"{posixpath.splitext(posixpath.relpath(path, _folder(streams)))[0]}." if len(streams) > 1 else ""
