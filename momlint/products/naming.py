@@ -102,4 +102,4 @@ def unique_names(brokers: Sequence[Broker], preferred: Mapping[str, str]) -> dic
 
 def _without_suffix(name: str) -> str:
     stem = name.rpartition(".")[0]
-    return stem if stem and name.lower().endswith((*SUFFIXES, ".yaml", ".yml", ".cfg", ".hocon")) else name
+    return stem if stem and name.lower().endswith((*SUFFIXES, ".yaml", ".cfg", ".hocon")) else name
