@@ -414,10 +414,10 @@ def whole(value: object) -> int:
 
 def lost_specifications(before: Topology, after: Topology) -> list[int]:
     """Return the indices of the specifications that were valid before an edit and now name a removed element."""
-    from momlint.analysers.routed.specs.parse import parse
-    from momlint.analysers.routed.specs.resolve import resolve
-    from momlint.analysers.routed.specs.syntax import FormulaError
-    from momlint.analysers.routed.specs.vocabulary import names_of as vocabulary
+    from momlint.analysers.temporal.parse import parse
+    from momlint.analysers.temporal.resolve import resolve
+    from momlint.analysers.temporal.syntax import FormulaError
+    from momlint.analysers.temporal.vocabulary import names_of as vocabulary
 
     if len(before.specs) != len(after.specs):
         return []

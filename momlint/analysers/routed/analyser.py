@@ -142,9 +142,9 @@ class RoutedAnalysis:
             if selects(policy.code):
                 yield from self._broken(policy, seconds)
         if self.context.topology.specs and selects("MOM102"):
-            from momlint.analysers.routed.diagnosis.specifications import unreadable
+            from momlint.analysers.temporal.reading import unreadable
 
-            yield from unreadable(self.context)
+            yield from unreadable(self.context.topology)
 
     def _broken(self, policy: Policy, seconds: float) -> list[Draft]:
         """Return the violations of a custom rule."""

@@ -9,10 +9,10 @@ import re
 from collections.abc import Iterator, Sequence
 from typing import Literal, TypeAlias
 
-from momlint.analysers.routed.specs.formula import BROKER_VARIABLES
-from momlint.analysers.routed.specs.parse import Logic, parse
-from momlint.analysers.routed.specs.syntax import Binary, FormulaError, Name, Set, Unary
-from momlint.analysers.routed.specs.syntax import Node as Formula
+from momlint.analysers.temporal.formula import BROKER_VARIABLES
+from momlint.analysers.temporal.parse import Logic, parse
+from momlint.analysers.temporal.syntax import Binary, FormulaError, Name, Set, Unary
+from momlint.analysers.temporal.syntax import Node as Formula
 from momlint.base.records import dataclass
 from momlint.findings import Span
 from momlint.products.registry import may_be_native

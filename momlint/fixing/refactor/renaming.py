@@ -13,9 +13,9 @@ from dataclasses import fields, is_dataclass
 from typing import TYPE_CHECKING, Any
 
 from momlint.analysers.routed.recovery.quoting import yaml_name
-from momlint.analysers.routed.specs.resolve import resolve
-from momlint.analysers.routed.specs.syntax import FormulaError
-from momlint.analysers.routed.specs.vocabulary import names_of
+from momlint.analysers.temporal.resolve import resolve
+from momlint.analysers.temporal.syntax import FormulaError
+from momlint.analysers.temporal.vocabulary import names_of
 from momlint.base.errors import MomlintError
 from momlint.base.records import dataclass
 from momlint.findings import Place, Span
@@ -219,7 +219,7 @@ def _plain(value: Any) -> Any:
 
 def _formulas(topology: Topology) -> list[Any]:
     """Return the specifications with names resolved to indices, and None for each invalid one."""
-    from momlint.analysers.routed.specs.parse import parse
+    from momlint.analysers.temporal.parse import parse
 
     names = names_of(topology)
     found: list[Any] = []

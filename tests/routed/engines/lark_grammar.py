@@ -1,4 +1,4 @@
-"""Defines the specification language as a lark grammar, the oracle for `momlint.analysers.routed.specs.parse`.
+"""Defines the specification language as a lark grammar, the oracle for `momlint.analysers.temporal.parse`.
 
 It follows NuSMV's manual and uses LALR tables instead of an operator stack. It returns a tree or rejects the text
 without a diagnosis.
@@ -11,7 +11,7 @@ from typing import Any
 
 from lark import Lark, LarkError, Token
 
-from momlint.analysers.routed.specs.syntax import Binary, Constant, Name, Node, Set, Unary
+from momlint.analysers.temporal.syntax import Binary, Constant, Name, Node, Set, Unary
 
 #: The parser's limits, deliberately not imported.
 MAX_DEPTH = 100

@@ -12,8 +12,8 @@ from hypothesis import strategies as st
 
 from momlint.analysers.routed.overlay.form import Overlay
 from momlint.analysers.routed.smv import OwnSpec, render_addresses, render_overlay, render_takeover, run
-from momlint.analysers.routed.smv.constants import constants
 from momlint.analysers.routed.specs import Names, TopicEnds
+from momlint.analysers.temporal.smv_constants import constants
 from momlint.base.errors import UsageError
 from tests.oracles import Oracle
 from tests.routed.engines.nusmv import nusmv

@@ -23,8 +23,8 @@ from momlint.analysers.routed.smv import (
 )
 from momlint.analysers.routed.specs import Names, SpecFalse, SpecTrue, decide_spec, names_of, takeover_properties
 from momlint.analysers.routed.specs.ltl import decide_ltl
-from momlint.analysers.routed.specs.parse import parse
-from momlint.analysers.routed.specs.resolve import resolve
+from momlint.analysers.temporal.parse import parse
+from momlint.analysers.temporal.resolve import resolve
 from momlint.source import read_source
 from momlint.topology import Topology, load_source
 from tests.routed.engines.locate import Located, locate_faults

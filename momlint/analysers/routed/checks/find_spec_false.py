@@ -6,8 +6,8 @@ from collections.abc import Iterator
 from typing import TYPE_CHECKING
 
 from momlint.analysers.routed.diagnosis.context import Context
-from momlint.analysers.routed.diagnosis.specifications import title
 from momlint.analysers.routed.overlay.following import walk
+from momlint.analysers.temporal.reading import can_check, title
 from momlint.base.errors import ReplayError
 from momlint.base.phrasing import arrow, phrase
 from momlint.findings import Draft, Witness
@@ -20,10 +20,7 @@ if TYPE_CHECKING:
 def find(context: Context) -> Iterator[Draft]:
     """Yield one finding per false specification, located at its formula and with a counterexample trace."""
     topology = context.topology
-    # An unreadable part of the topology might make the specification true.
-    if not topology.specs or not topology.incomplete <= {"specs"}:
-        return
-    if any(topic.incomplete for topic in topology.topics) or any(colour.incomplete for colour in topology.colours):
+    if not topology.specs or not can_check(topology):
         return
     from momlint.analysers.routed.overlay.moves import moves
     from momlint.analysers.routed.specs import SpecFalse, names_of

@@ -10,7 +10,7 @@ import numpy as np
 
 from momlint.analysers.routed.questions.question import Proved, Refuted, Undecided
 from momlint.analysers.routed.smv.models import Model
-from momlint.analysers.routed.specs.vocabulary import Names
+from momlint.analysers.temporal.vocabulary import Names
 from momlint.base.errors import InternalError
 from momlint.base.phrasing import phrase
 from momlint.base.rendering import template

@@ -11,14 +11,14 @@ from typing import TYPE_CHECKING, Literal, NamedTuple
 import numpy as np
 
 from momlint.analysers.routed.overlay.moves import Moves, moves
-from momlint.analysers.routed.smv.constants import Constants, comment, constants, one_of
-from momlint.analysers.routed.smv.write import Writer, broker_instances, end_instances
-from momlint.analysers.routed.specs.ends import End, ends_of
-from momlint.analysers.routed.specs.formula import BrokerUp, Formula, VariableIn, atoms
-from momlint.analysers.routed.specs.parse import parse
 from momlint.analysers.routed.specs.properties import takeover_properties
-from momlint.analysers.routed.specs.resolve import resolve
-from momlint.analysers.routed.specs.syntax import FormulaError
+from momlint.analysers.temporal.ends import End, ends_of
+from momlint.analysers.temporal.formula import BrokerUp, Formula, VariableIn, atoms
+from momlint.analysers.temporal.parse import parse
+from momlint.analysers.temporal.resolve import resolve
+from momlint.analysers.temporal.smv_constants import Constants, comment, constants, one_of
+from momlint.analysers.temporal.smv_writer import Writer, broker_instances, end_instances
+from momlint.analysers.temporal.syntax import FormulaError
 from momlint.base.errors import UsageError
 from momlint.base.rendering import template
 
@@ -26,7 +26,7 @@ if TYPE_CHECKING:
     from numpy.typing import NDArray
 
     from momlint.analysers.routed.overlay.form import Overlay
-    from momlint.analysers.routed.specs.vocabulary import Names
+    from momlint.analysers.temporal.vocabulary import Names
 
 #: The maximum number of branches in the flat `case` of a literal model. A larger model is unusable.
 MAX_BRANCHES = 2_000_000

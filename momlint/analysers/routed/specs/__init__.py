@@ -15,7 +15,8 @@ import time
 from typing import TYPE_CHECKING, Literal
 
 from momlint.analysers.routed.specs.properties import Property, takeover_properties
-from momlint.analysers.routed.specs.result import (
+from momlint.analysers.temporal.reading import read_spec, spec_error
+from momlint.analysers.temporal.result import (
     SpecError,
     SpecFalse,
     SpecResult,
@@ -23,13 +24,11 @@ from momlint.analysers.routed.specs.result import (
     SpecUndecided,
     Trace,
 )
-from momlint.analysers.routed.specs.vocabulary import Names, TopicEnds, names_of
-from momlint.base.phrasing import phrase
+from momlint.analysers.temporal.vocabulary import Names, TopicEnds, names_of
 
 if TYPE_CHECKING:
     from momlint.analysers.routed.overlay.form import Overlay
     from momlint.analysers.routed.overlay.moves import Moves
-    from momlint.analysers.routed.specs.resolve import Resolved
 
 
 def decide_spec(
@@ -48,7 +47,7 @@ def decide_spec(
     from momlint.solving.limits import GaveUp
 
     deadline = None if timeout is None else time.monotonic() + timeout
-    read = _read(names, text, logic)
+    read = read_spec(names, text, logic)
     if isinstance(read, SpecError):
         return read
     formula, model = read
@@ -66,38 +65,6 @@ def decide_spec(
         return decide_ltl(names, formula, deadline)
     except GaveUp as reason:
         return SpecUndecided(str(reason))
-
-
-def spec_error(names: Names | None, text: str, logic: Literal["ctl", "ltl"]) -> SpecError | None:
-    """Return the syntax or name error in a specification, or None. Without `names`, check only the syntax."""
-    from momlint.analysers.routed.specs.parse import parse
-    from momlint.analysers.routed.specs.syntax import FormulaError
-
-    if names is not None:
-        read = _read(names, text, logic)
-        return read if isinstance(read, SpecError) else None
-    try:
-        parse(text, logic)
-    except FormulaError as error:
-        return SpecError(error.message, error.start, error.end)
-    return None
-
-
-def _read(names: Names, text: str, logic: Literal["ctl", "ltl"]) -> Resolved | SpecError:
-    from momlint.analysers.routed.specs.formula import PAST, operators
-    from momlint.analysers.routed.specs.parse import parse
-    from momlint.analysers.routed.specs.resolve import resolve
-    from momlint.analysers.routed.specs.syntax import FormulaError
-
-    try:
-        tree = parse(text, logic)
-        read = resolve(tree, names)
-    except FormulaError as error:
-        return SpecError(error.message, error.start, error.end)
-    past = operators(read.formula) & PAST
-    if read.model == "overlay" and past:
-        return SpecError(phrase("past-time-operators", operators=", ".join(sorted(past))), tree.start, tree.end)
-    return read
 
 
 __all__ = [

@@ -23,7 +23,7 @@ import numpy as np
 from momlint.analysers.routed.overlay.keys import Keys
 from momlint.analysers.routed.overlay.moves import Moves
 from momlint.analysers.routed.overlay.moves import moves as moves_of
-from momlint.analysers.routed.specs.formula import (
+from momlint.analysers.temporal.formula import (
     Atom,
     BrokerUp,
     Fixed,
@@ -36,7 +36,8 @@ from momlint.analysers.routed.specs.formula import (
     atoms,
     fold,
 )
-from momlint.analysers.routed.specs.result import SpecFalse, SpecResult, SpecTrue, Trace
+from momlint.analysers.temporal.result import SpecFalse, SpecResult, SpecTrue, Trace
+from momlint.analysers.temporal.system import junction
 from momlint.base.errors import ReplayError
 from momlint.base.phrasing import phrase
 from momlint.solving.limits import GaveUp
@@ -45,7 +46,7 @@ if TYPE_CHECKING:
     from numpy.typing import NDArray
 
     from momlint.analysers.routed.overlay.form import Overlay
-    from momlint.analysers.routed.specs.vocabulary import Names
+    from momlint.analysers.temporal.vocabulary import Names
 
 #: The maximum number of truth values in one array.
 _BLOCK = 1 << 22
@@ -352,21 +353,6 @@ class _Columns:
             if passing is not None:
                 passing = passing & passing[jump]
         return reached
-
-
-def junction(operator: str, left: NDArray[np.bool_], right: NDArray[np.bool_]) -> NDArray[np.bool_]:
-    """Apply a binary Boolean operator to two arrays."""
-    match operator:
-        case "&":
-            return left & right
-        case "|":
-            return left | right
-        case "xor":
-            return left ^ right
-        case "xnor":
-            return ~(left ^ right)
-    assert operator == "->"
-    return ~left | right
 
 
 class _Lasso:

@@ -10,8 +10,8 @@ from __future__ import annotations
 from collections.abc import Iterable
 from typing import TYPE_CHECKING, Literal, NamedTuple
 
-from momlint.analysers.routed.specs.ends import ends_of
-from momlint.analysers.routed.specs.formula import (
+from momlint.analysers.temporal.ends import ends_of
+from momlint.analysers.temporal.formula import (
     FALSE,
     TRUE,
     Attached,
@@ -24,7 +24,7 @@ from momlint.analysers.routed.specs.formula import (
 )
 
 if TYPE_CHECKING:
-    from momlint.analysers.routed.specs.vocabulary import Names
+    from momlint.analysers.temporal.vocabulary import Names
 
 
 class Property(NamedTuple):

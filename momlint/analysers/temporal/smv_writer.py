@@ -5,8 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import TYPE_CHECKING
 
-from momlint.analysers.routed.smv.constants import Constants, constants, one_of
-from momlint.analysers.routed.specs.formula import (
+from momlint.analysers.temporal.formula import (
     Attached,
     BrokerUp,
     Fixed,
@@ -19,10 +18,11 @@ from momlint.analysers.routed.specs.formula import (
     TopicOf,
     VariableIn,
 )
+from momlint.analysers.temporal.smv_constants import Constants, constants, one_of
 
 if TYPE_CHECKING:
-    from momlint.analysers.routed.specs.ends import Ends
-    from momlint.analysers.routed.specs.vocabulary import Names
+    from momlint.analysers.temporal.ends import Ends
+    from momlint.analysers.temporal.vocabulary import Names
 
 
 def broker_instances(names: Names, symbols: Constants) -> tuple[str, ...]:

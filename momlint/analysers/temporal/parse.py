@@ -17,7 +17,7 @@ import re
 from collections.abc import Sequence
 from typing import Literal, NamedTuple, NoReturn, TypeAlias
 
-from momlint.analysers.routed.specs.syntax import Binary, Constant, FormulaError, Name, Node, Set, Unary
+from momlint.analysers.temporal.syntax import Binary, Constant, FormulaError, Name, Node, Set, Unary
 from momlint.base.phrasing import phrase
 
 Logic: TypeAlias = Literal["ctl", "ltl"]

@@ -7,8 +7,8 @@ import re
 from collections.abc import Sequence
 from typing import TYPE_CHECKING, Literal, NamedTuple, TypeAlias, cast
 
-from momlint.analysers.routed.specs.ends import Ends, ends_of
-from momlint.analysers.routed.specs.formula import (
+from momlint.analysers.temporal.ends import Ends, ends_of
+from momlint.analysers.temporal.formula import (
     BROKER_VARIABLES,
     FALSE,
     Attached,
@@ -24,12 +24,12 @@ from momlint.analysers.routed.specs.formula import (
     Variable,
     VariableIn,
 )
-from momlint.analysers.routed.specs.syntax import Binary, Constant, FormulaError, Name, Node, Set, Unary
+from momlint.analysers.temporal.syntax import Binary, Constant, FormulaError, Name, Node, Set, Unary
 from momlint.base.phrasing import phrase
 from momlint.topology.nearest import did_you_mean
 
 if TYPE_CHECKING:
-    from momlint.analysers.routed.specs.vocabulary import Names
+    from momlint.analysers.temporal.vocabulary import Names
 
 #: The model that a formula refers to: a message's path (overlay) or client failover (takeover).
 ModelName: TypeAlias = Literal["overlay", "takeover"]

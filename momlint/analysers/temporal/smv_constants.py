@@ -8,7 +8,7 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:
-    from momlint.analysers.routed.specs.vocabulary import Names
+    from momlint.analysers.temporal.vocabulary import Names
 
 _IDENTIFIER = re.compile(r"[A-Za-z_][A-Za-z0-9_$#-]*")
 _NUMBER = re.compile(r"0|[1-9][0-9]{0,8}")

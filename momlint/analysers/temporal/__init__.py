@@ -1,0 +1,1 @@
+"""Parses, checks and prints CTL and LTL specifications. The analysers supply the models."""

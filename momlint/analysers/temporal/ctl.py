@@ -1,0 +1,177 @@
+"""Checks CTL formulas on a transition system by fixpoint iteration, and builds counterexamples."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+
+import numpy as np
+
+from momlint.analysers.temporal.formula import Formula, Junction, Not, Path
+from momlint.analysers.temporal.system import Run, System, Truth, junction
+
+
+def refute_ctl(model: System, formula: Formula) -> Run | None:
+    """Return a path that shows the formula to be false in the initial state, or None if it holds there."""
+    checker = _Checker(model)
+    return None if checker.holds(formula)[0] else checker.against(formula, 0)
+
+
+class _Checker:
+    """A fixpoint-based CTL checker that also builds counterexample and witness paths."""
+
+    def __init__(self, model: System) -> None:
+        self.model = model
+        self.memo: dict[int, tuple[Formula, Truth]] = {}
+
+    def holds(self, formula: Formula) -> Truth:
+        """Evaluate a formula in every state."""
+        if id(formula) not in self.memo:
+            # Keep a reference to the formula so that its id is not reused.
+            self.memo[id(formula)] = (formula, self._holds(formula))
+        return self.memo[id(formula)][1]
+
+    def _holds(self, formula: Formula) -> Truth:
+        match formula:
+            case Not(operand):
+                return ~self.holds(operand)
+            case Junction(operator, left, right):
+                return junction(operator, self.holds(left), self.holds(right))
+            case Path(operator, operand, left):
+                goal = self.holds(operand)
+                everywhere = np.ones_like(goal)
+                match operator:
+                    case "EX":
+                        return self.model.before(goal)
+                    case "AX":
+                        return ~self.model.before(~goal)
+                    case "EF":
+                        return self._until(everywhere, goal)
+                    case "AG":
+                        return ~self._until(everywhere, ~goal)
+                    case "EG":
+                        return self._always(goal)
+                    case "AF":
+                        return ~self._always(~goal)
+                    case "EU" | "AU":
+                        assert left is not None
+                        meanwhile = self.holds(left)
+                        if operator == "EU":
+                            return self._until(meanwhile, goal)
+                        return ~(self._until(~goal, ~meanwhile & ~goal) | self._always(~goal))
+                raise AssertionError(operator)
+        return self.model.atom(formula)
+
+    def against(self, formula: Formula, at: int) -> Run:
+        """Return a path that shows the formula to be false in state `at`."""
+        match formula:
+            case Not(operand):
+                return self.for_(operand, at)
+            case Junction(operator, left, right):
+                return self._junction(operator, left, right, at, value=False)
+            case Path("AX", operand):
+                bad = ~self.holds(operand)
+                return self._then(at, [self._successor(at, bad)], lambda end: self.against(operand, end))
+            case Path("AG", operand):
+                bad = ~self.holds(operand)
+                return self._reach(at, np.ones_like(bad), bad, lambda end: self.against(operand, end))
+            case Path("AF", operand):
+                return self._stay(at, self._always(~self.holds(operand)))
+            case Path("AU", operand, left) if left is not None:
+                never = ~self.holds(operand)
+                broken = never & ~self.holds(left)
+                if self._until(never, broken)[at]:
+                    return self._reach(at, never, broken, lambda end: self.against(left, end))
+                return self._stay(at, self._always(never))
+        # No single path can refute an existential formula.
+        return Run([at])
+
+    def for_(self, formula: Formula, at: int) -> Run:
+        """Return a path that shows the formula to be true in state `at`."""
+        match formula:
+            case Not(operand):
+                return self.against(operand, at)
+            case Junction(operator, left, right):
+                return self._junction(operator, left, right, at, value=True)
+            case Path("EX", operand):
+                return self._then(at, [self._successor(at, self.holds(operand))], lambda end: self.for_(operand, end))
+            case Path("EF", operand):
+                goal = self.holds(operand)
+                return self._reach(at, np.ones_like(goal), goal, lambda end: self.for_(operand, end))
+            case Path("EG", operand):
+                return self._stay(at, self._always(self.holds(operand)))
+            case Path("EU", operand, left) if left is not None:
+                return self._reach(at, self.holds(left), self.holds(operand), lambda end: self.for_(operand, end))
+        return Run([at])
+
+    def _junction(self, operator: str, left: Formula, right: Formula, at: int, *, value: bool) -> Run:
+        # A path can explain only one operand. Choose the longest path among the operands that decide the result.
+        sides = []
+        for side in (left, right):
+            path = (self.for_ if self.holds(side)[at] else self.against)(side, at)
+            sides.append((self.holds(side)[at], path))
+        settles = {"&": (False, False), "|": (True, True), "->": (False, True)}.get(operator)
+        if settles is not None and value == (operator != "&"):
+            paths = [path for (now, path), wanted in zip(sides, settles, strict=True) if now == wanted]
+        else:
+            paths = [path for _, path in sides]
+        return max(paths, key=lambda path: len(path.states))
+
+    def _successor(self, at: int, allowed: Truth) -> int:
+        successors = self.model.successors(at)
+        return int(successors[allowed[successors]][0])
+
+    def _then(self, at: int, more: list[int], rest: Callable[[int], Run]) -> Run:
+        path = [at, *more]
+        tail, loop = rest(path[-1])
+        return Run(path[:-1] + tail, None if loop is None else loop + len(path) - 1)
+
+    def _reach(self, at: int, through: Truth, goal: Truth, rest: Callable[[int], Run]) -> Run:
+        """Return a shortest path through the allowed states to a goal state, continued by `rest`."""
+        return self._then(at, self._shortest(at, through, goal)[1:], rest)
+
+    def _stay(self, at: int, inside: Truth) -> Run:
+        """Return a looping path that stays in a set of states. Each state must have a successor in the set."""
+        path, where = [at], {at: 0}
+        while True:
+            # Prefer a visited state, which gives a shorter lasso.
+            successors = set(self.model.successors(path[-1]).tolist())
+            back = [state for state in path if state in successors]
+            after = back[0] if back else self._successor(path[-1], inside)
+            if after in where:
+                return Run(path, where[after])
+            where[after] = len(path)
+            path.append(after)
+
+    def _until(self, meanwhile: Truth, goal: Truth) -> Truth:
+        """Evaluate ``E [meanwhile U goal]`` as a least fixpoint."""
+        z = goal
+        while True:
+            larger = goal | meanwhile & self.model.before(z)
+            if (larger == z).all():
+                return z
+            z = larger
+
+    def _always(self, inside: Truth) -> Truth:
+        """Evaluate ``EG inside`` as a greatest fixpoint."""
+        z = inside
+        while True:
+            smaller = inside & self.model.before(z)
+            if (smaller == z).all():
+                return z
+            z = smaller
+
+    def _shortest(self, at: int, through: Truth, goal: Truth) -> list[int]:
+        """Return a shortest path from `at` to `goal`, inclusive, that stays within `through`."""
+        came, todo, allowed = {at: at}, [at], through | goal
+        for state in todo:
+            if goal[state]:
+                path = [state]
+                while path[-1] != at:
+                    path.append(came[path[-1]])
+                return path[::-1]
+            successors = self.model.successors(state)
+            for after in successors[allowed[successors]].tolist():
+                if after not in came:
+                    came[after] = state
+                    todo.append(after)
+        raise AssertionError("no path was found to a state that is known to be reachable")
