@@ -9,6 +9,7 @@ from __future__ import annotations
 
 import os
 import re
+from collections.abc import Collection
 from functools import lru_cache
 
 _HERE = re.compile(r"^(\./)+")
@@ -38,6 +39,18 @@ def matches(pattern: str, file: str, base: str) -> bool:
 def matches_name(pattern: str, name: str) -> bool:
     """Return whether a pattern without ``/`` matches a file or folder name."""
     return _automaton(pattern).accepts(name)
+
+
+def matching_names(pattern: str, names: Collection[str]) -> list[str]:
+    """Return the names that a pattern matches. Only ``*`` is special, and a name that equals the pattern wins."""
+    if pattern in names:
+        return [pattern]
+    if "*" not in pattern:
+        return []
+    from fnmatch import fnmatchcase  # imported late to keep start-up fast
+
+    escaped = pattern.replace("[", "[[]").replace("?", "[?]")
+    return [name for name in names if fnmatchcase(name, escaped)]
 
 
 class _Automaton:

@@ -141,6 +141,13 @@ def _settings(loaded: LoadedTopology, others: tuple[str, ...], prefixes: Mapping
         declares_interest=any(model.subscriptions is not None or model.topics for model in models),
         prefixes=prefixes,
         topics=tuple(name for model in models for name in model.topics or ()),
+        required_queues=tuple(
+            (subscriber.broker, subscriber.queue)
+            for model in models
+            for topic in (model.topics or {}).values()
+            for subscriber in (topic and topic.subscribers) or ()
+            if not isinstance(subscriber, str)
+        ),
         declares_links=any(model.links for model in models),
         declares_failures=any(model.failures is not None for model in models),
         queues=tuple(

@@ -29,6 +29,7 @@ from momlint.network.peers import (
 )
 from momlint.network.protocols import NAME_SYNTAX, Family, Syntax, common_syntax
 from momlint.network.queues import QueueNetwork
+from momlint.network.required_queues import inlets_of, queue_requests
 from momlint.source.gaps import gap
 
 #: A hypothesis about incomplete input: unknown filters pass everything, unevaluated access control blocks all that it
@@ -49,14 +50,22 @@ def link(
     if assumption == "similar-names":
         resolutions = {key: _found_if_similar(resolution, by_id) for key, resolution in resolutions.items()}
     syntax = manifest.syntax or _syntax(brokers)
-    families = {broker.family.name: broker.family for broker in brokers}
-    peers = adapt_bridges(Peers(by_id, resolutions, names, manifest, syntax))
+    peers = Peers(by_id, resolutions, names, manifest, syntax)
+    network = _link(peers, {}, assumption)
+    # Requirements use the names in reports, which are known only after linking.
+    queues = queue_requests(network.peers) if manifest.required_queues else {}
+    return _link(peers, queues, assumption) if queues else network
+
+
+def _link(peers: Peers, queues: Mapping[tuple[str, str], Request], assumption: Assumption | None) -> Network:
+    families = {broker.family.name: broker.family for broker in peers.brokers.values()}
+    peers = adapt_bridges(peers)
     transfers: list[Transfer] = []
     for family in sorted(families.values(), key=lambda family: family.is_proxy):
         if family.transfers is not None:
             known = replace(peers, requests=requests_of(transfers, peers)) if family.is_proxy else peers
             transfers += load(family.transfers)(_members(family, peers), known)
-    peers = replace(peers, requests=requests_of(transfers, peers))
+    peers = replace(peers, requests=(*requests_of(transfers, peers), *queues.values()))
     guards = {name: family.guard for name, family in families.items()}
     answers: dict[Request, Attachment | Unattached] = {}
     checked: dict[Queue, QueueNetwork | None] = {}
@@ -83,7 +92,8 @@ def link(
     implied = {id_: tuple(nodes) for id_, nodes in ends.implied.items()}
     problems = tuple(problem for broker in peers.brokers.values() for problem in broker.problems)
     used = frozenset((owner, address) for owner, route, *_ in transfers for address in route.addresses())
-    return Network(peers, links, implied, guards, ends.spellings, destinations, used, checked, problems)
+    inlets = inlets_of(queues, answers, peers)
+    return Network(peers, links, implied, guards, ends.spellings, destinations, used, checked, problems, inlets=inlets)
 
 
 def _syntax(brokers: Sequence[Broker]) -> Syntax:

@@ -6,7 +6,7 @@ and topology files alike.
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from typing import NamedTuple
 
 from momlint.findings import Problem
@@ -15,10 +15,12 @@ from momlint.network.comments import suppressions_of
 from momlint.network.locations import TOP
 from momlint.network.model import Filter, Route
 from momlint.network.network import Link, Network
+from momlint.network.peers import Peers
 from momlint.network.traits import link_traits
 from momlint.network.yaml_nodes import mapping_node, number_node, sequence_node, value_node
 from momlint.source import Node, Source, Tree
 from momlint.source.gaps import may_hide_route
+from momlint.source.inlets import Inlet
 from momlint.source.link_traits import LinkTraits
 
 
@@ -53,6 +55,22 @@ class Lowered(NamedTuple):
         """Return whether input that was not understood may add links or change their costs."""
         return any(problem.code in ("MOM101", "MOM813") or may_hide_route(problem) for problem in self.problems)
 
+    @property
+    def inlets(self) -> Mapping[tuple[str, str], Inlet]:
+        """Return the topics that enter each required queue, by broker name and queue name."""
+        return self.network.inlets
+
+    @property
+    def parts(self) -> dict[str, str]:
+        """Map each broker that only models an internal step to the broker that it belongs to."""
+        peers = self.network.peers
+        parts = {_extra_name(link, peers): link.tail for link in self.network.all_links() if _returns(link)}
+        for broker in self.network.brokers.values():
+            for node in broker.nodes:
+                if node.part_of is not None:
+                    parts[peers.name(broker.id, node.key)] = peers.name(broker.id, node.part_of)
+        return parts
+
     def link_traits(self) -> dict[str, LinkTraits]:
         """Return the traits of each link, by link id."""
         return link_traits(self.network)
@@ -81,9 +99,7 @@ class _Documents:
                     root["routing"], routing = value_node(routing, TOP), {}
                 brokers = self._brokers(broker, number)
                 links = [link for link in self._network.links[broker.id] if link.route.at.text == number]
-                nodes = [
-                    self._link(part) for link in links for part in _split(link, self._peers.name_of(broker), brokers)
-                ]
+                nodes = [self._link(part) for link in links for part in _split(link, self._peers, brokers)]
                 if brokers:
                     root["brokers"] = mapping_node(brokers, TOP)
                 if nodes:
@@ -165,12 +181,20 @@ class _RoutedDocuments(_Documents):
         return value_node({"id": name, "between": [link.tail, link.head], "cost": link.route.cost}, link.route.at)
 
 
-def _split(link: Link, owner: str, brokers: dict[str, Node]) -> tuple[Link, ...]:
+def _returns(link: Link) -> bool:
+    return link.tail == link.head and link.route.republishes
+
+
+def _extra_name(link: Link, peers: Peers) -> str:
+    return f"{peers.name_of(link.owner)}/{link.route.id}"
+
+
+def _split(link: Link, peers: Peers, brokers: dict[str, Node]) -> tuple[Link, ...]:
     """Lead a route that returns to its own node through an extra broker, because a link needs two ends."""
     route = link.route
-    if link.tail != link.head or not route.republishes:
+    if not _returns(link):
         return (link,)
-    extra = f"{owner}/{route.id}"
+    extra = _extra_name(link, peers)
     brokers[extra] = value_node({}, route.at)
     # The route's split horizon applies where the message returns, and not at the extra broker.
     back = Route(f"{route.id} return", route.at, True, (), route.remote, unfiltered=True, forgets=True)

@@ -27,6 +27,8 @@ class Node(NamedTuple):
     hosts: frozenset[str] = frozenset()
     #: Whether a router forwards the messages of other routers.
     transit: bool = True
+    #: The key of the node that this one belongs to, if it only models an internal step such as a divert.
+    part_of: str | None = None
 
 
 class Listener(NamedTuple):

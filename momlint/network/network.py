@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import NamedTuple
 
 from momlint.findings import Problem
@@ -13,6 +13,7 @@ from momlint.network.locations import At
 from momlint.network.model import Destination, Route
 from momlint.network.peers import Peers, Queue
 from momlint.network.queues import QueueNetwork
+from momlint.source.inlets import Inlet
 
 
 class Link(NamedTuple):
@@ -55,6 +56,8 @@ class Network:
     is_loop_free: bool = False
     #: Whether `problems` omits gaps that may only block routes.
     hides_conditions: bool = False
+    #: The topics that enter each required queue, by broker name and queue name.
+    inlets: Mapping[tuple[str, str], Inlet] = field(default_factory=dict)
 
     @property
     def brokers(self) -> Mapping[str, Broker]:

@@ -73,6 +73,8 @@ class Manifest(NamedTuple):
     prefixes: Mapping[str, str] = {}
     queues: tuple[Queue, ...] = ()
     topics: tuple[str, ...] = ()
+    #: The (broker name or pattern, queue) pairs that `topics` names as subscribers.
+    required_queues: tuple[tuple[str, str], ...] = ()
     declares_failures: bool = False
     declares_links: bool = False
     #: False for a discovered deployment.
@@ -125,6 +127,8 @@ class Request(NamedTuple):
     #: Whether `name` ends with a sample, and stands for all names that start like it.
     is_prefix: bool = False
     user: str | None = None
+    #: Whether `name` is the plain name of a queue or stream that a requirement observes. No client consumes it.
+    is_required_queue: bool = False
 
 
 class Attachment(NamedTuple):
@@ -147,6 +151,8 @@ class Unattached(NamedTuple):
     """Says why a product cannot answer a `Request`. It becomes a gap at the client."""
 
     reason: str
+    #: The queues that the broker declares, if a required queue is certainly not among them.
+    declared_instead: tuple[str, ...] | None = None
 
 
 class Linked(NamedTuple):

@@ -101,6 +101,11 @@ def by_direction_form(value: Any) -> str:
     return "\0ways" if isinstance(value, dict) else "\0one"
 
 
+def subscriber_form(value: Any) -> str:
+    """Return the union tag for a subscriber, which is either a broker or a queue."""
+    return "\0queue" if isinstance(value, dict) else "\0broker"
+
+
 def one_or_list_form(value: Any) -> str:
     """Return the union tag for a value that is either one item or a list."""
     return "\0list" if isinstance(value, list) else "\0one"

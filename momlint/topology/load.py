@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Sequence
+from collections.abc import Callable, Collection, Mapping, Sequence
 from dataclasses import field, replace
 from typing import TYPE_CHECKING, Protocol, TypeAlias
 
@@ -20,6 +20,7 @@ from momlint.topology.resolved import Topology
 from momlint.topology.validate import SECTIONS, Checked, check_document, check_kinds
 
 if TYPE_CHECKING:
+    from momlint.source.inlets import Inlet
     from momlint.source.link_traits import LinkTraits
 
 #: Includes within includes go no deeper than this.
@@ -115,6 +116,14 @@ class Configuration(Protocol):
     @property
     def has_unknown_links(self) -> bool:
         """Return whether input that was not understood may add links or change their costs."""
+
+    @property
+    def inlets(self) -> Mapping[tuple[str, str], Inlet]:
+        """Return the topics that enter each required queue, by broker name and queue name."""
+
+    @property
+    def parts(self) -> Mapping[str, str]:
+        """Map each broker that only models an internal step to the broker that it belongs to."""
 
     def link_traits(self) -> dict[str, LinkTraits]:
         """Return the traits of each link, by link id."""
@@ -282,7 +291,10 @@ class _Load:
         self.drafts += self.circles.drafts() or self.too_many.drafts()
         directories = [directory(source.file) for source, _ in loaded.documents]
         resolver = Resolver(self.checked, directories, name, self.lost, completing)
-        loaded.topology = resolver.run(has_routers=loaded.configuration is not None and loaded.configuration.routed)
+        if (files := loaded.configuration) is None:
+            loaded.topology = resolver.run()
+        else:
+            loaded.topology = resolver.run(has_routers=files.routed, inlets=files.inlets, parts=files.parts)
         for checked in self.checked:
             self.drafts.extend(checked.drafts)
         loaded.problems.extend(loaded.problem(draft) for draft in [*self.drafts, *resolver.drafts])

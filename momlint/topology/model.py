@@ -13,7 +13,9 @@ from typing import Annotated, Any, Literal
 
 from pydantic import (
     ConfigDict,
+    Discriminator,
     Field,
+    Tag,
     WithJsonSchema,
 )
 
@@ -25,6 +27,7 @@ from momlint.topology.failures_model import (
     SpecEntry,
     TolerateEntry,
 )
+from momlint.topology.forms import subscriber_form
 from momlint.topology.kinds import Count, Flag, Id, Model, Path, Takes, Text
 from momlint.topology.link_model import (
     BrokerEntry,
@@ -40,11 +43,45 @@ from momlint.topology.simulation_model import SimulationEntry
 from momlint.topology.syntaxes import Syntax
 
 
-class TopicEntry(Model):
-    """A topic: the brokers of its publishers and subscribers, and its budgets."""
+class QueueSubscriberEntry(Model):
+    """A queue or stream that must receive a topic."""
 
-    publishers: BrokerIds | None = Field(None, description="Brokers with a publisher of the topic.")
-    subscribers: BrokerIds | None = Field(None, description="Brokers with a subscriber of the topic.")
+    broker: Id = Field(description="The broker that has the queue, or a pattern with `*`.")
+    queue: Id = Field(description="The name of the queue or stream.")
+
+
+Subscribers = Annotated[
+    list[
+        Annotated[
+            Annotated[Id, Tag("\0broker")]
+            | Annotated[QueueSubscriberEntry, Tag("\0queue"), Takes("a queue {broker, queue}")],
+            Discriminator(subscriber_form),
+            Takes("an id"),
+        ]
+    ],
+    Takes("a list of broker ids"),
+]
+
+
+class TopicEntry(Model):
+    """A topic or filter: the brokers of its publishers and subscribers, and its requirements."""
+
+    publishers: BrokerIds | None = Field(
+        None, description="Brokers with a publisher of the topic. `*` matches any text."
+    )
+    subscribers: Subscribers | None = Field(
+        None,
+        description="Brokers with a subscriber of the topic. In a bridged topology, also queues as {broker, queue}.",
+    )
+    arrives_as: Annotated[Id, Takes("a topic filter")] | None = Field(
+        None, description="Bridged topologies: a filter that the topic matches on arrival. By default it is unchanged."
+    )
+    never: BrokerIds | None = Field(
+        None, description="Bridged topologies: brokers that no copy may reach, under any name."
+    )
+    durable: Flag | None = Field(
+        None, description="Bridged topologies: if true, a message that is published while a link is down arrives later."
+    )
     max_latency_ms: Milliseconds | None = Field(
         None,
         description="The maximum latency from any publisher to any subscriber in any colour, in milliseconds.",

@@ -6,11 +6,12 @@ reports all unknown names. Each unknown name produces one finding, however often
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 
 from momlint.base import resources
 from momlint.base.phrasing import phrase
 from momlint.findings import Draft, Place
+from momlint.source.inlets import Inlet
 from momlint.topology.resolve_bridged import resolve_bridged
 from momlint.topology.resolve_brokers import Brokers
 from momlint.topology.resolve_context import Context
@@ -48,14 +49,22 @@ class Resolver:
         self._completing = len(documents) if completing is None else completing
         self.drafts = self._context.drafts
 
-    def run(self, *, has_routers: bool = False) -> Topology | None:
+    def run(
+        self,
+        *,
+        has_routers: bool = False,
+        inlets: Mapping[tuple[str, str], Inlet] | None = None,
+        parts: Mapping[str, str] | None = None,
+    ) -> Topology | None:
         """Return the topology, or None if it has neither brokers nor a section that can be checked without them.
 
-        `has_routers` says that the configuration files of a manifest describe routers.
+        `has_routers` says that the configuration files of a manifest describe routers. `inlets` and `parts` are as in
+        `momlint.topology.load.Configuration`.
         """
         context = self._context
         brokers = Brokers(context)
         brokers.resolve(self._completing)
+        brokers.mark_parts(parts or {})
         if not brokers.declared and not any(section in context.section_places for section in WITHOUT_BROKERS):
             if "brokers" not in context.lost:
                 brokers.report_none_declared()
@@ -64,7 +73,7 @@ class Resolver:
         links.resolve()
         scenarios = Scenarios(context, brokers, links)
         scenarios.resolve_groups()
-        topics = Topics(context, brokers)
+        topics = Topics(context, brokers, inlets or {})
         declared_topics = topics.resolve()
         protocol, table_rows = resolve_routing(context, brokers)
         after_failure, static_rows = resolve_reaction(context)
@@ -96,6 +105,7 @@ class Resolver:
         resolve_bridged(context, brokers, topology)
         if protocol == "relay":
             reject_routed_fields(context)
+            topics.complete_bridged(topology)
             report_unchecked_requirements(context, topology)
         elif not context.is_routing_unread():
             reject_bridged_fields(context, has_routers=has_routers)

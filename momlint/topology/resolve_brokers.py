@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
+from momlint.base.globs import matching_names
 from momlint.base.phrasing import phrase
 from momlint.findings import Draft, Part, Place
 from momlint.topology.resolve_context import Context
@@ -29,6 +30,7 @@ class Brokers:
         self.declared: list[Broker] = []
         self.index: dict[str, int] = {}
         self.unknown: dict[str, list[Place]] = {}
+        self._matches: dict[str, list[int]] = {}
 
     def resolve(self, completing: int) -> None:
         """Read the brokers of all documents. From document `completing` on, repeated brokers are merged."""
@@ -98,6 +100,25 @@ class Brokers:
             if broker is not None:
                 found.setdefault(broker, original)
         return tuple(found), tuple(found.values())
+
+    def mark_parts(self, parts: Mapping[str, str]) -> None:
+        """Record which brokers only model an internal step. `parts` maps their names to those of their owners."""
+        for name, owner in parts.items():
+            if name in self.index:
+                self.declared[self.index[name]] = replace(
+                    self.declared[self.index[name]], part_of=self.index.get(owner)
+                )
+
+    def look_up_pattern(self, pattern: str, number: int, path: Path, part: Part = "entry") -> list[int]:
+        """Return the brokers that a name or a pattern with ``*`` matches. Record the reference if there are none."""
+        if pattern in self.index:
+            return [self.index[pattern]]
+        if pattern not in self._matches:
+            matching = (self.index[name] for name in matching_names(pattern, self.index))
+            self._matches[pattern] = [broker for broker in matching if self.declared[broker].part_of is None]
+        if not self._matches[pattern]:
+            self.look_up(pattern, number, path, part)
+        return self._matches[pattern]
 
     def report_none_declared(self) -> None:
         """Report that the topology declares no brokers, and mark every section as incomplete."""

@@ -2,12 +2,16 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
+from typing import TYPE_CHECKING
 
 from momlint.base.phrasing import phrase
 from momlint.findings import Draft, Place, RelatedDraft
 from momlint.topology.resolve_context import MAX_RELATED, Context
 from momlint.topology.validate import Path
+
+if TYPE_CHECKING:
+    from momlint.topology.model import TopologyFile
 
 #: The (section, key) pairs that are invalid in a bridged topology.
 _ROUTED_ONLY = (
@@ -20,6 +24,7 @@ _ROUTED_ONLY = (
 #: The keys that are invalid in a routed topology.
 _BRIDGED_ONLY_OF_ROUTING = ("syntax", "guard")
 _BRIDGED_ONLY_OF_BROKERS = ("guard", "config", "prefix")
+_BRIDGED_ONLY_OF_TOPICS = ("arrives_as", "never", "durable")
 _BRIDGED_ONLY_OF_LINKS = (
     "connection",
     "topics",
@@ -49,10 +54,9 @@ def reject_routed_fields(context: Context) -> None:
                 if is_given:
                     found.setdefault(key, []).append(Place(number, (*path, key), "key"))
         for name, topic in (model.topics or {}).items():
-            for key in ("max_hops", "max_latency_ms") if topic is not None else ():
-                if getattr(topic, key) is not None:
-                    place = Place(number, ("topics", name, key), "key")
-                    found.setdefault(f"{key} of topics", []).append(place)
+            if topic is not None and topic.max_latency_ms is not None:
+                place = Place(number, ("topics", name, "max_latency_ms"), "key")
+                found.setdefault("max_latency_ms of topics", []).append(place)
     for called, places in found.items():
         what = phrase("routed-only")
         _reject_field(context, called, what, "remove the field, or set `routing: {protocol: shortest-path}`", places)
@@ -81,6 +85,8 @@ def reject_bridged_fields(context: Context, *, has_routers: bool) -> None:
             for key in _BRIDGED_ONLY_OF_LINKS:
                 if getattr(link, key) not in (None, False):
                     found.setdefault(f"{key} of links", []).append(Place(number, (*path, key), "key"))
+        for called, place in _bridged_fields_of_topics(context, number, model):
+            found.setdefault(called, []).append(place)
     if "config of brokers" in found:
         # The other fields were generated from the config files, so the user cannot remove them.
         found = {"config of brokers": found["config of brokers"]}
@@ -90,6 +96,20 @@ def reject_bridged_fields(context: Context, *, has_routers: bool) -> None:
             "and declare the routers' clients under `topics`" if has_routers else "or set `routing: {protocol: relay}`"
         )
         _reject_field(context, called, what, f"remove the field, {instead}", places)
+
+
+def _bridged_fields_of_topics(context: Context, number: int, model: TopologyFile) -> Iterator[tuple[str, Place]]:
+    for name, topic in (model.topics or {}).items():
+        if topic is None:
+            continue
+        for key in _BRIDGED_ONLY_OF_TOPICS:
+            if getattr(topic, key) is not None:
+                yield f"{key} of topics", Place(number, ("topics", name, key), "key")
+        path = ("topics", name, "subscribers")
+        for position, subscriber in enumerate(topic.subscribers or ()):
+            if not isinstance(subscriber, str):
+                index = context.source_index(number, path, position)
+                yield "queue of subscribers", Place(number, (*path, index, "queue"), "key")
 
 
 def _reject_field(context: Context, called: str, what: str, help_: str, places: Sequence[Place]) -> None:

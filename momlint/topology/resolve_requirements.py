@@ -50,6 +50,11 @@ def report_unchecked_requirements(context: Context, topology: Topology) -> None:
     if topology.specs:
         help_ = "state the deliveries under `publications` and `subscriptions`, and remove `specs`"
         report("specs", phrase("specs-not-checked"), help_)
+    for topic in topology.topics:
+        if topic.durable:
+            context.drafts.append(
+                Draft("MOM816", topic.durable_place, phrase("durable-not-checked"), "remove `durable`")
+            )
     if topology.colours_declared:
         help_ = "state the failures under `failures.tolerate`, and remove `colours`"
         report("failures.colours", phrase("colours-not-checked"), help_)
@@ -60,7 +65,7 @@ def report_unchecked_requirements(context: Context, topology: Topology) -> None:
     # The sites analyser checks `tolerate` against its own clients.
     if tolerate is not None and (tolerate.links or tolerate.brokers) and "sites" not in context.section_places:
         is_published = topology.publications or any(topic.publishers for topic in topology.topics)
-        is_subscribed = topology.subscriptions or any(topic.subscribers for topic in topology.topics)
+        is_subscribed = topology.subscriptions or any(topic.subscribers or topic.queues for topic in topology.topics)
         if not (is_published and is_subscribed):
             message = phrase("tolerate-not-checked")
             report("failures.tolerate", message, "declare `publications` and `subscriptions`, or `topics`")

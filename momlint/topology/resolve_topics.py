@@ -2,20 +2,42 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
+from dataclasses import replace
+from typing import TYPE_CHECKING, NamedTuple
 
-from momlint.findings import Place
+from momlint.base.phrasing import phrase
+from momlint.findings import Draft, Place
+from momlint.source.inlets import Inlet
 from momlint.topology.resolve_brokers import Brokers
 from momlint.topology.resolve_context import Context
-from momlint.topology.resolved import Topic
+from momlint.topology.resolved import QueueSubscriber, Topic, Topology
+from momlint.topology.syntaxes import has_wildcards
+
+if TYPE_CHECKING:
+    from momlint.topology.model import QueueSubscriberEntry, TopicEntry
+
+
+class _Listed(NamedTuple):
+    """The brokers of a list with their source positions, and whether every name in it is known."""
+
+    brokers: tuple[int, ...]
+    positions: Sequence[int]
+    is_whole: bool
+
+
+_NO_BROKERS = _Listed((), (), True)
 
 
 class Topics:
     """Resolves topics and records the references to undeclared topics."""
 
-    def __init__(self, context: Context, brokers: Brokers) -> None:
+    def __init__(self, context: Context, brokers: Brokers, inlets: Mapping[tuple[str, str], Inlet]) -> None:
         self._context = context
         self._brokers = brokers
+        self._inlets = inlets
+        #: Why the delivery to a queue cannot be checked, by the location of the subscriber.
+        self._doubts: dict[Place, str] = {}
         self.names: dict[str, None] = {}
         self.unknown: dict[str, list[Place]] = {}
 
@@ -23,7 +45,6 @@ class Topics:
         """Return the topics of all documents, with their brokers resolved."""
         topics: list[Topic] = []
         first_places: dict[str, Place] = {}
-        index = self._brokers.index
         for number, model in self._context.models:
             partial_topics = self._context.documents[number].partial_topics
             for name, entry in (model.topics or {}).items():
@@ -38,37 +59,93 @@ class Topics:
                 if entry is None:
                     topics.append(Topic(name, place, (), (), incomplete=partial))
                     continue
-                listed = entry.subscribers or ()
-                try:
-                    publishers = tuple(dict.fromkeys([index[broker] for broker in entry.publishers or ()]))
-                    subscribers = tuple(dict.fromkeys([index[broker] for broker in listed]))
-                except KeyError:
-                    publishers = subscribers = ()
-                    partial = True
-                    self._context.incomplete.add("topics")
-                sending = entry.publishers or ()
-                positions: Sequence[int] = range(len(subscribers))
-                sending_positions: Sequence[int] = range(len(publishers))
-                if len(subscribers) != len(listed) or len(publishers) != len(sending) or partial:
-                    # A broker is unknown, repeated or dropped, so use the slow path that tracks positions.
-                    path = (*place.path, "publishers")
-                    publishers, sending_positions = self._brokers.look_up_list(sending, number, path)
-                    subscribers, positions = self._brokers.look_up_list(listed, number, (*place.path, "subscribers"))
-                topics.append(
-                    Topic(
-                        name,
-                        place,
-                        publishers,
-                        subscribers,
-                        entry.max_latency_ms,
-                        entry.max_hops,
-                        partial,
-                        positions,
-                        sending_positions,
-                        tuple(entry.tags or ()),
-                    )
-                )
+                topics.append(self._topic(name, place, entry, partial=partial))
         return topics
+
+    def _topic(self, name: str, place: Place, entry: TopicEntry, *, partial: bool) -> Topic:
+        publishers = self._list(entry.publishers, place, "publishers")
+        subscribers = self._list(entry.subscribers, place, "subscribers")
+        never = self._list(entry.never, place, "never")
+        queues, has_all_queues = self._queues(entry, place)
+        if not (publishers.is_whole and subscribers.is_whole and never.is_whole and has_all_queues):
+            partial = True
+            self._context.incomplete.add("topics")
+        return Topic(
+            name,
+            place,
+            publishers.brokers,
+            subscribers.brokers,
+            entry.max_latency_ms,
+            entry.max_hops,
+            partial,
+            subscribers.positions,
+            publishers.positions,
+            tuple(entry.tags or ()),
+            arrives_as=entry.arrives_as,
+            never=never.brokers,
+            never_index=never.positions,
+            durable=bool(entry.durable),
+            queues=queues,
+        )
+
+    def _list(self, items: Sequence[str | QueueSubscriberEntry] | None, place: Place, key: str) -> _Listed:
+        """Resolve the names and patterns of a broker list. Queues are skipped."""
+        if not items:
+            return _NO_BROKERS
+        index, path = self._brokers.index, (*place.path, key)
+        declared = dict.fromkeys([index[item] for item in items if isinstance(item, str) and item in index])
+        if len(declared) == len(items) and path not in self._context.documents[place.document].kept:
+            return _Listed(tuple(declared), range(len(items)), True)
+        positions: dict[int, int] = {}
+        is_whole = True
+        for position, item in enumerate(items):
+            if isinstance(item, str):
+                original = self._context.source_index(place.document, path, position)
+                matching = self._brokers.look_up_pattern(item, place.document, (*path, original))
+                is_whole = is_whole and bool(matching)
+                for broker in matching:
+                    positions.setdefault(broker, original)
+        return _Listed(tuple(positions), tuple(positions.values()), is_whole)
+
+    def _queues(self, entry: TopicEntry, topic: Place) -> tuple[tuple[QueueSubscriber, ...], bool]:
+        """Return the queues among the subscribers whose inlets are known, and whether those are all of them."""
+        queues: dict[tuple[int, str], QueueSubscriber | None] = {}
+        is_whole = True
+        for position, item in enumerate(entry.subscribers or ()):
+            if isinstance(item, str):
+                continue
+            path = (*topic.path, "subscribers")
+            place = Place(topic.document, (*path, self._context.source_index(topic.document, path, position)))
+            matching = self._brokers.look_up_pattern(item.broker, place.document, (*place.path, "broker"), "value")
+            is_whole = is_whole and bool(matching)
+            for broker in matching:
+                if (broker, item.queue) not in queues:
+                    queues[broker, item.queue] = self._queue(place, broker, item.queue)
+        return tuple(filter(None, queues.values())), is_whole and all(queues.values())
+
+    def _queue(self, place: Place, broker: int, queue: str) -> QueueSubscriber | None:
+        name = self._brokers.declared[broker].id
+        inlet = self._inlets.get((name, queue)) or Inlet(unknown=phrase("broker-without-config", name=name))
+        for why in (inlet.unknown,) if inlet.unknown else inlet.caveats:
+            self._doubts.setdefault(place, phrase("required-queue-not-checked", queue=queue, why=why))
+        if inlet.unknown:
+            return None
+        return QueueSubscriber(place, broker, queue, self._brokers.index.get(inlet.broker, broker), inlet)
+
+    def complete_bridged(self, topology: Topology) -> None:
+        """Mark the keys that are filters, and report the requirements that cannot be checked."""
+        topology.topics = [
+            replace(topic, is_filter=True) if has_wildcards(topic.name, topology.syntax) else topic
+            for topic in topology.topics
+        ]
+        for place, message in self._doubts.items():
+            self._context.drafts.append(Draft("MOM816", place, message, "name only the broker as the subscriber"))
+        for topic in topology.topics:
+            if not topic.incomplete and (idle := _idle_key(topic, is_partial=topology.partial_topics)):
+                key, needed = idle
+                place = Place(topic.place.document, (*topic.place.path, key), "key")
+                message = phrase("requirement-needs-key", key=key, needed=needed)
+                self._context.drafts.append(Draft("MOM102", place, message, f"add `{needed}`, or remove `{key}`"))
 
     def check_simulation(self, topics: Sequence[Topic], *, relays: bool) -> None:
         """Record the undeclared topics in `simulation.traffic`, and report a second `simulation` section."""
@@ -92,3 +169,20 @@ class Topics:
                 if not unsure and entry.topic not in self.names:
                     at = (*path, self._context.source_index(number, path, position), "topic")
                     self.unknown.setdefault(entry.topic, []).append(Place(number, at, "value"))
+
+
+def _idle_key(topic: Topic, *, is_partial: bool) -> tuple[str, str] | None:
+    """Return a key of a topic that has no effect, and the key that it needs."""
+    has_subscribers = bool(topic.subscribers or topic.queues)
+    on_delivery = {"arrives_as": topic.arrives_as, "max_hops": topic.max_hops is not None, "durable": topic.durable}
+    on_publishers = {
+        "never": topic.never,
+        **on_delivery,
+        "subscribers": topic.queues or (is_partial and has_subscribers),
+    }
+    if not topic.publishers:
+        return next(((key, "publishers") for key, is_set in on_publishers.items() if is_set), None)
+    if not has_subscribers:
+        on_delivery["publishers"] = is_partial and not topic.never
+        return next(((key, "subscribers") for key, is_set in on_delivery.items() if is_set), None)
+    return None

@@ -39,6 +39,10 @@ class UnknownNames:
                     if self._may_be_group(places)
                     else self._brokers.index
                 )
+                if "*" in name and places[0].path[0] == "topics":
+                    help_ = "correct the pattern; `momlint inspect` lists the brokers"
+                    self._report_name("MOM104", phrase("unmatched-broker-pattern", pattern=name), places, help_)
+                    continue
                 hint = did_you_mean(name, known) if number < _MAX_HINTS else ""
                 self._report_name(
                     "MOM104", phrase("undeclared-broker", name=name, hint=hint), places, "declare it under `brokers:`"

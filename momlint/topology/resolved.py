@@ -6,12 +6,13 @@ reading order. Each record carries the `Place` where it was declared.
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import field
 from typing import Literal
 
 from momlint.base.records import dataclass
 from momlint.findings import Place
+from momlint.source.inlets import Inlet
 from momlint.topology.syntaxes import Syntax
 
 #: Replaces the place of an entity, so that entities from different files can be compared.
@@ -86,6 +87,8 @@ class Broker:
     prefix: str = ""
     #: Where the configuration file of a manifest's broker declares it.
     config_place: Place | None = None
+    #: The broker that this one belongs to, if it only models an internal step such as a divert.
+    part_of: int | None = None
 
 
 @dataclass(frozen=True, slots=True)
@@ -132,11 +135,22 @@ class Group:
 
 
 @dataclass(frozen=True, slots=True)
+class QueueSubscriber:
+    """A queue or stream at `broker` that must receive a topic. Its `inlet` applies at the broker `node`."""
+
+    place: Place
+    broker: int
+    name: str
+    node: int
+    inlet: Inlet
+
+
+@dataclass(frozen=True, slots=True)
 class Topic:
-    """A topic. `publishers` and `subscribers` are unique broker indices in file order.
+    """An entry of ``topics``. `publishers`, `subscribers` and `never` are unique broker indices in file order.
 
     `incomplete` means that an unresolved publisher or subscriber was dropped, so their absence must not be reported.
-    `publisher_index` and `subscriber_index` give each broker's first position in the source list.
+    The ``_index`` fields give each broker's first position in the source list.
     """
 
     name: str
@@ -149,6 +163,32 @@ class Topic:
     subscriber_index: Sequence[int] = ()
     publisher_index: Sequence[int] = ()
     tags: tuple[str, ...] = ()
+    #: The remaining fields apply to bridged topologies. `is_filter` says that `name` has wildcards.
+    is_filter: bool = False
+    arrives_as: str | None = None
+    never: tuple[int, ...] = ()
+    never_index: Sequence[int] = ()
+    durable: bool = False
+    queues: tuple[QueueSubscriber, ...] = ()
+
+    @property
+    def is_plain(self) -> bool:
+        """Return whether the entry only lists the publishing and subscribing brokers of one topic."""
+        return not (self.is_filter or self.arrives_as or self.never or self.queues) and self.max_hops is None
+
+    def subscriber_places(self) -> Iterator[tuple[int, Place]]:
+        """Yield each broker in ``subscribers`` with its location."""
+        for broker, index in zip(self.subscribers, self.subscriber_index, strict=True):
+            yield broker, _below(self.place, "subscribers", index)
+
+    def never_place(self, broker: int) -> Place:
+        """Return the location of `broker` in ``never``. Raises `ValueError` if it is not listed."""
+        return _below(self.place, "never", self.never_index[self.never.index(broker)])
+
+    @property
+    def durable_place(self) -> Place:
+        """Return the location of ``durable``."""
+        return _below(self.place, "durable")
 
     def subscriber_place(self, broker: int) -> Place:
         """Return the location of `broker` in ``subscribers``. Raises `ValueError` if it is not listed."""
@@ -288,6 +328,8 @@ class Topology:
     guard: Guard | None = None
     subscriptions: Sequence[Interest] | None = None
     publications: Sequence[Interest] | None = None
+    #: Whether `topics` lists only requirements, so that clients may also publish and subscribe to other topics.
+    partial_topics: bool = False
 
     @property
     def place(self) -> Place:

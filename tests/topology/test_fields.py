@@ -93,8 +93,8 @@ def test_missing_fields(text: str, message: str) -> None:
             "`publishers` of topic `a` takes a list of broker ids, not `1`",
         ),
         (
-            "brokers: {1: }\ntopics: {a: {subscribers: [1, ⟦{b: c}⟧]}}",
-            "item 2 of `subscribers` of topic `a` takes an id, not a mapping",
+            "brokers: {1: }\ntopics: {a: {subscribers: [1, ⟦[b, c]⟧]}}",
+            "item 2 of `subscribers` of topic `a` takes an id, not a list",
         ),
         ("brokers: {1: }\nlinks: [⟦[1, 2]⟧]", "link 1 takes a link such as {between: [a, b]}, not a list"),
         ("brokers: {1: }\nlinks: [{between: ⟦1--2⟧}]", "takes a list of two broker ids, not the string `1--2`"),

@@ -42,6 +42,7 @@ class Clients:
     def _read(self, request: Request) -> None:
         broker = self._linker.by_id[request.broker]
         key = settings_of(broker).nodes.get(request.port, broker.nodes[0].key if len(broker.nodes) == 1 else None)
+        key = request.key if request.is_required_queue else key
         kind = "topic" if request.name.startswith("topic://") else "queue"
         text = request.name.removeprefix(f"{kind}://")
         form = _PATTERN if request.consumes and kind == "topic" else _NAME
@@ -111,7 +112,7 @@ class Clients:
             return node
         nodes, key = self._linker.by_id[node.broker].nodes, f"{node.key}/queues".lstrip("/")
         if all(known.key != key for known in nodes):
-            nodes.append(Node(key, next(known.at for known in nodes if known.key == node.key)))
+            nodes.append(Node(key, next(known.at for known in nodes if known.key == node.key), part_of=node.key))
         return NodeId(node.broker, key)
 
     def _add_step(self, step: Step, number: int) -> None:

@@ -15,6 +15,7 @@ from momlint.network.peers import Attachment, Request, Unattached
 from momlint.products.amqp_keys import has_wildcard
 from momlint.products.artemis.ends import Brokers, filter_for, overlaps
 from momlint.products.artemis.model import ANYCAST, BY_CLUSTER, MULTICAST, STOCK_QUEUES, Server, Terminus, is_match
+from momlint.source.gaps import is_unread
 from momlint.source.template_variables import unknown_names
 
 
@@ -24,7 +25,11 @@ def find_termini(brokers: Brokers) -> None:
     for request in brokers.linker.requests:
         if request.protocol != "amqp10":
             continue
-        found = _terminus(request, brokers.server(request.broker))
+        server = brokers.server(request.broker)
+        if request.is_required_queue and request.name not in server.declared_queues:
+            brokers.linker.attachments[request] = _undeclared(request, brokers)
+            continue
+        found = _terminus(_qualified(request, server), server)
         if isinstance(found, str):
             brokers.linker.attachments[request] = Unattached(_about(request, brokers, found))
         else:
@@ -33,6 +38,20 @@ def find_termini(brokers: Brokers) -> None:
         server = brokers.server(request.broker)
         if terminus.is_anycast and terminus.topic not in server.multicast | server.anycast:
             brokers.servers[request.broker] = replace(server, anycast=server.anycast | {terminus.topic})
+
+
+def _qualified(request: Request, server: Server) -> Request:
+    """Return a request that names a required queue as ``address::queue``."""
+    if not request.is_required_queue:
+        return request
+    return request._replace(name=f"{server.declared_queues[request.name].address}::{request.name}")
+
+
+def _undeclared(request: Request, brokers: Brokers) -> Unattached:
+    """Refuse a required queue that the file does not declare. It is missing unless unread input may declare it."""
+    reason = phrase("queue-not-in-definitions", name=brokers.name(request.broker), queue=request.name)
+    is_certain = not any(map(is_unread, brokers.linker.by_id[request.broker].problems))
+    return Unattached(reason, tuple(brokers.server(request.broker).declared_queues) if is_certain else None)
 
 
 def _about(request: Request, brokers: Brokers, clause: str) -> str:

@@ -29,7 +29,7 @@ def read_diverts(config: Config, core: Element) -> None:
             targets.update((target.text, target) for target in _read_divert(config, element))
     if targets:
         at = next(iter(targets.values())).at
-        broker.nodes.append(Node(DIVERTS, at))
+        broker.nodes.append(Node(DIVERTS, at, part_of=""))
         filters = tuple(Filter(target, "", "", at) for target in targets)
         broker.routes.append(_local_route(config, Token(DIVERTS, at), filters, outward=False))
 

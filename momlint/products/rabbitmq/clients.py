@@ -3,13 +3,14 @@
 from __future__ import annotations
 
 from momlint.base.phrasing import phrase
+from momlint.network.locations import Token
 from momlint.network.model import Destination, DestinationKind, NodeId
 from momlint.network.peers import Attachment, Request, Unattached
 from momlint.network.protocols import SEPARATORS
 from momlint.products.builder import BrokerBuilder
 from momlint.products.rabbitmq.declarations import EXPORT
 from momlint.products.rabbitmq.forwarding import Forwarding
-from momlint.products.rabbitmq.model import rabbit
+from momlint.products.rabbitmq.model import Terminus, rabbit
 from momlint.products.rabbitmq.names import V2_ADDRESS, terminus_of
 from momlint.products.rabbitmq.peers import Use, VhostId, Wiring
 from momlint.source.gaps import Effect
@@ -60,6 +61,8 @@ def _kind(wiring: Wiring, use: Use) -> DestinationKind:
 def _use(wiring: Wiring, request: Request) -> Use | Unattached:
     peers, broker = wiring.linker.peers, wiring.leaders[request.broker]
     name, node = peers.name_of(broker), rabbit(wiring.linker.by_id[request.broker]).node
+    if request.is_required_queue:
+        return _required_queue(wiring, request, _vhost(wiring, broker, request))
     if request.protocol not in ("amqp091", "amqp10", "mqtt"):
         return Unattached(phrase("protocol-not-served", name=name, protocol=request.protocol))
     if request.protocol == "mqtt" and node and node.mqtt_override:
@@ -85,6 +88,16 @@ def _use(wiring: Wiring, request: Request) -> Use | Unattached:
         if exchange and exchange.internal and not request.consumes:
             return Unattached(phrase("internal-exchange", exchange=exchange.name, name=name))
     return Use(spot, end, request.consumes)
+
+
+def _required_queue(wiring: Wiring, request: Request, spot: VhostId) -> Use | Unattached:
+    vhost, name = wiring.vhost(spot), wiring.linker.peers.name(request.broker, request.key)
+    if vhost is None:
+        return Unattached(phrase("no-virtual-host", name=name, vhost=spot.vhost))
+    if request.name not in vhost.queues:
+        reason = phrase("queue-not-in-definitions", name=name, queue=request.name)
+        return Unattached(reason, None if wiring.is_partial(spot) else tuple(vhost.queues))
+    return Use(spot, Terminus("queue", Token(request.name, vhost.at), None, None, spot.vhost), True)
 
 
 def _vhost(wiring: Wiring, broker: BrokerBuilder, request: Request) -> VhostId:

@@ -180,7 +180,7 @@ class Forwarding:
         if move.source != move.target:
             return [route]
         node = End(move.broker.id, f"shovel:{route.id}")
-        move.broker.nodes.append(Node(node.key, route.at))
+        move.broker.nodes.append(Node(node.key, route.at, part_of=route.local.key))
         back = tuple(Filter(f"{self.labels.of(entry)}.#", "", "", route.at) for entry in arrivals)
         return [
             route._replace(remote=node._replace(addresses=route.remote.addresses)),

@@ -1,0 +1,44 @@
+"""Asks the products which topics enter the queues that `topics` names as subscribers."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+
+from momlint.base.globs import matching_names
+from momlint.base.phrasing import phrase
+from momlint.network.peers import Attachment, Peers, Request, Unattached
+from momlint.source.inlets import Inlet
+
+
+def queue_requests(peers: Peers) -> dict[tuple[str, str], Request]:
+    """Return a request for each required queue, by broker name and queue name. `peers` must have its final names."""
+    nodes = {
+        peers.name(broker.id, node.key): (broker.id, node)
+        for broker in reversed([*peers.brokers.values()])
+        for node in broker.nodes
+        if node.part_of is None
+    }
+    requests = {}
+    for pattern, queue in peers.manifest.required_queues:
+        for name in matching_names(pattern, nodes):
+            id_, node = nodes[name]
+            request = Request(id_, "amqp10", queue, True, node.key, None, None, id_, node.at)
+            requests[name, queue] = request._replace(is_required_queue=True)
+    return requests
+
+
+def inlets_of(
+    requests: Mapping[tuple[str, str], Request], answers: Mapping[Request, Attachment | Unattached], peers: Peers
+) -> dict[tuple[str, str], Inlet]:
+    """Convert the products' answers to the requests of `queue_requests`."""
+    inlets = {}
+    for (name, queue), request in requests.items():
+        answer = answers.get(request, Unattached(phrase("queues-not-modelled", name=name)))
+        if isinstance(answer, Attachment):
+            filters = tuple((entry.pattern, entry.denied) for entry in answer.filters)
+            inlets[name, queue] = Inlet(peers.name(*answer.destination.node), filters, answer.syntax, answer.caveats)
+        elif answer.declared_instead is None:
+            inlets[name, queue] = Inlet(unknown=answer.reason)
+        else:
+            inlets[name, queue] = Inlet(name, declared_instead=answer.declared_instead)
+    return inlets

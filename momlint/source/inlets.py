@@ -1,0 +1,21 @@
+"""Describes which topics enter a queue. The products compute this, and the topology's requirements read it."""
+
+from __future__ import annotations
+
+from typing import Literal, NamedTuple
+
+
+class Inlet(NamedTuple):
+    """The topics that enter a queue or stream at the broker named `broker`.
+
+    `filters` holds (filter, whether it denies) in `syntax`, and the first match applies. If the product cannot tell,
+    `unknown` says why. `caveats` say why a matching message may still not enter.
+    """
+
+    broker: str = ""
+    filters: tuple[tuple[str, bool], ...] = ()
+    syntax: Literal["mqtt", "amqp", "nats", "jms", "kafka"] | None = None
+    caveats: tuple[str, ...] = ()
+    unknown: str = ""
+    #: The queues that the broker declares, if this one is not among them.
+    declared_instead: tuple[str, ...] | None = None
