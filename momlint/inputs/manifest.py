@@ -2,12 +2,13 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import replace
 from functools import partial
-from typing import TypeAlias
+from typing import TYPE_CHECKING, TypeAlias
 
 from momlint.base.access import Refused
+from momlint.base.globs import matching_names
 from momlint.base.phrasing import phrase
 from momlint.base.versions import Version, parse_version
 from momlint.findings import Place
@@ -28,6 +29,9 @@ from momlint.products.registry import PRODUCTS, kind_of
 from momlint.topology.files import directory, is_address
 from momlint.topology.files import join as join_path
 from momlint.topology.load import LoadedTopology, Reject, config_place, version_place
+
+if TYPE_CHECKING:
+    from momlint.topology.model import TopologyFile
 
 #: The brokers that were read, by file, version, filter mode and product. A hypothesis links them again.
 ReadBrokers: TypeAlias = dict[tuple[str, Version, bool, str], Broker]
@@ -141,13 +145,7 @@ def _settings(loaded: LoadedTopology, others: tuple[str, ...], prefixes: Mapping
         declares_interest=any(model.subscriptions is not None or model.topics for model in models),
         prefixes=prefixes,
         topics=tuple(name for model in models for name in model.topics or ()),
-        required_queues=tuple(
-            (subscriber.broker, subscriber.queue)
-            for model in models
-            for topic in (model.topics or {}).values()
-            for subscriber in (topic and topic.subscribers) or ()
-            if not isinstance(subscriber, str)
-        ),
+        required_queues=_required_queues(models),
         declares_links=any(model.links for model in models),
         declares_failures=any(model.failures is not None for model in models),
         queues=tuple(
@@ -156,3 +154,15 @@ def _settings(loaded: LoadedTopology, others: tuple[str, ...], prefixes: Mapping
             for name, one in (model.queues or {}).items()
         ),
     )
+
+
+def _required_queues(models: Sequence[TopologyFile]) -> tuple[tuple[str, str], ...]:
+    """Return the queues among the subscribers of `topics`, and the same queues at the brokers that take over."""
+    topics = (topic for model in models for topic in (model.topics or {}).values() if topic is not None)
+    queues = [item for topic in topics for item in topic.subscribers or () if not isinstance(item, str)]
+    pairs = [(item.broker, item.queue) for item in queues]
+    for takeover in (model.failures.takeover for model in models if model.failures and model.failures.takeover):
+        for item in queues:
+            for standbys in (takeover[name] for name in matching_names(item.broker, takeover)):
+                pairs += [(name, item.queue) for name in ([standbys] if isinstance(standbys, str) else standbys)]
+    return tuple(dict.fromkeys(pairs))

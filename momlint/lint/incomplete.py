@@ -27,13 +27,13 @@ if TYPE_CHECKING:
 
 
 #: Findings that say a path is missing. An unread link could be that path.
-_MISSING_PATH = frozenset({"MOM501", "MOM502", "MOM803"})
+_MISSING_PATH = frozenset({"MOM201", "MOM501", "MOM502", "MOM602", "MOM803"})
 #: Findings that a wider filter could make untrue.
 _NARROW_FILTER = _MISSING_PATH | {"MOM805", "MOM811", "MOM812"}
 _FILTER_FORM = frozenset({"MOM805", "MOM806", "MOM812"})
 _LOOPS = frozenset({"MOM801", "MOM807"})
 #: Findings that a blocked link could make untrue.
-_EXTRA_COPIES = _LOOPS | {"MOM804"}
+_EXTRA_COPIES = _LOOPS | {"MOM804", "MOM819"}
 
 
 def account_for_gaps(result: FileResult, opened: Opened, options: Options, services: FleetServices) -> None:

@@ -58,21 +58,27 @@ def _valid(context: Context, topology: Topology, filters: Sequence[Filter]) -> l
     """Return the valid filters. Report Kafka regular expressions that cannot be compiled, and misuse of `to`."""
     valid = []
     for entry in filters:
-        if (entry.syntax or topology.syntax) == "kafka" and (expression := expression_in(entry.filter)) is not None:
-            from momlint.base.regex.automata import automaton_of
-            from momlint.base.regex.syntax import Malformed, Unsupported
-
-            try:
-                automaton_of(expression)
-            except (Malformed, Unsupported) as error:
-                message = phrase("unusable-regex", why=error)
-                context.drafts.append(Draft("MOM102", entry.place, message, "correct or simplify the expression"))
-                continue
-        if isinstance(entry, LinkFilter) and (mistake := _fixed_topic_mistake(entry, topology.syntax)) is not None:
+        mistake = regex_mistake(entry.filter, entry.syntax or topology.syntax, entry.place)
+        if mistake is None and isinstance(entry, LinkFilter):
+            mistake = _fixed_topic_mistake(entry, topology.syntax)
+        if mistake is None:
+            valid.append(entry)
+        else:
             context.drafts.append(mistake)
-            continue
-        valid.append(entry)
     return valid
+
+
+def regex_mistake(text: str, syntax: Syntax, place: Place) -> Draft | None:
+    """Return the finding for a filter that is a Kafka regular expression and cannot be compiled, or None."""
+    if syntax == "kafka" and (expression := expression_in(text)) is not None:
+        from momlint.base.regex.automata import automaton_of
+        from momlint.base.regex.syntax import Malformed, Unsupported
+
+        try:
+            automaton_of(expression)
+        except (Malformed, Unsupported) as error:
+            return Draft("MOM102", place, phrase("unusable-regex", why=error), "correct or simplify the expression")
+    return None
 
 
 def _fixed_topic_mistake(entry: LinkFilter, default: Syntax) -> Draft | None:

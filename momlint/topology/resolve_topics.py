@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, NamedTuple
 from momlint.base.phrasing import phrase
 from momlint.findings import Draft, Place
 from momlint.source.inlets import Inlet
+from momlint.topology.resolve_bridged import regex_mistake
 from momlint.topology.resolve_brokers import Brokers
 from momlint.topology.resolve_context import Context
 from momlint.topology.resolved import QueueSubscriber, Topic, Topology
@@ -135,8 +136,7 @@ class Topics:
     def complete_bridged(self, topology: Topology) -> None:
         """Mark the keys that are filters, and report the requirements that cannot be checked."""
         topology.topics = [
-            replace(topic, is_filter=True) if has_wildcards(topic.name, topology.syntax) else topic
-            for topic in topology.topics
+            self._completed(topic, topology) for topic in topology.topics if self._is_valid(topic, topology)
         ]
         for place, message in self._doubts.items():
             self._context.drafts.append(Draft("MOM816", place, message, "name only the broker as the subscriber"))
@@ -146,6 +146,24 @@ class Topics:
                 place = Place(topic.place.document, (*topic.place.path, key), "key")
                 message = phrase("requirement-needs-key", key=key, needed=needed)
                 self._context.drafts.append(Draft("MOM102", place, message, f"add `{needed}`, or remove `{key}`"))
+
+    def _completed(self, topic: Topic, topology: Topology) -> Topic:
+        is_filter = has_wildcards(topic.name, topology.syntax)
+        if not is_filter and not topic.queues:
+            return topic
+        queues = []
+        for queue in topic.queues:
+            standbys = (
+                self._queue(queue.place, broker, queue.name) for broker in topology.takeover.get(queue.broker, ())
+            )
+            queues.append(replace(queue, standbys=tuple(filter(None, standbys))))
+        return replace(topic, is_filter=is_filter, queues=tuple(queues))
+
+    def _is_valid(self, topic: Topic, topology: Topology) -> bool:
+        filters = ((topic.name, topic.place.key), (topic.arrives_as or "", topic.arrives_as_place))
+        mistakes = [mistake for text, place in filters if (mistake := regex_mistake(text, topology.syntax, place))]
+        self._context.drafts += mistakes
+        return not mistakes
 
     def check_simulation(self, topics: Sequence[Topic], *, relays: bool) -> None:
         """Record the undeclared topics in `simulation.traffic`, and report a second `simulation` section."""

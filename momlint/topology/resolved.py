@@ -136,13 +136,17 @@ class Group:
 
 @dataclass(frozen=True, slots=True)
 class QueueSubscriber:
-    """A queue or stream at `broker` that must receive a topic. Its `inlet` applies at the broker `node`."""
+    """A queue or stream at `broker` that must receive a topic. Its `inlet` applies at the broker `node`.
+
+    `standbys` are the queues of the same name at the brokers that take over from `broker`.
+    """
 
     place: Place
     broker: int
     name: str
     node: int
     inlet: Inlet
+    standbys: tuple[QueueSubscriber, ...] = ()
 
 
 @dataclass(frozen=True, slots=True)
@@ -184,6 +188,11 @@ class Topic:
     def never_place(self, broker: int) -> Place:
         """Return the location of `broker` in ``never``. Raises `ValueError` if it is not listed."""
         return _below(self.place, "never", self.never_index[self.never.index(broker)])
+
+    @property
+    def arrives_as_place(self) -> Place:
+        """Return the location of ``arrives_as``."""
+        return _below(self.place, "arrives_as")
 
     @property
     def durable_place(self) -> Place:
@@ -335,6 +344,11 @@ class Topology:
     def place(self) -> Place:
         """Return the location of the topology's ``momlint:`` key."""
         return Place(0, ("momlint",), "key")
+
+    @property
+    def has_requirements(self) -> bool:
+        """Return whether ``topics`` says more than which brokers publish and subscribe to single topics."""
+        return any(self.partial_topics or not topic.is_plain for topic in self.topics)
 
     @property
     def heals(self) -> bool:

@@ -13,10 +13,12 @@ from momlint.base.phrasing import phrase
 from momlint.findings import Draft, Proof, Summary
 
 if TYPE_CHECKING:
+    from momlint.analysers.bridged.delivery import Verdict
     from momlint.analysers.bridged.outcomes import Outcomes
     from momlint.analysers.custom_rules.form import Policy
     from momlint.findings import Place
     from momlint.topology.load import LoadedTopology
+    from momlint.topology.resolved import Topology
 
 T = TypeVar("T")
 #: The default time limit per query, in seconds.
@@ -54,10 +56,14 @@ class _BridgedAnalysis:
         self.disagreements: list[tuple[str, str]] = []
         self.codes: set[str] = set()
         self.outcomes: Outcomes | None = None
+        #: The result for the requirements in normal operation, unless the topology has only plain entries.
+        self.verdict: Verdict | None = None
+        self.required_routes = 0
+        self._delivery_drafts: list[Draft] = []
 
     def drafts(self) -> Iterator[Draft]:
         """Yield the findings of the selected rules."""
-        from momlint.analysers.bridged import diagnosis, filters, reach, resilience
+        from momlint.analysers.bridged import diagnosis, filters, resilience
         from momlint.analysers.bridged.advice import Adviser
         from momlint.analysers.bridged.form import relay_of
         from momlint.analysers.bridged.outcomes import Outcomes
@@ -91,15 +97,40 @@ class _BridgedAnalysis:
                 ),
                 (phrase("unused-filter-check"), lambda: list(filters.dead_filters(outcomes, where))),
                 *parts,
-                (phrase("delivery-check"), lambda: list(reach.out_of_reach(outcomes))),
+                (phrase("delivery-check"), lambda: self._delivery(outcomes)),
             ]
             if request.selects("MOM501") or self.topology.tolerate is not None:
                 parts.append((phrase("single-failure-check"), lambda: list(resilience.cuts(outcomes))))
+        if self.topology.has_requirements:
+            parts.append((phrase("requirement-check"), lambda: self._requirements(outcomes)))
         for subject, part in parts:
             yield from self.selected(self.ask(subject, part) or [])
         for policy in self.request.policies:
             if self.request.selects(policy.code) and policy.speaks_of(self.topology.topics):
                 yield from self._broken(policy, outcomes)
+
+    def _delivery(self, outcomes: Outcomes) -> list[Draft]:
+        """Return the findings about subscriptions, publications and the plain entries of ``topics``."""
+        from momlint.analysers.bridged import reach, undelivered, unheard
+        from momlint.analysers.bridged.requirements import requirements_of
+
+        missing = [*undelivered.missing(outcomes)]
+        self._delivery_drafts = [*reach.report(outcomes, missing), *unheard.unheard(outcomes, missing)]
+        if not self.topology.has_requirements:
+            for requirement in requirements_of(outcomes.relay):
+                checked = tuple(broker for broker in requirement.publishers if broker in outcomes.rank)
+                self.required_routes += requirement._replace(publishers=checked).routes
+        return self._delivery_drafts
+
+    def _requirements(self, outcomes: Outcomes) -> list[Draft]:
+        """Return the findings about the requirements in normal operation, without those that `_delivery` found."""
+        from momlint.analysers.bridged.delivery import check_requirements
+        from momlint.analysers.bridged.requirement_findings import requirement_drafts
+
+        self.verdict = check_requirements(outcomes.relay, outcomes.cross_check)
+        self.required_routes = self.verdict.routes
+        known = {(draft.code, draft.place) for draft in self._delivery_drafts}
+        return [draft for draft in requirement_drafts(self.verdict) if (draft.code, draft.place) not in known]
 
     def _broken(self, policy: Policy, outcomes: Outcomes) -> list[Draft]:
         """Return the violations of a custom rule. Record the rule as undecided if it cannot be checked."""
@@ -109,7 +140,7 @@ class _BridgedAnalysis:
         if policy.check != "stays-within":
             self.undecided.append((subject, phrase("routed-only-check", check=policy.check)))
             return []
-        unreduced = self.ask(subject, lambda: outcomes.unreduced)
+        unreduced = self.ask(subject, lambda: policies.analysed_topics(outcomes))
         if unreduced is None:
             return []
         outcomes = unreduced
@@ -169,7 +200,7 @@ class _BridgedAnalysis:
                 questions=classes,
                 decided_twice=twice,
                 bridged=int(bool(topology.links)),
-                with_subscriptions=int(bool(topology.links and (topology.subscriptions or topology.topics))),
+                with_subscriptions=int(bool(topology.links and _declares_subscribers(topology))),
                 codes=frozenset(self.codes),
             ),
             [
@@ -186,6 +217,12 @@ class _BridgedAnalysis:
                 for subject, details in self.disagreements
             ],
         )
+
+
+def _declares_subscribers(topology: Topology) -> bool:
+    """Return whether the user declares a subscriber. The bindings in a broker's configuration do not count."""
+    is_declared = any(not interest.local for interest in topology.subscriptions or ())
+    return is_declared or any(topic.subscribers or topic.queues for topic in topology.topics)
 
 
 def _with_examples(draft: Draft) -> Draft:

@@ -160,6 +160,13 @@ class Classes:
         decided = _by_prefix(found.prefix(topic), need.pattern)
         return bool(self._decided(found, self._carried(need.pattern, topic, found)) if decided is None else decided)
 
+    def narrow(self, found: TopicClass, topic: Rewritten, pattern: Pattern) -> bool:
+        """Return whether a filter matches the class that `split` has just yielded, after a rewrite.
+
+        If it matches only a part, `split` yields that part later, and the class keeps the rest.
+        """
+        return self._matches(found, topic, pattern)
+
     def without(self, found: TopicClass, removed: Collection[tuple[int, int]], demand: Relay | None) -> TopicClass:
         """Return how a set of topics is forwarded once some link filters are removed.
 
@@ -178,14 +185,14 @@ class Classes:
 
         changed = replace(found, steps=kept(found.steps), unasked={})
         if demand is not None:
-            keep_demanded(demand, changed, kept(self._unlimited(found)), self)
+            keep_demanded(demand, changed, kept(self._unlimited(found, [found.origin])), self)
         return changed
 
     def _follow(self, found: TopicClass, origins: Iterable[int]) -> None:
         """Fill in the steps of a topic class, and split off the topics that behave differently. Raises `TooLarge`."""
         origins = [*origins]
         self._record_steps(found, origins)
-        unlimited = self._unlimited(found) if self.relay.asks else {}
+        unlimited = self._unlimited(found, origins) if self.relay.asks else {}
         if self._has_fixed_topics:
             # A topic that reaches a broker under one name in two ways has duplicates that the others lack.
             for topic in coinciding(found.example, {**found.steps, **unlimited}):
@@ -251,13 +258,13 @@ class Classes:
             return hops <= other
         return all(map(le, self.relay.hops_apart(hops), self.relay.hops_apart(other)))
 
-    def _unlimited(self, found: TopicClass) -> dict[tuple[int, Rewritten], tuple[Passed, ...]]:
+    def _unlimited(self, found: TopicClass, origins: Iterable[int]) -> dict[tuple[int, Rewritten], tuple[Passed, ...]]:
         """Return every hop that the link filters allow for a set of topics.
 
         Hop limits are ignored, because subscriptions have separate limits.
         """
         steps: dict[tuple[int, Rewritten], tuple[Passed, ...]] = {}
-        waiting = [(found.origin, Rewritten())]
+        waiting = [(origin, Rewritten()) for origin in origins]
         while waiting:
             broker, topic = place = waiting.pop()
             if place in steps:

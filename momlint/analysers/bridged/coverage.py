@@ -1,40 +1,25 @@
-"""Follows the declared publications of all brokers together, with one state graph per topic class.
-
-A set of brokers is an integer with one bit per broker. Each state holds the set of origins whose messages reach it.
-"""
+"""Follows the declared publications of all brokers together, with one state graph per topic class."""
 
 from __future__ import annotations
 
-from collections import Counter, defaultdict
+from collections import defaultdict
 from collections.abc import Iterable, Iterator, Sequence
-from functools import cached_property
+from functools import reduce
+from operator import or_
 from typing import NamedTuple, TypeAlias
 
+from momlint.analysers.bridged.arrivals import Arrivals, Leaves, bit_set, members_of
 from momlint.analysers.bridged.classes import Classes, Rewritten, TopicClass
 from momlint.analysers.bridged.cross_check import CrossCheck
-from momlint.analysers.bridged.cycles import components
 from momlint.analysers.bridged.form import Need, Relay
-from momlint.analysers.bridged.graph import MAX_STATES, Guards, Search
 from momlint.analysers.bridged.patterns import Constrained, Pattern, Tokens, whole
-from momlint.analysers.bridged.ports import may_follow
 from momlint.analysers.bridged.prefixes import PrefixIndex, is_subtree, overlap, prefix_of
 from momlint.analysers.bridged.scope import Scope
 
+__all__ = ["Coverage", "Deliveries", "Expectation", "Gap", "bit_set", "members_of"]
+
 #: Maps the index of a subscription to a set of publishing brokers.
 Deliveries: TypeAlias = dict[int, int]
-
-
-def bit_set(members: Iterable[int]) -> int:
-    """Return the integer whose bits are the distinct `members`."""
-    return sum(1 << one for one in members)
-
-
-def members_of(bits: int) -> Iterator[int]:
-    """Yield the members of a bit set in ascending order."""
-    while bits:
-        lowest = bits & -bits
-        yield lowest.bit_length() - 1
-        bits ^= lowest
 
 
 class Gap(NamedTuple):
@@ -66,6 +51,7 @@ class Coverage:
     - `expected`: for each subscription, the other brokers that publish matching topics.
     - `gaps`: the messages of those brokers that do not arrive.
     - `served`: the subscriptions that receive any message.
+    - `heard`: for each published filter, the origins from which a subscription receives any of its messages.
     - `has_aliases`: whether a broker has one message under two topics.
     - `classes`: the shared classes, with the steps that published topics reach.
     - `expectations`: the classes that must reach a subscription.
@@ -75,6 +61,7 @@ class Coverage:
         self.expected: dict[int, int] = defaultdict(int)
         self.gaps: dict[int, list[Gap]] = defaultdict(list)
         self.served: set[Need] = set()
+        self.heard: dict[Pattern, int] = defaultdict(int)
         self.classes: list[TopicClass] = []
         self.expectations: list[Expectation] = []
         self.has_aliases = False
@@ -82,6 +69,7 @@ class Coverage:
         self.scope.skip_dead_ends(range(len(relay.arcs)))
         self._relay = relay
         self._cross_check = cross_check
+        self._leaves = Leaves(relay)
         self._splitter = Classes(relay, self.scope)
         self._sets = self._splitter.sets
         self._filters: dict[Tokens, tuple[list[tuple[Pattern, list[int]]], PrefixIndex]] = {}
@@ -127,6 +115,9 @@ class Coverage:
         senders = [one for one in self._senders.along(found.topics.beginning) if publishing >> one & 1]
         received = self._receptions(found, senders)
         self.served.update(received)
+        heard = reduce(or_, received.values(), 0)
+        for publication, _ in parts:
+            self.heard[publication.pattern] |= heard & publication.origins
         using = bit_set(one for one in senders if self._is_used_at(found, one))
         groups = []
         for numbers, examples in self._expectations(found, parts, using):
@@ -157,30 +148,12 @@ class Coverage:
             elif (example := self._sets.example(found.topics.part(whole(one.pattern)))) is not None:
                 yield one, example
 
-    def _arrivals(self, found: TopicClass, senders: Sequence[int]) -> dict[tuple[int, Rewritten], int]:
-        """Return the origins whose messages each broker has, by topic. Its own messages count."""
-        search = Search(self._relay, found, Guards(), MAX_STATES + 4 * len(self._relay.arcs))
-        search.explore(senders)
-        ordered, successors = components(search.graph, range(len(search.copies)))
-        reaching = {state: 1 << origin for state, origin in enumerate(senders)}
-        places: dict[tuple[int, Rewritten], int] = defaultdict(int)
-        for component in reversed(ordered):
-            origins = 0
-            for node in component:
-                origins |= reaching.pop(node, 0)
-            for after in {after for node in component for after in successors[node]}.difference(component):
-                reaching[after] = reaching[after] | origins if after in reaching else origins
-            for node in component:
-                if node >= 0:
-                    places[search.copies[node][:2]] |= origins
-        return places
-
     def _receptions(self, found: TopicClass, senders: Sequence[int]) -> dict[Need, int]:
         """Return the origins from which each subscription receives a class."""
         received: dict[Need, int] = {}
         claims: dict[int, list[tuple[int, Rewritten]]] = defaultdict(list)
         present: dict[int, int] = defaultdict(int)
-        for (broker, topic), origins in self._arrivals(found, senders).items():
+        for (broker, topic), origins in Arrivals(self._relay, found, senders).spots.items():
             self.has_aliases |= bool(present[broker] & origins)
             present[broker] |= origins
             for need in self._splitter.subscriptions(found, broker, topic) if origins != 1 << broker else ():
@@ -188,38 +161,9 @@ class Coverage:
                     received[need] = received[need] | origins if need in received else origins
                     claims[origins].append((broker, topic))
         if claims and self._cross_check is not None:
-            listed = ((self._distinct(found, origins, places), places) for origins, places in claims.items())
+            listed = ((self._leaves.distinct(found, origins, places), places) for origins, places in claims.items())
             self._cross_check.deliveries(self._relay, found, senders, listed)
         return received
-
-    def _distinct(self, found: TopicClass, origins: int, places: Sequence[tuple[int, Rewritten]]) -> Iterator[int]:
-        """Yield the origins of a claim, but only two of the leaves that forward a class in the same way.
-
-        Their messages are in the same state at the hub, except that each cannot return to its own leaf.
-        """
-        seen: Counter[object] = Counter()
-        returning = {broker for broker, topic in places if topic != Rewritten()}
-        for origin in members_of(origins):
-            steps = found.steps[origin, Rewritten()]
-            key: object = origin
-            if steps and origin in self._leaves and origin not in returning:
-                arc = self._relay.arcs[steps[0].arc]
-                key = steps[0].topic, arc.head, arc.counter, arc.unguarded
-            seen[key] += 1
-            if seen[key] <= 2:
-                yield origin
-
-    @cached_property
-    def _leaves(self) -> set[int]:
-        """Return the brokers with one outgoing arc, whose connection is their own and returns no message."""
-        relay = self._relay
-        ends: dict[str, set[int]] = defaultdict(set)
-        for arc in relay.arcs:
-            ends[arc.connection].update((arc.tail, arc.head))
-        single = (relay.arcs[outs[0]] for outs in relay.outs if len(outs) == 1)
-        leaves = {arc.tail for arc in single if len(ends[arc.connection]) == 2 and relay.identity[arc.tail] is None}
-        entering = (arc for arc in relay.arcs if arc.head in leaves)
-        return leaves - {arc.head for arc in entering if may_follow(relay, arc, relay.arcs[relay.outs[arc.head][0]])}
 
     def _expectations(
         self, found: TopicClass, parts: Sequence[tuple[_Publication, Tokens]], using: int

@@ -12,7 +12,7 @@ from momlint.analysers.bridged.classes import Rewritten, TopicClass
 from momlint.analysers.bridged.form import Relay
 from momlint.analysers.bridged.graph import ClassOutcome
 from momlint.analysers.bridged.ports import Family
-from momlint.analysers.bridged.smt_flow import Claims, Flow, Place, named, trees_script, unroll
+from momlint.analysers.bridged.smt_flow import Claims, Flow, Place, named, trees_script, unroll, unroll_arcs
 from momlint.base.errors import ReplayError
 from momlint.base.phrasing import phrase
 from momlint.solving.choose import open_session
@@ -35,6 +35,17 @@ class Engines(NamedTuple):
     engine: EngineChoice = "graph"
     solver: str = "z3"
     timeout: float | None = None
+
+
+class Claim(NamedTuple):
+    """Says that each origin reaches each target or, unless `arrives`, that none reaches any.
+
+    A message reaches a target if it reaches one of its places.
+    """
+
+    origins: Sequence[int]
+    targets: Sequence[Sequence[Place]]
+    arrives: bool
 
 
 @dataclass
@@ -60,6 +71,7 @@ class CrossCheck:
         self._engines = engines
         self._answers: dict[tuple[Flow, bool], list[int] | None] = {}
         self._delivering: dict[tuple[Flow, Claims], bool] = {}
+        self._required: dict[tuple[Flow, Claims, Claims, frozenset[int], int], bool] = {}
         self._enumerated: set[tuple[Flow, tuple[int, ...]]] = set()
 
     def trees(self, relay: Relay, families: Sequence[Family]) -> None:
@@ -95,6 +107,38 @@ class CrossCheck:
             if (flow, numbered) not in self._delivering:
                 self._delivering[flow, numbered] = self._open(flow.delivery_script(numbered)).find() is None
             return self._delivering[flow, numbered]
+
+        self._ask(phrase("on-topic", example=relay.language.text(found.example)), agrees)
+
+    def requirement(self, relay: Relay, found: TopicClass, claims: Sequence[Claim], hops: int | None) -> None:
+        """Confirm claims about the copies of a class that cross at most `hops` links, or about all if that is None."""
+
+        def agrees() -> bool:
+            origins = dict.fromkeys(origin for claim in claims for origin in claim.origins)
+            starts = {(origin, _UNCHANGED): node for node, origin in enumerate(origins)}
+            flow, places, _, arcs = unroll_arcs(relay, found, [*starts])
+            nodes = dict(zip(places, flow.places, strict=True))
+            nodes.update({place: (node, *nodes.get(place, ())) for place, node in starts.items()})
+            arriving, absent = (
+                tuple(
+                    (
+                        tuple(starts[origin, _UNCHANGED] for origin in claim.origins),
+                        tuple(tuple(node for one in target for node in nodes.get(one, ())) for target in claim.targets),
+                    )
+                    for claim in claims
+                    if claim.arrives == arrives
+                )
+                for arrives in (True, False)
+            )
+            counted = frozenset(
+                node for node, arc in enumerate(arcs, len(starts)) if hops is not None and relay.is_hop(arc)
+            )
+            key = flow, arriving, absent, counted, hops or 0
+            if key not in self._required:
+                session = self._open(flow.requirement_script(*key[1:]))
+                are_absent = (session.find(name) is not None for name in named("a", range(len(absent))))
+                self._required[key] = (not arriving or session.find("missed") is None) and all(are_absent)
+            return self._required[key]
 
         self._ask(phrase("on-topic", example=relay.language.text(found.example)), agrees)
 

@@ -125,6 +125,9 @@ def other_syntax(relay: Relay) -> Iterator[Draft]:
     # The config readers have already checked the subscriptions that come from broker config files.
     wanted = [one for one in (*(topology.subscriptions or ()), *(topology.publications or ())) if not one.local]
     written += [(one.filter, one.syntax or topology.syntax, one.place) for one in wanted]
+    for topic in topology.topics if topology.has_requirements else ():
+        written.append((topic.name, topology.syntax, topic.place.key))
+        written += [(topic.arrives_as, topology.syntax, topic.arrives_as_place)] if topic.arrives_as else []
     foreign = {key: _foreign_signs(*key) for key in {one[:2] for one in written}}
     for text, syntax, place in dict.fromkeys(one for one in written if foreign[one[:2]]):
         wrong = foreign[text, syntax]

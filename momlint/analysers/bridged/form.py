@@ -17,7 +17,7 @@ from typing import NamedTuple
 
 from momlint.analysers.bridged.patterns import Language, Pattern, Tokens
 from momlint.findings import Place
-from momlint.topology.resolved import Broker, Guard, Link, LinkFilter, Topology
+from momlint.topology.resolved import Broker, Guard, Link, LinkFilter, Topic, Topology
 from momlint.topology.syntaxes import SEPARATORS, Syntax, has_wildcards
 
 
@@ -100,7 +100,8 @@ class Need(NamedTuple):
     """A publication or subscription at a broker.
 
     `name` is the filter as written, and a `pattern` of None matches all topics. `elsewhere` gives the pattern for each
-    broker prefix. With `local`, local publishers satisfy the subscription if no publications are declared.
+    broker prefix. With `local`, local publishers satisfy the subscription if no publications are declared. If
+    `required`, it is a subscriber in ``topics`` whose delivery `momlint.analysers.bridged.delivery` checks.
     """
 
     broker: int
@@ -109,6 +110,7 @@ class Need(NamedTuple):
     place: Place
     elsewhere: tuple[tuple[str, Pattern], ...] = ()
     local: bool = False
+    required: bool = False
 
 
 @dataclass(frozen=True)
@@ -169,6 +171,17 @@ class Relay:
         return [self.language.prefix(broker.prefix) for broker in self.topology.brokers]
 
     @cached_property
+    def owners(self) -> list[int]:
+        """Return the real broker of each broker. It differs for those that only model an internal step."""
+        return [
+            index if broker.part_of is None else broker.part_of for index, broker in enumerate(self.topology.brokers)
+        ]
+
+    def is_hop(self, arc: Arc) -> bool:
+        """Return whether an arc counts for a topic's ``max_hops``. An internal step counts only when it is left."""
+        return self.owners[arc.head] == arc.head or self.owners[arc.head] != self.owners[arc.tail]
+
+    @cached_property
     def topic_names(self) -> set[str]:
         """Return the names of the declared topics."""
         return {topic.name for topic in self.topology.topics}
@@ -212,7 +225,12 @@ class Relay:
     @cached_property
     def asks(self) -> bool:
         """Return whether subscriptions are declared and at least one directed link forwards only on demand."""
-        return bool(self.wanted) and any(arc.demand_hops is not None for arc in self.arcs)
+        return bool(self.wanted) and self.has_demand_links
+
+    @cached_property
+    def has_demand_links(self) -> bool:
+        """Return whether a directed link forwards only on demand."""
+        return any(arc.demand_hops is not None for arc in self.arcs)
 
     @cached_property
     def remembers(self) -> bool:
@@ -251,7 +269,7 @@ def relay_of(topology: Topology, *, glued: bool = False, dollars: bool = False) 
         tuple(_identity(broker, _visited(topology, broker)) for broker in topology.brokers),
         published,
         wanted,
-        topology.publications is not None or topology.subscriptions is not None or bool(topology.topics),
+        topology.publications is not None or topology.subscriptions is not None or bool(_declared_topics(topology)),
         max((arc.max_hops for arc in arcs if arc.max_hops is not None), default=0),
         len(counters),
     )
@@ -284,7 +302,8 @@ def _has_dollar_topics(topology: Topology) -> bool:
         _unshared(interest.filter, topology.syntax)
         for interest in (*(topology.subscriptions or ()), *(topology.publications or ()))
     ]
-    return any(text.startswith("$") for text in (*filters, *(topic.name for topic in topology.topics)))
+    filters += [text for topic in topology.topics for text in (topic.name, topic.arrives_as or "")]
+    return any(text.startswith("$") for text in filters)
 
 
 def _ends_within(topology: Topology, given: LinkFilter) -> bool:
@@ -383,6 +402,11 @@ def _identity(broker: Broker, attribute: str | None) -> str | None:
     return str(value) if value is not None else broker.id
 
 
+def _declared_topics(topology: Topology) -> Sequence[Topic]:
+    """Return the entries of ``topics`` that limit what clients publish and subscribe to."""
+    return () if topology.partial_topics else topology.topics
+
+
 def _needs(topology: Topology, language: Language) -> tuple[tuple[Need, ...], tuple[Need, ...]]:
     published, wanted = [], []
     prefixes = list(dict.fromkeys(broker.prefix for broker in topology.brokers))
@@ -392,9 +416,18 @@ def _needs(topology: Topology, language: Language) -> tuple[tuple[Need, ...], tu
         others = tuple((prefix, read(prefix + name)) for prefix in prefixes) if len(prefixes) > 1 else ()
         return Need(broker, pattern, name, place, others)
 
-    for topic in topology.topics:
-        published += [need(broker, topic.name, topic.place, language.topic) for broker in topic.publishers]
-        wanted += [need(one, topic.name, topic.subscriber_place(one), language.topic) for one in topic.subscribers]
+    topics, has_requirements = _declared_topics(topology), topology.has_requirements
+    for topic in topics:
+        read: Callable[[str], Pattern] = language.filter if topic.is_filter else language.topic
+        published += [need(broker, topic.name, topic.place, read) for broker in topic.publishers]
+        # The subscribers of a plain entry also expect the matching messages of `publications`.
+        required = has_requirements and bool(topic.publishers) and not (topic.is_plain and topology.publications)
+        for broker, place in topic.subscriber_places():
+            made = need(broker, topic.arrives_as or topic.name, place, language.filter if topic.arrives_as else read)
+            wanted.append(made._replace(name=topic.name, required=True) if required else made)
+        for queue in topic.queues:
+            patterns = (language.filter(text, queue.inlet.syntax) for text, denies in queue.inlet.filters if not denies)
+            wanted += [Need(queue.node, pattern, topic.name, queue.place, required=True) for pattern in patterns]
     for interests, needs in ((topology.publications, published), (topology.subscriptions, wanted)):
         for one in interests or ():
             if one.syntax is None:
@@ -403,7 +436,7 @@ def _needs(topology: Topology, language: Language) -> tuple[tuple[Need, ...], tu
             else:
                 pattern = language.filter(_unshared(one.filter, one.syntax), one.syntax)
                 needs.append(Need(one.broker, pattern, one.filter, one.place, local=one.local))
-    if not published and (wanted or not (topology.topics or topology.publications is not None)):
+    if not published and (wanted or not (topics or topology.publications is not None)):
         # No publications are declared, so any broker may publish any topic.
         published = [Need(index, None, "", topology.place) for index, _ in enumerate(topology.brokers)]
     return tuple(published), tuple(wanted)

@@ -4,17 +4,20 @@ from __future__ import annotations
 
 from collections import deque
 from collections.abc import Iterator
+from dataclasses import replace
 from typing import TYPE_CHECKING, NamedTuple
 
 from momlint.analysers.bridged.classes import Passed, Rewritten
-from momlint.analysers.bridged.form import texts
+from momlint.analysers.bridged.form import relay_of, texts
 from momlint.analysers.bridged.graph import Copy, Guards, sends
+from momlint.analysers.bridged.outcomes import Outcomes
+from momlint.analysers.bridged.patterns import whole
 from momlint.base.errors import ReplayError
 from momlint.base.phrasing import phrase
 from momlint.findings import Affected, Draft, Place, RelatedDraft, Witness
 
 if TYPE_CHECKING:
-    from momlint.analysers.bridged.outcomes import AnalysedClass, Outcomes
+    from momlint.analysers.bridged.outcomes import AnalysedClass
     from momlint.analysers.custom_rules.form import Policy
     from momlint.topology.resolved import Topic
 
@@ -68,6 +71,19 @@ def stays_within(policy: Policy, outcomes: Outcomes) -> Iterator[Draft]:
             yield _of_copies(policy, outcomes, broker, came)
 
 
+def analysed_topics(outcomes: Outcomes) -> Outcomes:
+    """Return the outcomes of all classes that the entries of ``topics`` publish. Raises `TooLarge`."""
+    topology = outcomes.relay.topology
+    if not topology.partial_topics or not topology.topics:
+        return outcomes.unreduced
+    # Without subscriptions, the links that forward on demand assume a subscriber.
+    relay = replace(relay_of(replace(topology, partial_topics=False)), wanted=())
+    listed = Outcomes(relay, outcomes.engine, outcomes.solver, outcomes.timeout)
+    listed.compute()
+    outcomes.queries.add(listed.queries)
+    return listed
+
+
 def is_unsure(policy: Policy, outcomes: Outcomes) -> bool:
     """Return whether a topic of the rule grows without limit, so that its destinations are not all known."""
     topics = [topic for topic in outcomes.relay.topology.topics if policy.topics.fits(topic.name, topic.tags)]
@@ -84,7 +100,9 @@ def _published(outcomes: Outcomes, topics: list[Topic]) -> Iterator[tuple[Topic 
         needs = [need for need in relay.published if need.place == topic.place and need.name == topic.name]
         for result in outcomes.analysed:
             if any(
-                need.broker == result.found.origin and outcomes.classes.meets(result.found, Rewritten(), need)
+                need.broker == result.found.origin
+                and need.pattern is not None
+                and outcomes.classes.sets.example(result.found.topics.part(whole(need.pattern))) is not None
                 for need in needs
             ):
                 yield topic, result

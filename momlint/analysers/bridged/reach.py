@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, field
 
 from momlint.analysers.bridged.form import Relay
@@ -36,8 +36,13 @@ def out_of_reach(outcomes: Outcomes) -> Iterator[Draft]:
     A message published on a matching topic must reach the subscription. If no publications are declared, or topics
     match only after remapping, messages from at least one publisher must arrive.
     """
+    return report(outcomes, missing(outcomes))
+
+
+def report(outcomes: Outcomes, messages: Iterable[Missing]) -> Iterator[Draft]:
+    """Yield MOM803 for each cause of some undelivered messages."""
     causes: dict[tuple[str, Place], _Cause] = {}
-    for one in missing(outcomes):
+    for one in messages:
         kind, place = _cause(one)
         causes.setdefault((kind, place), _Cause(place)).missing.append(one)
     for (kind, _), cause in list(causes.items())[:_MOST]:

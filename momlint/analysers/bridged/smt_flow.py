@@ -58,6 +58,13 @@ class Flow(NamedTuple):
         """Return a script that has a model if a claim is false."""
         return template("relay_delivery.smt2.j2").render(sources=self.sources, claims=claims)
 
+    def requirement_script(self, arriving: Claims, absent: Claims, counted: frozenset[int], hops: int) -> str:
+        """Return the script for claims about arrivals within `hops` of the `counted` nodes. See its template."""
+        claims = {"arriving": arriving, "absent": absent}
+        return template("relay_requirement.smt2.j2").render(
+            sources=self.sources, counted=counted, layers=hops + 1, **claims
+        )
+
 
 def named(letter: str, numbers: Iterable[int]) -> list[str]:
     """Return the names of numbered Booleans."""
@@ -66,6 +73,12 @@ def named(letter: str, numbers: Iterable[int]) -> list[str]:
 
 def unroll(relay: Relay, found: TopicClass, starts: Sequence[Place]) -> tuple[Flow, list[Place], bool]:
     """Return the flow of a class from `starts`, the places that it reaches, and whether its topic keeps growing."""
+    return unroll_arcs(relay, found, starts)[:3]
+
+
+def unroll_arcs(relay: Relay, found: TopicClass, starts: Sequence[Place]) -> tuple[Flow, list[Place], bool, list[Arc]]:
+    """Like `unroll`, but also return the arc of each hop. The hops are the nodes that follow the starts."""
+    arcs: list[Arc] = []
     numbers: dict[tuple[Place, _Memory], int] = {}
     untaken = [[*_hops(relay, found, start, _empty(relay))] for start in starts]
     arriving: dict[int, dict[object, list[int]]] = defaultdict(dict)
@@ -86,8 +99,9 @@ def unroll(relay: Relay, found: TopicClass, starts: Sequence[Place]) -> tuple[Fl
             arriving[target].setdefault(came, []).append(len(starts) + len(taken))
             places[place].append(len(starts) + len(taken))
             taken.append((node, group))
+            arcs.append(arc)
             waiting.append((target, came))
-    return Flow(_sources(len(starts), taken, arriving), tuple(map(tuple, places.values()))), [*places], grows
+    return Flow(_sources(len(starts), taken, arriving), tuple(map(tuple, places.values()))), [*places], grows, arcs
 
 
 def _sources(

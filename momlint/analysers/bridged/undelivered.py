@@ -45,14 +45,16 @@ class Missing:
 def missing(outcomes: Outcomes) -> Iterator[Missing]:
     """Yield the undelivered messages, ordered by subscription and then by publication. Raises `ReplayError`."""
     relay = outcomes.relay
-    if not relay.wanted or not outcomes.origins:
+    if all(need.required for need in relay.wanted) or not outcomes.origins:
         return
     if outcomes.coverage is not None:
         lacking = [*_from_coverage(outcomes, outcomes.coverage)]
         order = [(one.source, one.topic) for several in lacking for one in several]
     else:
         needs, analysed = _unproved(outcomes)
-        lacking = [several for need in needs if (several := _from_classes(outcomes, need, analysed))]
+        lacking = [
+            several for need in needs if not need.required and (several := _from_classes(outcomes, need, analysed))
+        ]
         order = [(one.found.origin, one.found.example) for one in analysed]
     if lacking and outcomes.reduction is not None and outcomes.size <= UNREDUCED_UP_TO:
         yield from missing(outcomes.unreduced)
@@ -161,6 +163,8 @@ def _from_coverage(outcomes: Outcomes, coverage: Coverage) -> Iterator[list[Miss
     kinds = len({(gap.origins, id(gap.examples)) for gap in gaps})
     listed = max(1, min(_MAX_PAIRS // max(1, len(gaps)), MAX_CLASSES // max(1, kinds)))
     for number, need in enumerate(outcomes.relay.wanted):
+        if need.required:
+            continue
         absent: list[Missing] = []
         for origins, examples in coverage.gaps.get(number, ()):
             for source in islice(members_of(origins), listed):

@@ -1,0 +1,272 @@
+"""Checks the requirements in ``topics`` against a bridged topology, in normal operation or after failures."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Mapping, Sequence
+from dataclasses import dataclass, field, replace
+from types import MappingProxyType
+from typing import NamedTuple
+
+from momlint.analysers.bridged.arrivals import Leaves, Paths, Spot, bit_set, members_of
+from momlint.analysers.bridged.classes import Rewritten
+from momlint.analysers.bridged.cross_check import Claim, CrossCheck
+from momlint.analysers.bridged.following import Followed, Follower, with_demand
+from momlint.analysers.bridged.form import Relay
+from momlint.analysers.bridged.patterns import Tokens, TooLarge
+from momlint.analysers.bridged.requirements import Requirement, Subscriber, requirements_of
+from momlint.analysers.bridged.states import Path
+
+#: The number of examples of each kind. Beyond it, `Verdict.lost` grows only for routes that have no example yet.
+MAX_EXAMPLES = 200
+#: The solver confirms this many violations of each kind in one class, and everything that holds.
+_MAX_CONFIRMED = 3
+
+
+class Lost(NamedTuple):
+    """A topic that does not get from a set of `publishers` to a subscriber. Those in `nearly` reach its broker."""
+
+    requirement: Requirement
+    subscriber: Subscriber
+    publishers: int
+    topic: Tokens
+    nearly: int
+
+
+class Trip(NamedTuple):
+    """A copy that violates a requirement. It is published as `topic` at `source` and arrives as `name` at `broker`."""
+
+    requirement: Requirement
+    source: int
+    broker: int
+    topic: Tokens
+    name: Tokens
+    path: Path
+
+
+@dataclass
+class Verdict:
+    """The result of `check_requirements`. `relay` is the topology with the subscribers as demand.
+
+    `routes` counts the pairs of a publisher and a subscriber that must deliver, and `disconnected` the exempt ones.
+    `undelivered`, `too_far` and `leaked` hold the set of publishers for each violated route, by topic name and
+    subscriber or forbidden broker. `lost`, `late` and `forbidden` hold examples of them.
+    """
+
+    relay: Relay
+    routes: int = 0
+    disconnected: int = 0
+    undelivered: dict[tuple[str, Subscriber], int] = field(default_factory=dict)
+    too_far: dict[tuple[str, Subscriber], int] = field(default_factory=dict)
+    leaked: dict[tuple[str, int], int] = field(default_factory=dict)
+    lost: list[Lost] = field(default_factory=list)
+    late: list[Trip] = field(default_factory=list)
+    forbidden: list[Trip] = field(default_factory=list)
+
+
+def check_requirements(
+    relay: Relay,
+    cross_check: CrossCheck | None = None,
+    *,
+    moved: Mapping[int, int | None] = MappingProxyType({}),
+    connected: Callable[[int], int] | None = None,
+    requirements: Sequence[Requirement] | None = None,
+) -> Verdict:
+    """Check delivery, ``max_hops`` and ``never``. Raises `TooLarge`, or `ReplayError` if the engines disagree.
+
+    `moved` maps a failed broker to the one that takes over its clients, or to None if they are exempt. `connected`
+    returns the set of publishers that must reach a broker. `requirements` selects some of `requirements_of`.
+    """
+    everything = requirements_of(relay) if requirements is None or relay.has_demand_links else requirements
+    chosen = everything if requirements is None else requirements
+    if moved:
+        chosen = [requirement.moved(moved) for requirement in chosen]
+        everything = [requirement.moved(moved) for requirement in everything] if relay.has_demand_links else chosen
+    verdict = Verdict(with_demand(relay, everything))
+    follower = Follower(verdict.relay, chosen)
+    # If the subscriptions are not all known, a client of a forbidden broker may create demand.
+    eager = follower
+    if relay.topology.partial_topics and follower.relay.asks:
+        eager = Follower(replace(relay, wanted=()), chosen)
+    leaves = Leaves(relay)
+    for requirement in chosen:
+        check = _Check(requirement, verdict, cross_check, leaves, connected)
+        if requirement.subscribers:
+            for followed in follower.follow(requirement):
+                check.delivery(followed)
+                if eager is follower:
+                    check.never(followed)
+        if requirement.never and (eager is not follower or not requirement.subscribers):
+            for followed in eager.follow(requirement):
+                check.never(followed)
+    return verdict
+
+
+class _Check:
+    """Adds the results for one requirement to a verdict, one class at a time."""
+
+    def __init__(
+        self,
+        requirement: Requirement,
+        verdict: Verdict,
+        cross_check: CrossCheck | None,
+        leaves: Leaves,
+        connected: Callable[[int], int] | None,
+    ) -> None:
+        self._requirement, self._verdict, self._cross_check, self._leaves = requirement, verdict, cross_check, leaves
+        self._name = requirement.topic.name
+        self._never = set(requirement.never)
+        self._has_late_example = False
+        publishers = bit_set(requirement.publishers)
+        #: For each subscriber, the publishers that must reach it.
+        self._required = [publishers] * len(requirement.subscribers)
+        exempt = 0
+        for number, subscriber in enumerate(requirement.subscribers if connected else ()):
+            assert connected is not None
+            required = publishers & (connected(subscriber.broker) | 1 << subscriber.broker)
+            if required != publishers:
+                self._required[number] = required
+                exempt += (publishers ^ required).bit_count()
+        verdict.routes += requirement.routes - exempt
+        verdict.disconnected += exempt
+        #: The subscribers with a route that has delivered every class so far.
+        self._open = {number for number, required in enumerate(self._required) if required}
+
+    def delivery(self, followed: Followed) -> None:
+        """Record the routes that lose a class or exceed ``max_hops`` for it."""
+        arrivals, limit = followed.arrivals, self._requirement.topic.max_hops
+        near, hops = (arrivals.spots, None) if limit is None else arrivals.within(limit)
+        wants_examples = len(self._verdict.lost) < MAX_EXAMPLES
+        delivered: dict[int, list[list[Spot]]] = {}
+        absences: list[Claim] = []
+        delays: list[Claim] = []
+        for number in range(len(self._required)) if wants_examples else sorted({*self._open, *followed.accepted}):
+            required, spots = self._required[number] & followed.publishers, followed.accepted.get(number, [])
+            arrived = required & _origins(arrivals.spots, spots)
+            timely = arrived if limit is None else required & _origins(near, spots)
+            if timely:
+                delivered.setdefault(timely, []).append(spots)
+            if arrived != required:
+                self._lose(followed, number, required ^ arrived)
+                source = next(members_of(required ^ arrived))
+                if len(absences) < _MAX_CONFIRMED and source in arrivals.senders:
+                    absences.append(Claim((source,), (spots,), False))
+            if timely != arrived:
+                source = self._delay(followed, number, arrived ^ timely)
+                if len(delays) < _MAX_CONFIRMED:
+                    delays.append(Claim((source,), (spots,), False))
+        if self._cross_check is None:
+            return
+        deliveries = [
+            Claim(self._distinct(followed, origins, targets), targets, True) for origins, targets in delivered.items()
+        ]
+        if limit is None:
+            self._confirm(followed, [*deliveries, *absences])
+        else:
+            self._confirm(followed, [*deliveries, *delays], limit if delays else hops)
+            self._confirm(followed, [*absences, *(claim._replace(arrives=True) for claim in delays)])
+
+    def _lose(self, followed: Followed, number: int, publishers: int) -> None:
+        verdict, subscriber = self._verdict, self._requirement.subscribers[number]
+        before = verdict.undelivered.get((self._name, subscriber), 0)
+        after = verdict.undelivered[self._name, subscriber] = before | publishers
+        if after == self._required[number]:
+            self._open.discard(number)
+        if after != before or len(verdict.lost) < MAX_EXAMPLES:
+            nearly = 0
+            if subscriber.queue is not None:
+                spots = followed.arrivals.spots
+                nearly = _origins(spots, [spot for spot in spots if spot[0] == subscriber.broker])
+            verdict.lost.append(Lost(self._requirement, subscriber, publishers, followed.found.example, nearly))
+
+    def _delay(self, followed: Followed, number: int, publishers: int) -> int:
+        """Record the publishers whose first copy needs too many links, and return one of them."""
+        verdict, subscriber = self._verdict, self._requirement.subscribers[number]
+        verdict.too_far[self._name, subscriber] = verdict.too_far.get((self._name, subscriber), 0) | publishers
+        source = next(members_of(publishers))
+        if not self._has_late_example:
+            self._has_late_example = True
+            path = followed.arrivals.paths_from(source).to_nearest(followed.accepted[number])
+            verdict.late.append(self._trip(followed, source, subscriber.broker, path))
+        return source
+
+    def never(self, followed: Followed) -> None:
+        """Record the copies of a class that reach a forbidden broker from another one."""
+        if not self._never:
+            return
+        verdict, arrivals, owners = self._verdict, followed.arrivals, self._verdict.relay.owners
+        leaking, paths = 0, dict[int, Paths]()
+        claims: list[Claim] = []
+        for state, copy in enumerate(arrivals.search.copies):
+            broker = owners[copy.broker]
+            if broker not in self._never or not (sources := arrivals.origins[state] & ~(1 << broker)):
+                continue
+            leaking |= sources
+            verdict.leaked[self._name, broker] = verdict.leaked.get((self._name, broker), 0) | sources
+            source = next(members_of(sources))
+            if len(claims) < _MAX_CONFIRMED:
+                claims.append(Claim((source,), ([copy[:2]],), True))
+            if len(verdict.forbidden) < MAX_EXAMPLES:
+                if source not in paths:
+                    paths[source] = arrivals.paths_from(source)
+                path = paths[source].to_state(state)
+                entry = next(n for n, step in enumerate(path, 1) if owners[verdict.relay.arcs[step.arc].head] == broker)
+                verdict.forbidden.append(self._trip(followed, source, broker, path[:entry]))
+        if arrivals.search.growth and not leaking:
+            raise TooLarge  # The search stopped at a topic that keeps growing, so a later name may leak.
+        if self._cross_check is not None:
+            self._confirm(followed, [*claims, *self._contained(followed, bit_set(arrivals.senders) & ~leaking)])
+
+    def _contained(self, followed: Followed, origins: int) -> Iterable[Claim]:
+        """Yield the claims that some origins reach no forbidden broker other than their own."""
+        owners = self._verdict.relay.owners
+        spots = [spot for spot in followed.found.steps if owners[spot[0]] in self._never]
+        inside = origins & bit_set(self._never)
+        if origins != inside:
+            yield Claim(self._distinct(followed, origins ^ inside, [spots]), (spots,), False)
+        for origin in self._distinct(followed, inside, [spots]):
+            if followed.found.steps[origin, Rewritten()]:
+                yield Claim((origin,), ([spot for spot in spots if owners[spot[0]] != origin],), False)
+
+    def _trip(self, followed: Followed, source: int, broker: int, path: Path) -> Trip:
+        found = followed.found
+        return Trip(self._requirement, source, broker, found.example, found.called(path[-1].topic), path)
+
+    def _distinct(self, followed: Followed, origins: int, targets: Sequence[Sequence[Spot]]) -> tuple[int, ...]:
+        return tuple(self._leaves.distinct(followed.found, origins, (spot for spots in targets for spot in spots)))
+
+    def _confirm(self, followed: Followed, claims: Sequence[Claim], hops: int | None = None) -> None:
+        if claims and self._cross_check is not None:
+            self._cross_check.requirement(self._verdict.relay, followed.found, claims, hops)
+
+
+def _origins(reached: Mapping[Spot, int], spots: Iterable[Spot]) -> int:
+    origins = 0
+    for spot in spots:
+        origins |= reached.get(spot, 0)
+    return origins
+
+
+def delivering_paths(relay: Relay, most: int) -> dict[str, list[list[int]]]:
+    """Return the shortest paths of each requirement's messages, as arc numbers. Raises `TooLarge`.
+
+    The result covers at most `most` routes, and omits the requirements that do not fit.
+    """
+    requirements = requirements_of(relay)
+    follower = Follower(with_demand(relay, requirements), requirements)
+    result = {}
+    for requirement in requirements:
+        if not 0 < requirement.routes <= most:
+            continue
+        most -= requirement.routes
+        found: dict[tuple[int, ...], None] = {}
+        for followed in follower.follow(requirement):
+            satisfied: dict[Spot, list[int]] = {}
+            for number, spots in followed.accepted.items():
+                for spot in spots:
+                    satisfied.setdefault(spot, []).append(number)
+            for source in followed.arrivals.senders if satisfied else ():
+                paths = followed.arrivals.paths_from(source)
+                nearest = {number: spot for spot in reversed([*paths.spots]) for number in satisfied.get(spot, ())}
+                found.update((tuple(step.arc for step in paths.to_nearest([spot])), None) for spot in nearest.values())
+        result[requirement.topic.name] = sorted(list(path) for path in found if path)
+    return result

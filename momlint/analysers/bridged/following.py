@@ -1,0 +1,137 @@
+"""Follows the topics of a requirement from all its publishers, and finds the names that satisfy each subscriber."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Iterator, Sequence
+from dataclasses import replace
+from functools import cached_property
+from typing import NamedTuple
+
+from momlint.analysers.bridged.arrivals import Arrivals, Spot, bit_set
+from momlint.analysers.bridged.classes import Classes, Rewritten, TopicClass
+from momlint.analysers.bridged.form import Relay
+from momlint.analysers.bridged.patterns import Constrained, Pattern, Tokens, TooLarge, exactly, whole
+from momlint.analysers.bridged.prefixes import PrefixIndex, prefix_of
+from momlint.analysers.bridged.requirements import Requirement, Subscriber, queue_filters, unchanged
+from momlint.analysers.bridged.scope import Scope
+
+#: This many publishers are all followed, without asking which of them forward a class.
+_FEW = 8
+
+
+class Followed(NamedTuple):
+    """One class of a requirement's topics, from the set `publishers`. Those that forward nothing may not be senders.
+
+    `accepted` holds the brokers and names that satisfy each subscriber, by its position in the requirement. A
+    subscriber that the link filters let nothing reach has no entry.
+    """
+
+    found: TopicClass
+    publishers: int
+    arrivals: Arrivals
+    accepted: dict[int, list[Spot]]
+
+
+def with_demand(relay: Relay, requirements: Sequence[Requirement]) -> Relay:
+    """Return the topology with the subscribers as subscriptions, if a link forwards only on demand."""
+    if not relay.has_demand_links:
+        return relay
+    others = (need for need in relay.wanted if not need.required)
+    needs = (need for requirement in requirements for need in requirement.needs(relay))
+    return replace(relay, wanted=tuple({(need[:2], need.place): need for need in (*others, *needs)}.values()))
+
+
+class Follower:
+    """Follows the topics of `requirements` through a topology whose subscriptions include their subscribers."""
+
+    def __init__(self, relay: Relay, requirements: Sequence[Requirement]) -> None:
+        # Subscriptions only split classes needlessly, unless they create demand.
+        self.relay = relay = relay if relay.asks else replace(relay, wanted=())
+        scope = Scope(relay)
+        if not relay.asks:
+            ends = {subscriber.broker for requirement in requirements for subscriber in requirement.subscribers}
+            ends.update(broker for requirement in requirements for broker in requirement.never)
+            ends = {relay.owners[broker] for broker in ends}
+            scope.skip_dead_ends({n for n, arc in enumerate(relay.arcs) if relay.owners[arc.head] not in ends})
+        self._classes = Classes(relay, scope)
+
+    @cached_property
+    def _forwarders(self) -> PrefixIndex:
+        """Index the brokers by the prefixes of their outgoing filters."""
+        index, arcs = PrefixIndex(), self.relay.arcs
+        for broker, outs in enumerate(self.relay.outs):
+            for prefix in {prefix_of(entry.pattern) for number in outs for entry in arcs[number].entries}:
+                index.add(prefix, broker)
+        return index
+
+    def follow(self, requirement: Requirement) -> Iterator[Followed]:
+        """Yield classes that together hold every topic of every publisher. Raises `TooLarge`."""
+        by_prefix: dict[Tokens, list[int]] = defaultdict(list)
+        for broker in requirement.publishers:
+            by_prefix[self.relay.prefixes[broker]].append(broker)
+        subscribers: dict[int, list[int]] = defaultdict(list)
+        for number, subscriber in enumerate(requirement.subscribers):
+            subscribers[subscriber.broker].append(number)
+        for publishers in by_prefix.values():
+            yield from self._follow(requirement, publishers, subscribers)
+
+    def _follow(
+        self, requirement: Requirement, publishers: list[int], subscribers: dict[int, list[int]]
+    ) -> Iterator[Followed]:
+        everyone, members = bit_set(publishers), set(publishers)
+        local = members.intersection(subscribers)
+
+        def senders(prefix: Tokens) -> list[int]:
+            if len(publishers) <= _FEW:
+                return publishers
+            return sorted(members.intersection(self._forwarders.along(prefix)) | local)
+
+        topics = Constrained((whole(requirement.published(self.relay, publishers[0])),), ())
+        for found in self._classes.split(-1, [topics], senders):
+            accepted: dict[int, list[Spot]] = {}
+            for spot in found.steps:
+                for number in subscribers.get(spot[0], ()):
+                    if self._accepts(requirement, requirement.subscribers[number], found, spot[1], publishers[0]):
+                        accepted.setdefault(number, []).append(spot)
+            sending = senders(found.topics.beginning)
+            silent = everyone ^ bit_set(sending) if len(sending) < len(publishers) else 0
+            for arrivals in self._arrivals(found, sending):
+                shared = everyone if len(arrivals.senders) == len(sending) else bit_set(arrivals.senders) | silent
+                yield Followed(found, shared, arrivals, accepted)
+                silent = 0
+
+    def _arrivals(self, found: TopicClass, senders: Sequence[int]) -> Iterator[Arrivals]:
+        """Follow the senders together, or in parts if their messages record so much that they share no states."""
+        try:
+            arrivals = Arrivals(self.relay, found, senders)
+        except TooLarge:
+            if len(senders) == 1:
+                raise
+            size = -(-len(senders) // _FEW)
+            for first in range(0, len(senders), size):
+                yield from self._arrivals(found, senders[first : first + size])
+        else:
+            yield arrivals
+
+    def _accepts(
+        self, requirement: Requirement, subscriber: Subscriber, found: TopicClass, name: Rewritten, publisher: int
+    ) -> bool:
+        """Return whether a class satisfies a subscriber under a name. The topics that differ become another class."""
+        relay = self.relay
+
+        def matches(pattern: Pattern) -> bool:
+            return self._classes.narrow(found, name, pattern)
+
+        arriving = requirement.arriving(relay, subscriber.broker)
+        if arriving is not None and not matches(arriving):
+            return False
+        if subscriber.queue is not None:
+            filters = queue_filters(relay, subscriber.queue)
+            return next((not denies for pattern, denies in filters if matches(pattern)), False)
+        if arriving is not None:
+            return True
+        if name.is_fixed:
+            # A fixed name is the unchanged name of one topic at most.
+            self._classes.narrow(found, Rewritten(), exactly(unchanged(relay, name.add, subscriber.broker, publisher)))
+        return found.called(name) == unchanged(relay, found.example, publisher, subscriber.broker)

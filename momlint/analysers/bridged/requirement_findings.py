@@ -1,0 +1,198 @@
+"""Reports the violated requirements of a `Verdict`: MOM803, MOM819 and MOM602."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from itertools import islice
+
+from momlint.analysers.bridged import reach
+from momlint.analysers.bridged.arrivals import members_of
+from momlint.analysers.bridged.delivery import Lost, Trip, Verdict
+from momlint.analysers.bridged.form import Need, Relay
+from momlint.analysers.bridged.outcomes import REDUCE_FROM, Outcomes
+from momlint.analysers.bridged.patterns import Sets, Tokens, exactly, whole
+from momlint.analysers.bridged.repairs import Change, RepairSearch
+from momlint.analysers.bridged.requirements import queue_filters, unchanged
+from momlint.analysers.bridged.undelivered import MAX_CLASSES, Missing
+from momlint.base.errors import ReplayError
+from momlint.base.phrasing import counted, phrase
+from momlint.findings import Affected, Draft, Place, RelatedDraft, Witness
+from momlint.topology.nearest import did_you_mean
+
+#: The maximum number of findings of one kind.
+_MOST = 100
+
+
+def requirement_drafts(verdict: Verdict) -> Iterator[Draft]:
+    """Yield the findings of a verdict. Raises `ReplayError` if a lost message arrives on replay."""
+    if verdict.lost:
+        outcomes = Outcomes(verdict.relay, engine="graph")
+        missing, at_subscriber = causes(verdict.lost, outcomes)
+        yield from reach.report(outcomes, missing)
+        yield from islice(at_subscriber, _MOST)
+    by_link: dict[tuple[str, Place], Trip] = {}
+    for trip in verdict.forbidden:
+        last = trip.path[-1]
+        by_link.setdefault((trip.requirement.topic.name, verdict.relay.arcs[last.arc].entries[last.entry].place), trip)
+    yield from (_forbidden(verdict, trip) for trip in islice(by_link.values(), _MOST))
+    yield from (_late(verdict, trip) for trip in verdict.late[:_MOST])
+
+
+def causes(lost: Sequence[Lost], outcomes: Outcomes) -> tuple[list[Missing], list[Draft]]:
+    """Return the lost messages that a change to a link would deliver, and the findings for the others.
+
+    The cause is searched for `MAX_CLASSES` messages. Further publishers of a topic count as `Missing.others`.
+    """
+    relay, sets = outcomes.relay, outcomes.classes.sets
+    listed = max(1, MAX_CLASSES // len({(loss.publishers, loss.topic) for loss in lost}))
+    messages: dict[tuple[int, Tokens], list[tuple[Lost, int]]] = {}
+    for loss in lost:
+        sources = [*islice(members_of(loss.publishers), listed)]
+        for source in sources:
+            others = loss.publishers & (-2 << source) if source == sources[-1] else 0
+            messages.setdefault((source, loss.topic), []).append((loss, others))
+    search = RepairSearch(relay, sets, skips_leaves=outcomes.size > REDUCE_FROM)
+    missing: list[Missing] = []
+    drafts: dict[tuple[Place, int], Draft] = {}
+    for (source, topic), losses in islice(messages.items(), MAX_CLASSES):
+        options = [_needs(relay, sets, loss, source) for loss, _ in losses]
+        changes = search.run(source, topic, [need for needs in options for need in needs])
+        for (loss, others), needs in zip(losses, options, strict=True):
+            need = min(needs, key=lambda need: _cost(changes.get(need)), default=None)
+            if need is not None and changes.get(need) == () and loss.subscriber.queue is None:
+                what, where = f"`{relay.language.text(topic)}` from `{relay.names[source]}`", relay.names[need.broker]
+                raise ReplayError(f"{what} was reported as undelivered, but reaches `{where}` on replay")
+            if need is None or changes.get(need) == ():
+                drafts.setdefault((loss.subscriber.place, loss.subscriber.broker), _not_taken(relay, loss, source))
+            elif (draft := _misnamed(relay, loss, source, search, changes.get(need))) is not None:
+                drafts.setdefault((draft.place, loss.subscriber.broker), draft)
+            else:
+                missing.append(Missing(source, topic, need, changes.get(need), others=others))
+    return missing, [*drafts.values()]
+
+
+def _cost(changes: Sequence[Change] | None) -> float:
+    return float("inf") if changes is None else len(changes)
+
+
+def _needs(relay: Relay, sets: Sets, loss: Lost, source: int) -> list[Need]:
+    """Return subscriptions of which one would have to get a lost message, or none if the queue is at fault."""
+    requirement, (broker, place, queue) = loss.requirement, loss.subscriber
+    name = unchanged(relay, loss.topic, source, broker)
+    arriving = requirement.arriving(relay, broker)
+    patterns = [arriving or exactly(name)]
+    if queue is not None:
+        filters = queue_filters(relay, queue)
+        takes_name = next((not denies for pattern, denies in filters if sets.matches(whole(pattern), name)), False)
+        if not takes_name and (loss.nearly >> source & 1 or not filters):
+            return []
+        if not takes_name and arriving is None:
+            patterns += [pattern for pattern, denies in filters if not denies]
+    return [Need(broker, pattern, requirement.topic.name, place, required=True) for pattern in patterns]
+
+
+def _misnamed(
+    relay: Relay, loss: Lost, source: int, search: RepairSearch, changes: Sequence[Change] | None
+) -> Draft | None:
+    """Return the finding for a message that no change to a link would give the name in ``arrives_as``, or None."""
+    topic, broker = loss.requirement.topic, loss.subscriber.broker
+    if changes is not None or topic.arrives_as is None:
+        return None
+    anything = Need(broker, None, topic.name, loss.subscriber.place)
+    if anything not in search.run(source, loss.topic, [anything]):
+        return None
+    sender, where, text = relay.names[source], relay.names[broker], relay.language.text(loss.topic)
+    return Draft(
+        "MOM803",
+        loss.subscriber.place,
+        phrase("not-arriving-as", topic=text, source=sender, broker=where, filter=topic.arrives_as),
+        help="correct the prefixes of the links on the path, or `arrives_as`",
+        witness=Witness(source=sender, destination=where, topic=text),
+        affected=Affected((topic.name,), loss.publishers.bit_count()),
+        related=(RelatedDraft(topic.arrives_as_place, "the required name"),),
+        label="subscribed here",
+        data={"topic": text, "broker": where, "source": sender},
+    )
+
+
+def _not_taken(relay: Relay, loss: Lost, source: int) -> Draft:
+    """Return the finding for a queue that is not declared, or that does not select a topic."""
+    queue = loss.subscriber.queue
+    assert queue is not None
+    sender, where, text = relay.names[source], relay.names[queue.broker], relay.language.text(loss.topic)
+    if queue.inlet.declared_instead is None:
+        message = phrase("queue-not-bound", queue=queue.name, broker=where, topic=text, source=sender)
+        help_ = f"bind the queue so that it gets `{text}`, or narrow the requirement"
+    else:
+        hint = did_you_mean(queue.name, queue.inlet.declared_instead)
+        message = phrase("queue-not-declared", queue=queue.name, broker=where, hint=hint)
+        help_ = "declare the queue in the broker's configuration, or correct its name"
+    return Draft(
+        "MOM803",
+        queue.place,
+        message,
+        help=help_,
+        witness=Witness(source=sender, destination=where, topic=text),
+        affected=Affected((loss.requirement.topic.name,), loss.publishers.bit_count()),
+        label="required here",
+        data={"topic": text, "broker": where, "source": sender, "queue": queue.name},
+    )
+
+
+def _witness(relay: Relay, trip: Trip) -> Witness:
+    walk = (relay.names[trip.source], *(relay.names[relay.arcs[step.arc].head] for step in trip.path))
+    return Witness(source=walk[0], destination=walk[-1], walk=walk, topic=relay.language.text(trip.topic))
+
+
+def _steps(relay: Relay, trip: Trip) -> list[RelatedDraft]:
+    """Locate the filter that forwards each hop of a copy."""
+    hops = ((relay.arcs[step.arc], step.entry) for step in trip.path)
+    return [
+        RelatedDraft(arc.entries[entry].place, f"`{relay.names[arc.tail]}` forwards it to `{relay.names[arc.head]}`")
+        for arc, entry in hops
+    ]
+
+
+def _forbidden(verdict: Verdict, trip: Trip) -> Draft:
+    relay, topic = verdict.relay, trip.requirement.topic
+    source, broker = relay.names[trip.source], relay.names[trip.broker]
+    text, name = relay.language.text(trip.topic), relay.language.text(trip.name)
+    steps = _steps(relay, trip)
+    return Draft(
+        "MOM819",
+        steps[-1].place,
+        phrase(
+            "forbidden-delivery",
+            topic=text,
+            source=source,
+            broker=broker,
+            renamed="" if name == text else phrase("under-name", name=name),
+            filter=topic.name,
+        ),
+        help="narrow the filter of this link so that it does not forward the topic",
+        witness=_witness(relay, trip),
+        affected=Affected((topic.name,), verdict.leaked[topic.name, trip.broker].bit_count()),
+        related=(RelatedDraft(topic.never_place(trip.broker), "forbidden here"),),
+        steps=steps,
+        label=f"forwards the topic to `{broker}`",
+        data={"topic": text, "broker": broker, "source": source, "filter": topic.name},
+    )
+
+
+def _late(verdict: Verdict, trip: Trip) -> Draft:
+    relay, topic = verdict.relay, trip.requirement.topic
+    source, broker, text = relay.names[trip.source], relay.names[trip.broker], relay.language.text(trip.topic)
+    hops = sum(relay.is_hop(relay.arcs[step.arc]) for step in trip.path)
+    pairs = sum(sources.bit_count() for (name, _), sources in verdict.too_far.items() if name == topic.name)
+    limit = topic.max_hops or 0
+    return Draft(
+        "MOM602",
+        topic.hops_place,
+        phrase("too-many-links", topic=text, source=source, broker=broker, hops=counted(hops, "hop"), limit=limit),
+        help=f"add a shorter path, or raise `max_hops` to {hops}",
+        witness=_witness(relay, trip),
+        affected=Affected((topic.name,), pairs),
+        steps=_steps(relay, trip),
+        label=f"at most {counted(limit, 'hop')}",
+        data={"topic": topic.name, "broker": broker, "source": source, "hops": hops, "max_hops": limit},
+    )

@@ -1,0 +1,97 @@
+"""Converts the entries of ``topics`` into the requirements that the delivery check and the certificates read."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping
+from typing import NamedTuple
+
+from momlint.analysers.bridged.form import Need, Relay
+from momlint.analysers.bridged.patterns import Pattern, Tokens
+from momlint.findings import Place
+from momlint.topology.resolved import QueueSubscriber, Topic
+
+
+class Subscriber(NamedTuple):
+    """A broker that must receive a topic. With `queue`, the messages at `broker` must also enter that queue."""
+
+    broker: int
+    place: Place
+    queue: QueueSubscriber | None = None
+
+
+class Requirement(NamedTuple):
+    """An entry of ``topics``, with the brokers at which its clients are."""
+
+    topic: Topic
+    publishers: tuple[int, ...]
+    subscribers: tuple[Subscriber, ...]
+    never: tuple[int, ...]
+
+    @property
+    def routes(self) -> int:
+        """Return the number of pairs of a publisher and a subscriber. A broker needs no route to itself."""
+        local = {subscriber.broker for subscriber in self.subscribers if subscriber.queue is None}
+        return len(self.publishers) * len(self.subscribers) - len(local.intersection(self.publishers))
+
+    def moved(self, moves: Mapping[int, int | None]) -> Requirement:
+        """Return the requirement after the clients of some brokers have moved. None means that they are exempt."""
+        publishers = (moves.get(broker, broker) for broker in self.publishers)
+        subscribers = (_moved(subscriber, moves) for subscriber in self.subscribers)
+        unique = {(one.broker, one.queue and one.queue.name): one for one in subscribers if one is not None}
+        return self._replace(
+            publishers=tuple(dict.fromkeys(broker for broker in publishers if broker is not None)),
+            subscribers=tuple(unique.values()),
+        )
+
+    def published(self, relay: Relay, broker: int) -> Pattern:
+        """Return the pattern of the topics as `broker` calls them."""
+        read = relay.language.filter if self.topic.is_filter else relay.language.topic
+        return read(relay.topology.brokers[broker].prefix + self.topic.name)
+
+    def arriving(self, relay: Relay, broker: int) -> Pattern | None:
+        """Return the pattern of ``arrives_as`` at `broker`, or None if the requirement has none."""
+        text = self.topic.arrives_as
+        return None if text is None else relay.language.filter(relay.topology.brokers[broker].prefix + text)
+
+    def needs(self, relay: Relay) -> Iterator[Need]:
+        """Yield the subscriptions of the subscribers. They create demand on the links that forward only on demand."""
+        for broker, place, queue in self.subscribers:
+            if queue is None:
+                patterns = [self.arriving(relay, broker) or self.published(relay, broker)]
+            else:
+                patterns = [pattern for pattern, denies in queue_filters(relay, queue) if not denies]
+            yield from (Need(broker, pattern, self.topic.name, place, required=True) for pattern in patterns)
+
+
+def requirements_of(relay: Relay) -> list[Requirement]:
+    """Return the entries of ``topics`` that have publishers, and subscribers or forbidden brokers."""
+    requirements = []
+    for topic in relay.topology.topics:
+        subscribers = [Subscriber(broker, place) for broker, place in topic.subscriber_places()]
+        subscribers += [Subscriber(queue.node, queue.place, queue) for queue in topic.queues]
+        if topic.publishers and (subscribers or topic.never):
+            requirements.append(Requirement(topic, topic.publishers, tuple(subscribers), topic.never))
+    return requirements
+
+
+def queue_filters(relay: Relay, queue: QueueSubscriber) -> list[tuple[Pattern, bool]]:
+    """Return the filters that select a queue's topics, each with whether it denies. The first match applies."""
+    return [(relay.language.filter(text, queue.inlet.syntax), denies) for text, denies in queue.inlet.filters]
+
+
+def unchanged(relay: Relay, topic: Tokens, publisher: int, subscriber: int) -> Tokens:
+    """Return the name that a publisher's topic has at a subscriber if only the brokers' prefixes differ."""
+    return (*relay.prefixes[subscriber], *topic[len(relay.prefixes[publisher]) :])
+
+
+def _moved(subscriber: Subscriber, moves: Mapping[int, int | None]) -> Subscriber | None:
+    queue = subscriber.queue
+    home = subscriber.broker if queue is None else queue.broker
+    standby = moves.get(home, home)
+    if standby is None or standby == home:
+        return None if standby is None else subscriber
+    if queue is None:
+        return subscriber._replace(broker=standby)
+    # The consumers move to the queue of the same name. MOM816 reports a standby whose queues are unknown.
+    other = next((other for other in queue.standbys if other.broker == standby), None)
+    return None if other is None else Subscriber(other.node, subscriber.place, other)
