@@ -65,7 +65,8 @@ def _link(peers: Peers, queues: Mapping[tuple[str, str], Request], assumption: A
         if family.transfers is not None:
             known = replace(peers, requests=requests_of(transfers, peers)) if family.is_proxy else peers
             transfers += load(family.transfers)(_members(family, peers), known)
-    peers = replace(peers, requests=(*requests_of(transfers, peers), *queues.values()))
+    observed = (request for request in queues.values() if peers.brokers[request.broker].family.has_queues)
+    peers = replace(peers, requests=(*requests_of(transfers, peers), *observed))
     guards = {name: family.guard for name, family in families.items()}
     answers: dict[Request, Attachment | Unattached] = {}
     checked: dict[Queue, QueueNetwork | None] = {}

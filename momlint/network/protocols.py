@@ -51,6 +51,8 @@ class Family(NamedTuple):
     #: Whether an MQTT bridge can connect, and the dotted prefix under which the broker then stores its topics.
     accepts_mqtt: bool = True
     mqtt_prefix: str = ""
+    #: Whether `link` answers a `Request` for a required queue.
+    has_queues: bool = False
     #: Whether its members have no nodes and no listeners, and only use other brokers through transfers.
     is_client: bool = False
     #: Set if the brokers are routers. Otherwise they are bridged.

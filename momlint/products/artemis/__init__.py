@@ -37,6 +37,7 @@ _FAMILY = Family(
     "artemis",
     "amqp",
     {"split_horizon": "connection"},
+    has_queues=True,
     transfers=f"{__name__}.transfers:transfers",
     link=f"{__name__}.linking:link",
 )

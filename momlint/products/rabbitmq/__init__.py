@@ -35,6 +35,7 @@ _FAMILY = Family(
     "amqp",
     {"visited": "broker"},
     mqtt_prefix="amq.topic",
+    has_queues=True,
     transfers=f"{__name__}.links:transfers",
     link=f"{__name__}.links:link",
 )

@@ -1,0 +1,124 @@
+"""Queues as subscribers in `topics`, and the brokers that only model a product's internal steps."""
+
+import json
+
+import pytest
+
+from tests.inputs.support import check, mosquitto, verdict, write
+
+
+@pytest.fixture(autouse=True)
+def _in_empty_folder(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+
+
+def rabbit(key="order.#", vhost="/", **more):
+    """Route `orders` through the exchange `inner` to the queue `billing`."""
+    where = {"vhost": vhost}
+
+    def binding(source, destination, kind, routing_key):
+        return where | {
+            "source": source,
+            "destination": destination,
+            "destination_type": kind,
+            "routing_key": routing_key,
+        }
+
+    definitions = {
+        "rabbit_version": "4.1.0",
+        "vhosts": [{"name": vhost}],
+        "exchanges": [where | {"name": name, "type": "topic", "durable": True} for name in ("orders", "inner")],
+        "queues": [where | {"name": "billing", "durable": True}],
+        "bindings": [binding("orders", "inner", "exchange", "#"), binding("inner", "billing", "queue", key)],
+    }
+    return json.dumps(definitions | more, indent=1)
+
+
+def federated(pattern):
+    upstream = {"vhost": "/", "component": "federation-upstream", "name": "eu", "value": {"uri": "amqp://eu"}}
+    policy = {"vhost": "/", "name": "p", "pattern": pattern, "definition": {"federation-upstream-set": "all"}}
+    return rabbit(parameters=[upstream], policies=[policy | {"apply-to": "exchanges"}])
+
+
+def checked(files, topics):
+    brokers = ", ".join(f"{name.partition('.')[0]}: {{config: {name}}}" for name in files)
+    write(files | {"topology.yaml": f"momlint: 1\nbrokers: {{{brokers}}}\ntopics: {{{topics}}}\n"})
+    return check("topology.yaml", ignore=["MOM501", "MOM805"])
+
+
+def reasons(report):
+    return [finding.reason for finding in report.findings]
+
+
+@pytest.mark.parametrize(
+    ("key", "queue", "expected"),
+    [
+        ("orders.order.#", "billing", []),
+        ("orders.#", "billing", ["queue-not-bound"]),
+        ("orders.order.#", "biling", ["queue-not-declared"]),
+    ],
+)
+def test_a_single_rabbitmq_routes_through_its_bindings(key, queue, expected):
+    report = checked(
+        {"us.json": rabbit()}, f'"{key}": {{publishers: [us], subscribers: [{{broker: us, queue: {queue}}}]}}'
+    )
+    assert reasons(report) == expected
+    assert report.summary.complete
+
+
+@pytest.mark.parametrize(("pattern", "expected"), [("^orders$", []), ("^amq.topic$", ["MOM803"])])
+def test_a_queue_behind_federation(pattern, expected):
+    topics = '"orders.order.#": {publishers: [eu], subscribers: [{broker: "u*", queue: billing}]}'
+    report = checked({"eu.json": rabbit(), "us.json": federated(pattern)}, topics)
+    assert [finding.code for finding in report.findings] == expected
+
+
+ARTEMIS = """\
+<configuration xmlns="urn:activemq"><core xmlns="urn:activemq:core">
+<name>hub</name>
+<addresses>
+  <address name="orders"><multicast><queue name="billing"/></multicast></address>
+  <address name="copies"><multicast><queue name="audit"/></multicast></address>
+</addresses>
+<diverts><divert name="d"><address>orders</address><forwarding-address>copies</forwarding-address></divert></diverts>
+</core></configuration>
+"""
+
+
+@pytest.mark.parametrize(
+    ("key", "queue", "hops", "expected"),
+    [
+        ("orders", "billing", 0, []),
+        ("orders", "audit", 1, []),
+        ("orders", "audit", 0, ["too-many-links"]),
+        ("copies", "billing", 1, ["queue-not-bound"]),
+        ("orders", "other", 1, ["queue-not-declared"]),
+    ],
+)
+def test_an_artemis_divert_counts_as_one_hop(key, queue, hops, expected):
+    topics = f'{key}: {{publishers: ["*"], subscribers: [{{broker: hub, queue: {queue}}}], max_hops: {hops}}}'
+    assert reasons(checked({"hub.xml": ARTEMIS}, topics)) == expected
+
+
+ACTIVEMQ = """\
+<beans xmlns="http://www.springframework.org/schema/beans">
+<broker xmlns="http://activemq.apache.org/schema/core" brokerName="hub">
+<transportConnectors><transportConnector uri="tcp://0.0.0.0:61616"/></transportConnectors>
+</broker>
+</beans>
+"""
+
+
+@pytest.mark.parametrize(("key", "expected"), [("VirtualTopic.Orders", []), ("Orders", ["MOM803"])])
+def test_an_activemq_virtual_topic_feeds_its_consumer_queue(key, expected):
+    topics = (
+        f"{key}: {{publishers: [activemq], subscribers: [{{broker: " * ", queue: Consumer.A.VirtualTopic.Orders}}]}}"
+    )
+    assert [finding.code for finding in checked({"activemq.xml": ACTIVEMQ}, topics).findings] == expected
+
+
+def test_a_product_without_queues_gives_incomplete():
+    topics = '"t/#": {publishers: [a], subscribers: [{broker: b, queue: q}]}'
+    report = checked({"a.conf": mosquitto("b"), "b.conf": mosquitto()}, topics)
+    assert reasons(report) == ["required-queue-not-checked"]
+    assert verdict(report).startswith("Incomplete")

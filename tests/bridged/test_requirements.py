@@ -1,0 +1,210 @@
+"""Requirements in `topics`: filters, patterns, `arrives_as`, `never`, `max_hops`, and unheard publications."""
+
+import random
+from collections import Counter
+from dataclasses import replace
+
+import pytest
+import yaml
+
+import momlint
+from momlint.analysers.bridged import arrivals, following, outcomes
+from momlint.analysers.bridged.arrivals import members_of
+from momlint.analysers.bridged.cross_check import CrossCheck, Engines, Queries
+from momlint.analysers.bridged.delivery import check_requirements
+from momlint.analysers.bridged.form import relay_of
+from momlint.analysers.bridged.patterns import TooLarge
+from momlint.analysers.bridged.requirement_findings import requirement_drafts
+from momlint.base.access import Access
+from momlint.base.errors import ReplayError
+from momlint.inputs.opening import open_bytes
+from tests.bridged import brute
+from tests.budget import ALL
+
+FACTORY = """\
+momlint: 1
+brokers: {line1: , line2: , hub: , cloud: }
+routing: {protocol: relay}
+links:
+  - {from: line1, to: hub, topics: [{filter: "t/#", add: "f/1/"}, {filter: "a/#"}]}
+  - {from: line2, to: hub, topics: [{filter: "t/#", add: "f/2/"}, {filter: "a/+"}]}
+  - {from: hub, to: cloud, topics: [{filter: "f/2/#"}, {filter: "a/#"}]}
+"""
+
+
+def check(topics, network=FACTORY):
+    return momlint.check_text(f"{network}topics: {{{topics}}}\n", "t.yaml", ignore=["MOM501", "MOM805"])
+
+
+def found(report):
+    return [(finding.code, finding.span.start.line) for finding in report.findings]
+
+
+def relay_from(text, **changes):
+    return relay_of(replace(open_bytes(text.encode(), "t.yaml", Access(".")).topologies[0].topology, **changes))
+
+
+@pytest.mark.parametrize(
+    ("topics", "expected"),
+    [
+        ('"a/+": {publishers: ["line*"], subscribers: [hub, cloud], max_hops: 2}', []),
+        ('"a/#": {publishers: ["line*"], subscribers: [hub, cloud]}', [("MOM803", 6)]),
+        ('"a/+": {publishers: ["line*"], subscribers: [hub, cloud], max_hops: 1}', [("MOM602", 8)]),
+        ('"t/#": {publishers: ["line*"], subscribers: [hub], arrives_as: "f/+/t/#"}', []),
+        ('"t/#": {publishers: ["line*"], subscribers: [hub], arrives_as: "g/+/t/#"}', [("MOM803", 8)]),
+        ('"t/#": {publishers: ["line*"], subscribers: [cloud], arrives_as: "f/+/t/#"}', [("MOM803", 7)]),
+        ('"#": {publishers: [hub], subscribers: [hub]}', []),
+        ('"t/#": {publishers: [line1], subscribers: [hub]}', [("MOM803", 8)]),
+        ('"t/#": {publishers: [line1], never: [cloud, "line*"]}', []),
+        ('"t/#": {publishers: ["line*"], never: [cloud]}', [("MOM819", 7)]),
+        ('"a/b": {publishers: ["line*"], never: [hub]}', [("MOM819", 5), ("MOM819", 6)]),
+        # One entry does not require the publishers of another to reach its subscribers.
+        ('"a/#": {publishers: [line1], subscribers: [hub]}, a/b: {publishers: [cloud], subscribers: [cloud]}', []),
+        ('"a/#": {publishers: ["edge*"], subscribers: [hub]}', [("MOM104", 8)]),
+        ('"a/*": {publishers: [line1], never: [line2]}', [("MOM806", 8)]),
+        ('"a/#": {never: [cloud]}', [("MOM102", 8)]),
+        ('"a/#": {publishers: [line1], max_hops: 1}', [("MOM102", 8)]),
+    ],
+)
+def test_findings(topics, expected):
+    assert found(check(topics)) == expected
+
+
+def test_a_forbidden_copy_has_its_path_and_new_name():
+    (finding,) = check('"t/#": {publishers: ["line*"], never: [cloud]}').findings
+    assert finding.message == "`t` from `line2` reaches `cloud` as `f/2/t`, which `t/#` must never reach"
+    assert finding.witness.walk == ("line2", "hub", "cloud")
+    assert [step.span.start.line for step in finding.steps] == [6, 7]
+
+
+def test_a_name_that_matches_the_key_must_still_be_unchanged():
+    network = FACTORY.replace('add: "f/1/"', 'add: "t/"')
+    assert found(check('"t/#": {publishers: [line1], subscribers: [hub]}', network)) == [("MOM803", 8)]
+
+
+@pytest.mark.parametrize(
+    "key", ["never: [b]", "arrives_as: u", "durable: true", "subscribers: [{broker: b, queue: q}]"]
+)
+def test_a_routed_topology_rejects_the_bridged_keys(key):
+    report = check(f"t: {{publishers: [a], {key}}}", "momlint: 1\nbrokers: {a: , b: }\nlinks: [{between: [a, b]}]\n")
+    assert [finding.reason for finding in report.findings if finding.code == "MOM102"] == ["misplaced-field"]
+
+
+def test_failed_brokers_move_their_clients_or_are_exempt():
+    relay = relay_from(FACTORY + 'topics: {"a/#": {publishers: ["line*"], subscribers: [cloud]}}')
+    line1, line2 = 0, 1
+    assert [*check_requirements(relay).undelivered.values()] == [1 << line2]
+    for result in (check_requirements(relay, moved={line2: None}), check_requirements(relay, moved={line2: line1})):
+        assert (result.routes, result.undelivered) == (1, {})
+    result = check_requirements(relay, connected=lambda _: 1 << line1)
+    assert (result.routes, result.disconnected, result.undelivered) == (1, 1, {})
+
+
+def test_partial_topics_do_not_limit_publications_or_demand():
+    text = FACTORY.replace("to: cloud,", "to: cloud, demand_hops: 1,") + (
+        'topics: {"a/#": {publishers: [line1], never: [cloud]}, x: {publishers: [hub], subscribers: [hub]}}'
+    )
+    assert not check_requirements(relay_from(text)).leaked
+    relay = relay_from(text, partial_topics=True)
+    assert relay.publishes_anything
+    assert check_requirements(relay).leaked == {("a/#", 3): 1}
+
+
+@pytest.mark.parametrize("entry", ["subscribers: [cloud]", "subscribers: [cloud], max_hops: 2", "never: [cloud]"])
+def test_the_solver_notices_a_wrong_arrival(entry, monkeypatch):
+    relay = relay_from(FACTORY + f'topics: {{"a/b/c": {{publishers: ["line*"], {entry}}}}}')
+
+    class Generous(arrivals.Arrivals):
+        """Claims that the second line's messages go wherever the first line's go, and the first line's nowhere."""
+
+        def __init__(self, *arguments):
+            super().__init__(*arguments)
+            self.origins = [0] * len(self.origins)
+            self.spots = dict.fromkeys(self.spots, 0b11)
+
+        def within(self, limit):
+            return self.spots, limit
+
+    monkeypatch.setattr(following, "Arrivals", Generous)
+    with pytest.raises(ReplayError):
+        check_requirements(relay, CrossCheck(Engines("auto"), Queries()))
+
+
+@pytest.mark.parametrize("reduce_from", [0, outcomes.REDUCE_FROM])
+def test_a_publication_that_reaches_no_subscription(reduce_from, monkeypatch):
+    monkeypatch.setattr(outcomes, "REDUCE_FROM", reduce_from)
+    text = FACTORY + (
+        'subscriptions: [{at: cloud, filter: "f/+/t/#"}, {at: hub, filter: "local"}]\n'
+        'publications:\n  - {at: line1, filter: "t/#"}\n  - {at: line2, filter: "t/#"}\n  - {at: hub, filter: "+"}\n'
+    )
+    report = momlint.check_text(text, "t.yaml", ignore=["MOM501", "MOM805"])
+    assert found(report) == [("MOM201", 10)]
+
+
+def with_requirement(rng, generate):
+    """Return a random topology with one requirement, the same topology for the oracle, and the requirement."""
+    topology = yaml.safe_load(generate(rng, dollars=False))
+    names, syntax = [*topology["brokers"]], topology["routing"]["syntax"]
+    key = brute.random_filter(rng, syntax)
+    entry = {role: rng.sample(names, rng.randint(1, 2)) for role in ("publishers", "subscribers", "never")}
+    if rng.random() < 0.4:
+        entry["arrives_as"] = brute.random_filter(rng, syntax)
+    if rng.random() < 0.5:
+        entry["max_hops"] = rng.randint(0, 3)
+    demand = [{"at": broker, "filter": entry.get("arrives_as", key)} for broker in entry["subscribers"]]
+    text, walked = (yaml.safe_dump(topology | more) for more in ({"topics": {key: entry}}, {"subscriptions": demand}))
+    return text, walked, key, entry
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("generate", brute.GENERATORS)
+def test_random_requirements_agree_with_the_oracle_and_the_solver(generate):
+    seen = Counter()
+    for seed in range(2_000 if ALL else 100):
+        rng = random.Random(f"requirement {seed}")
+        text, walked, key, entry = with_requirement(rng, generate)
+        relay, queries = relay_from(text), Queries()
+        syntax = relay.topology.syntax
+        try:
+            result = check_requirements(relay, CrossCheck(Engines("auto"), queries))
+        except TooLarge:
+            continue
+        assert queries.asked == queries.confirmed
+        codes = {draft.code for draft in requirement_drafts(result)}
+        assert codes == {c for c, some in (("MOM803", result.lost), ("MOM602", result.late)) if some} | (
+            {"MOM819"} if result.leaked else set()
+        )
+        seen.update(codes)
+
+        def copies(source, topic, walked=walked):
+            flood = brute.published(walked, source, topic)
+            return None if flood.many or flood.grows else {*flood.arrivals, (source, topic)}
+
+        def arrives(spots, broker, topic, entry=entry, syntax=syntax):
+            names = [name for at, name in spots if at == broker]
+            wanted = entry.get("arrives_as")
+            return any(brute.matches(syntax, wanted, name) for name in names) if wanted else topic in names
+
+        for loss in result.lost:
+            topic = relay.language.text(loss.topic)
+            for source in members_of(loss.publishers):
+                spots = copies(relay.names[source], topic)
+                assert spots is None or not arrives(spots, relay.names[loss.subscriber.broker], topic), text
+        for trip in result.forbidden:
+            spots = copies(relay.names[trip.source], relay.language.text(trip.topic))
+            assert spots is None or any(at == relay.names[trip.broker] for at, _ in spots), text
+        lost = {(n, one.broker) for (_, one), bits in result.undelivered.items() for n in members_of(bits)}
+        leaked = {(n, broker) for (_, broker), bits in result.leaked.items() for n in members_of(bits)}
+        topics = {brute.random_topic(rng, syntax) for _ in range(40)}
+        for topic in (topic for topic in sorted(topics) if brute.matches(syntax, key, topic)):
+            for source in entry["publishers"]:
+                if (spots := copies(source, topic)) is None:
+                    continue
+                for broker in entry["subscribers"]:
+                    if (relay.names.index(source), relay.names.index(broker)) not in lost:
+                        seen["delivered"] += 1
+                        assert arrives(spots, broker, topic), text
+                for broker in set(entry["never"]) - {source}:
+                    if (relay.names.index(source), relay.names.index(broker)) not in leaked:
+                        assert all(at != broker for at, _ in spots), text
+    assert seen.keys() == {"MOM602", "MOM803", "MOM819", "delivered"}

@@ -1,0 +1,9 @@
+momlint: 1
+brokers: {line: , cloud: }
+routing: {protocol: relay, syntax: mqtt}
+links:
+  - {from: line, to: cloud, topics: [{filter: "#"}]}
+topics:
+  "telemetry/#": {publishers: [line], subscribers: [cloud]}
+  "recipe/#": {publishers: [line], never: [cloud]}
+# expect: MOM819 5:38-5:51
