@@ -1,13 +1,16 @@
-"""Finds the connected components of a graph of names."""
+"""Finds the connected components of a graph of names or numbers."""
 
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
+from typing import TypeVar
+
+Node = TypeVar("Node", str, int)
 
 
-def connected(nodes: Iterable[str], edges: Iterable[tuple[str, str]]) -> Iterator[list[str]]:
+def connected(nodes: Iterable[Node], edges: Iterable[tuple[Node, Node]]) -> Iterator[list[Node]]:
     """Yield the sorted connected components of a graph. Importing a graph library would take longer than a check."""
-    neighbours: dict[str, list[str]] = {node: [] for node in nodes}
+    neighbours: dict[Node, list[Node]] = {node: [] for node in nodes}
     for one, other in edges:
         neighbours[one].append(other)
         neighbours[other].append(one)

@@ -78,12 +78,14 @@ def read_projects(format_: str, files: Sequence[str], workspace: Workspace) -> l
     return projects
 
 
-def read_service(project: Project, service: Service, workspace: Workspace, *, widen: bool = False) -> Broker | None:
+def read_service(
+    project: Project, service: Service, workspace: Workspace, *, widen: bool = False, version: Version = CURRENT
+) -> Broker | None:
     """Read the broker that a service runs, or return None if it runs none."""
     environment = {name: one.value for name, one in service.container.environment.items()}
     variables = {**project.variables, **environment, **workspace.variables}
     files = RecordingFiles(service.files)
-    context = Context(f"{project.file}#{service.name}", files, variables, widen, project=project.file)
+    context = Context(f"{project.file}#{service.name}", files, variables, widen, version=version, project=project.file)
     broker = read_container(service.container, context)
     if broker is None:
         return None

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 from functools import partial
 from typing import NamedTuple
@@ -11,10 +11,12 @@ from typing import NamedTuple
 from momlint.base.components import connected
 from momlint.base.loading import load
 from momlint.base.phrasing import phrase
+from momlint.base.versions import CURRENT, Version
 from momlint.findings import Problem
 from momlint.formats.model import Project
 from momlint.inputs.brokers import BROKERS, PROJECTS, read_loose, read_projects, read_service
-from momlint.inputs.joining import join
+from momlint.inputs.description import Description, Share
+from momlint.inputs.joining import Part
 from momlint.inputs.model import Deployment, LooseFile, Package, Workspace
 from momlint.inputs.opened import Opened
 from momlint.inputs.optional_fragments import has_optional_fragments, without_optional_fragments
@@ -23,7 +25,6 @@ from momlint.network.broker import Broker
 from momlint.network.comments import LineComments
 from momlint.network.linking import Assumption
 from momlint.network.lowering import Lowered
-from momlint.network.peers import PeerKey, Resolution
 from momlint.network.protocols import Routing
 from momlint.source import Source
 from momlint.source.continuation import continuation
@@ -43,59 +44,96 @@ class _Read(NamedTuple):
 
 def open_deployment(deployment: Deployment, workspace: Workspace, *, skip_optional: bool = False) -> Opened:
     """Open a deployment. Raise `OSError` if one of its main files cannot be read."""
-    read = _read(deployment, workspace, widen=False, skip_optional=skip_optional)
+    description: Description | None = None
+    versions: Mapping[str, Version] = {}
+    if deployment.described_by is not None:
+        description = Description(deployment.described_by, workspace, facts_only=deployment.is_supplement)
+        workspace = description.workspace
+    read_again = partial(_read, deployment, workspace, skip_optional=skip_optional)
+    read = read_again({}, widen=False)
+    if description is not None and description.has_facts:
+        facts = description.read_facts(_parts(deployment, read, None), deployment.peers)
+        deployment, versions = deployment._replace(peers=facts.peers), facts.versions
+        read = read_again(versions, widen=False) if versions else read
 
     def assuming(assumption: Assumption) -> Opened:
         # Only the readers know which filters are unknown. The other hypotheses link the same brokers again.
-        widen = assumption == "open-filters"
-        brokers = _read(deployment, workspace, widen=True, skip_optional=skip_optional) if widen else read
-        return _open(deployment, workspace, brokers, assumption)
+        brokers = read_again(versions, widen=True) if assumption == "open-filters" else read
+        return _open(deployment, workspace, brokers, description, assumption)
 
-    opened = _open(deployment, workspace, read, None)
+    opened = _open(deployment, workspace, read, description, None)
     opened.assuming = assuming
     if not skip_optional and any(map(has_optional_fragments, read.projects)):
         opened.without_optional = partial(open_deployment, deployment, workspace, skip_optional=True)
+    if description is not None and description.may_hide_findings:
+        opened.undescribed = partial(open_deployment, deployment._replace(is_supplement=True), workspace)
     return opened
 
 
-def _read(deployment: Deployment, workspace: Workspace, *, widen: bool, skip_optional: bool) -> _Read:
-    brokers = [_loose_broker(loose, workspace, widen) for loose in deployment.loose]
+def parts_of(deployment: Deployment, workspace: Workspace) -> list[Part]:
+    """Return the brokers of each of a deployment's topologies. Raise `OSError` like `open_deployment`."""
+    return _parts(deployment, _read(deployment, workspace, {}, widen=False, skip_optional=False), None)
+
+
+def _read(
+    deployment: Deployment, workspace: Workspace, versions: Mapping[str, Version], *, widen: bool, skip_optional: bool
+) -> _Read:
+    brokers = [_loose_broker(loose, workspace, versions.get(loose.file, CURRENT), widen) for loose in deployment.loose]
     names = {loose.file: loose.name for loose in deployment.loose if loose.name is not None}
     projects = [_project(package, workspace) for package in deployment.packages]
     for package, project in zip(deployment.packages, projects, strict=True):
-        for name, broker in _packaged_brokers(package, project, workspace, widen, skip_optional):
+        for name, broker in _packaged_brokers(package, project, workspace, versions, widen, skip_optional):
             brokers.append(broker)
             names[broker.id] = name
     brokers.sort(key=lambda broker: (not broker.has_config, broker.file, broker.id))
     return _Read(brokers, names, projects)
 
 
-def _open(deployment: Deployment, workspace: Workspace, read: _Read, assumption: Assumption | None) -> Opened:
-    brokers, names, projects = read
-    parts = _parts(deployment, brokers, partial(join, preferred_names=names, assumption=assumption))
+def _open(
+    deployment: Deployment,
+    workspace: Workspace,
+    read: _Read,
+    description: Description | None,
+    assumption: Assumption | None,
+) -> Opened:
+    brokers, _, projects = read
+    plain = _parts(deployment, read, assumption)
+    shares = description.shares(plain) if description else [Share(part.joined, None) for part in plain]
+    parts = [share.joined for share in shares]
     origins = {name: origin for project in projects for name, origin in project.origins.items()}
     origins.update(item for broker in brokers for item in broker.origins.items())
     read_only = {*origins, *(file for project in projects for file in project.texts)}
     topologies = []
-    for index, joined in enumerate(parts):
+    for index, (joined, documents) in enumerate(shares):
         name = _part_name(deployment, joined, parts)
-        topologies.append(load_configuration(joined, workspace.access(deployment.files[0]), name, index))
+        if description is not None and documents is not None:
+            topologies.append(description.loader.with_configuration(joined, documents, name, index))
+        else:
+            topologies.append(load_configuration(joined, workspace.access(deployment.files[0]), name, index))
         topologies[-1].kinds.update(dict.fromkeys(read_only, deployment.grouped_by))
     topologies += _packaging(deployment, projects, workspace, len(topologies))
     if topologies[-1].topology is None and topologies[-1].problems:
         for loaded in topologies:
             if loaded.topology is not None and loaded.topology.protocol != "relay":
                 loaded.topology.incomplete |= {"links"}  # Unread packaging may link the routers.
-    return Opened(topologies[0].source, topologies, [], deployment, dict(enumerate(parts)), origins)
+    if description is None:
+        return Opened(topologies[0].source, topologies, [], deployment, dict(enumerate(parts)), origins)
+    own = description.entry(len(topologies))
+    return Opened(own.source, [*topologies, own], [], deployment, dict(enumerate(parts)), origins, description=own)
 
 
-def _loose_broker(loose: LooseFile, workspace: Workspace, widen: bool) -> Broker:
-    parsed = None if widen else BROKERS.take((loose.file, loose.siblings), workspace)
-    return parsed or read_loose(loose.file, loose.kind, workspace, loose.siblings, widen=widen)
+def _loose_broker(loose: LooseFile, workspace: Workspace, version: Version, widen: bool) -> Broker:
+    parsed = None if widen or version.numbers else BROKERS.take((loose.file, loose.siblings), workspace)
+    return parsed or read_loose(loose.file, loose.kind, workspace, loose.siblings, widen=widen, version=version)
 
 
 def _packaged_brokers(
-    package: Package, project: Project, workspace: Workspace, widen: bool, skip_optional: bool
+    package: Package,
+    project: Project,
+    workspace: Workspace,
+    versions: Mapping[str, Version],
+    widen: bool,
+    skip_optional: bool,
 ) -> Iterator[tuple[str, Broker]]:
     """Yield the service name and configuration of each of a package's brokers."""
     names, key = set(package.services), package._replace(services=())
@@ -103,7 +141,10 @@ def _packaged_brokers(
         if service.name in names:
             parsed = None if widen or skip_optional else BROKERS.take((key, service.name), workspace)
             running = without_optional_fragments(service) if skip_optional else service
-            if broker := parsed or read_service(project, running, workspace, widen=widen):
+            broker = parsed or read_service(project, running, workspace, widen=widen)
+            if broker and broker.id in versions:
+                broker = read_service(project, running, workspace, widen=widen, version=versions[broker.id])
+            if broker:
                 yield service.name, broker
 
 
@@ -121,26 +162,21 @@ def _project(package: Package, workspace: Workspace) -> Project:
     raise OSError(phrase("changed-while-read"))
 
 
-def _parts(
-    deployment: Deployment,
-    brokers: Sequence[Broker],
-    join_part: Callable[[Sequence[Broker], Mapping[PeerKey, Resolution]], Lowered],
-) -> list[Lowered]:
-    """Join each router network, and each set of bridged families that addresses connect.
+def _parts(deployment: Deployment, read: _Read, assumption: Assumption | None) -> list[Part]:
+    """Return each router network, and each set of bridged families that addresses connect.
 
     Routers that exchange messages with brokers are in both a routed and a bridged topology.
     """
-    peers, group_of = dict(deployment.peers), dict(deployment.router_groups)
+    brokers, peers, group_of = read.brokers, dict(deployment.peers), dict(deployment.router_groups)
+    part_of = partial(Part, peers=peers, preferred_names=read.names, assumption=assumption)
     groups: dict[Routing, dict[str, list[Broker]]] = {}
     for broker in brokers:
         if routing := broker.family.routing:
             groups.setdefault(routing, {}).setdefault(group_of.get(broker.id, ""), []).append(broker)
     parts, bridged = [], [broker for broker in brokers if not broker.family.routed]
     for routing, routers in groups.items():
-        networks = [
-            join_part(part, peers) for group in routers.values() for part in load(routing.networks)(group, peers)
-        ]
-        bridged += load(routing.bridged)([joined.network for joined in networks], peers)
+        networks = [part_of(members) for group in routers.values() for members in load(routing.networks)(group, peers)]
+        bridged += load(routing.bridged)([part.joined.network for part in networks], peers)
         parts += networks
     family = {broker.id: broker.family.name for broker in bridged}
     edges = [
@@ -150,10 +186,11 @@ def _parts(
         if source in family and target in family
     ]
     for names in connected(family.values(), edges):
-        joined = join_part([broker for broker in bridged if broker.family.name in names], peers)
-        if not joined.is_auxiliary or joined.problems or any(joined.network.all_links()):
-            parts.append(joined)
-    return sorted(parts, key=lambda joined: min(joined.network.guards))
+        part = part_of([broker for broker in bridged if broker.family.name in names])
+        is_auxiliary = all(broker.family.is_proxy for broker in part.brokers)
+        if not is_auxiliary or part.joined.problems or any(part.joined.network.all_links()):
+            parts.append(part)
+    return sorted(parts, key=lambda part: min(broker.family.name for broker in part.brokers))
 
 
 def _part_name(deployment: Deployment, joined: Lowered, parts: Sequence[Lowered]) -> str:

@@ -13,7 +13,7 @@ from dataclasses import replace
 
 from momlint.base.components import connected
 from momlint.base.labels import VARIANT_WORDS, reserve
-from momlint.base.read_cache import real_path
+from momlint.base.read_cache import Parsed, real_path
 from momlint.formats.registry import FORMATS
 from momlint.inputs.candidates import Candidate, collect, resolve
 from momlint.inputs.edges import Peers, joined_slots, own_folder, router_groups
@@ -27,9 +27,20 @@ from momlint.network.peers import Resolution
 from momlint.products.naming import COMMON_WORDS, host_names_of, stem_of, unique_names
 from momlint.products.registry import PRODUCTS
 
+_GROUPED: Parsed[list[Deployment]] = Parsed()
+
 
 def deployments_of(kinds: Mapping[str, str], claimed: Collection[str], workspace: Workspace) -> list[Deployment]:
     """Group the files in `kinds` into deployments. Skip the real paths that a manifest has `claimed`."""
+    # A topology file often names the folder that the run searches too.
+    key = tuple(kinds.items()), frozenset(claimed)
+    if (deployments := _GROUPED.get(key, workspace)) is None:
+        deployments = _grouped(kinds, claimed, workspace)
+        _GROUPED.put(key, workspace, deployments)
+    return [*deployments]
+
+
+def _grouped(kinds: Mapping[str, str], claimed: Collection[str], workspace: Workspace) -> list[Deployment]:
     candidates, covered = collect(kinds, claimed, workspace)
     peers: Peers = resolve(candidates)
     if shared := _link_targets(peers):
@@ -210,6 +221,21 @@ def _folder(deployment: Deployment) -> str:
     """Return the absolute path of the folder that holds a deployment's main files."""
     files = [*(one.file for one in deployment.packages), *(one.file for one in deployment.loose)] or deployment.unread
     return os.path.commonpath([*{enclosing_folders(file)[0] for file in files}])
+
+
+def called(name: str, deployments: Sequence[Deployment]) -> list[Deployment]:
+    """Return the deployments with this name, or else those with this variant or path.
+
+    A name depends on the working directory and on the other deployments, but a variant and the end of a path do not.
+    """
+
+    def has_alias(deployment: Deployment) -> bool:
+        _, colon, variant = deployment.name.partition(":")
+        folder = _folder(deployment).replace(os.sep, "/")
+        paths = (folder, f"{folder}/{stem_of(os.path.basename(deployment.files[0]))}")
+        return name == variant or any(f"{path}{colon}{variant}".endswith(f"/{name}") for path in paths)
+
+    return [deployment for deployment in deployments if deployment.name == name] or [*filter(has_alias, deployments)]
 
 
 def _with_unique_names(deployments: Sequence[Deployment]) -> list[Deployment]:

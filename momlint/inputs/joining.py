@@ -2,16 +2,52 @@
 
 from __future__ import annotations
 
+from collections import defaultdict
 from collections.abc import Mapping, Sequence
-from dataclasses import replace
+from dataclasses import dataclass, replace
+from functools import cached_property
 
 from momlint.checks import checked
 from momlint.network.broker import Broker
 from momlint.network.linking import Assumption, link
 from momlint.network.lowering import Lowered, lower
+from momlint.network.model import NodeId
 from momlint.network.peers import Manifest, PeerKey, Resolution
 from momlint.products.naming import unique_names
 from momlint.source.gaps import Effect, has_effect
+
+
+@dataclass(frozen=True)
+class Part:
+    """The brokers of one of a deployment's topologies, with the arguments of `join`."""
+
+    brokers: Sequence[Broker]
+    peers: Mapping[PeerKey, Resolution]
+    preferred_names: Mapping[str, str]
+    assumption: Assumption | None
+
+    @cached_property
+    def joined(self) -> Lowered:
+        """Return the topology of the brokers alone."""
+        return self.joined_with(None)
+
+    def joined_with(self, manifest: Manifest | None) -> Lowered:
+        """Return the topology under the settings of a topology file."""
+        return join(self.brokers, self.peers, self.preferred_names, manifest, self.assumption)
+
+    @cached_property
+    def configured(self) -> dict[str, list[NodeId]]:
+        """Map the name of each configured broker to its nodes. The servers of a cluster share a name."""
+        peers, nodes = self.joined.network.peers, defaultdict(list)
+        for broker in peers.brokers.values():
+            for node in broker.nodes:
+                nodes[peers.name(broker.id, node.key)].append(NodeId(broker.id, node.key))
+        return dict(nodes)
+
+    @cached_property
+    def names(self) -> set[str]:
+        """Return the names of all brokers, including those that only an address stands for."""
+        return {*self.configured, *(node.name for nodes in self.joined.network.implied.values() for node in nodes)}
 
 
 def join(
@@ -27,4 +63,4 @@ def join(
     if assumption != "conditions" and not (manifest and manifest.declares_interest):
         problems = tuple(problem for problem in network.problems if not has_effect(problem, Effect.BLOCK))
         network = replace(network, problems=problems, hides_conditions=len(problems) < len(network.problems))
-    return lower(network, in_manifest=manifest is not None)
+    return lower(network, in_manifest=manifest is not None and manifest.exists)

@@ -29,6 +29,7 @@ from momlint.products.registry import PRODUCTS, kind_of
 from momlint.topology.files import directory, is_address
 from momlint.topology.files import join as join_path
 from momlint.topology.load import LoadedTopology, Reject, config_place, version_place
+from momlint.topology.validate import Checked
 
 if TYPE_CHECKING:
     from momlint.topology.model import TopologyFile
@@ -55,7 +56,7 @@ def join_manifest(
                 continue
             place = config_place(number, name)
             file = join_path(directory(loaded.documents[number][0].file), entry.config)
-            version = _version(entry.version, version_place(number, name), reject)
+            version = read_version(entry.version, version_place(number, name), reject)
             read = partial(_read_once, known, workspace, file, version, assumption == "open-filters")
             if file in endpoints:
                 message = phrase("shared-config", config=entry.config, broker=endpoints[file].name)
@@ -75,7 +76,8 @@ def join_manifest(
             peers[id_, host, port] = Resolution("declared", (other,))
     brokers, packaged = packaged_peers([endpoint.broker for endpoint in endpoints.values()], peers, workspace)
     names = {file: endpoint.name or "" for file, endpoint in endpoints.items()}
-    return join(brokers, {**peers, **packaged}, names, _settings(loaded, tuple(others), prefixes), assumption)
+    settings = settings_of(loaded.checked, tuple(others), prefixes)
+    return join(brokers, {**peers, **packaged}, names, settings, assumption)
 
 
 def _read_once(known: ReadBrokers, workspace: Workspace, file: str, version: Version, widen: bool, kind: str) -> Broker:
@@ -95,8 +97,9 @@ def _routing_conflict(broker: Broker, first: Endpoint | None, loaded: LoadedTopo
     return None
 
 
-def _version(text: str | None, place: Place, reject: Reject) -> Version:
-    version = parse_version(text or "", "the manifest")
+def read_version(text: str | None, place: Place, reject: Reject, source: str = "the manifest") -> Version:
+    """Parse the ``version`` of a broker, and reject it if it is no version number."""
+    version = parse_version(text or "", source)
     if text is not None and not version.numbers:
         reject(place, phrase("invalid-version", version=text), "write a release such as `3.13`, or remove `version`")
     return version
@@ -128,15 +131,18 @@ def _read(
     return None
 
 
-def _settings(loaded: LoadedTopology, others: tuple[str, ...], prefixes: Mapping[str, str]) -> Manifest:
-    models = [checked.model for checked in loaded.checked if checked.model is not None]
-    routing = [(one.order, one.model.routing) for one in loaded.checked if one.model and one.model.routing]
+def settings_of(documents: Sequence[Checked], others: tuple[str, ...], prefixes: Mapping[str, str]) -> Manifest:
+    """Return the settings of a topology file that affect linking. See `Manifest` for the arguments."""
+    models = [checked.model for checked in documents if checked.model is not None]
+    lists_brokers = all(model.deployment is None for model in models)
+    routing = [(one.order, one.model.routing) for one in documents if one.model and one.model.routing]
     keys = ("protocol", "syntax", "guard")
     subscriptions: dict[str, list[tuple[str, Syntax | None]]] = {}
     for entry in (entry for model in models for entry in model.subscriptions or ()):
         subscriptions.setdefault(entry.at, []).append((entry.filter, entry.syntax))
     return Manifest(
-        exists=True,
+        exists=lists_brokers,
+        replaces_clients=any(model.subscriptions is not None or (lists_brokers and model.topics) for model in models),
         routing=frozenset(key for key in keys if any(f"routing.{key}" in present for present, _ in routing)),
         syntax=next((one.syntax for present, one in routing if "routing.syntax" in present), None),
         others=others,

@@ -46,6 +46,8 @@ class Workspace(NamedTuple):
     ignored: tuple[str, ...] = ()
     #: The exclusion patterns, each with the folder that it is relative to.
     exclude: tuple[tuple[str, str], ...] = ()
+    #: Whether a search skips the files that Git ignores.
+    gitignore: bool = True
 
     def excludes(self, file: str) -> bool:
         """Return whether an exclusion pattern matches a file."""
@@ -67,6 +69,11 @@ class Workspace(NamedTuple):
     def searched_folder(self, file: str) -> str | None:
         """Return the searched folder that contains `file`, or None if the file was named directly."""
         return next((folder for folder in self.folders if _is_below(file, folder)), None)
+
+    def searching(self, folder: str) -> Workspace:
+        """Return a workspace in which `folder` counts as searched."""
+        is_searched = self.searched_folder(os.path.join(folder, os.curdir)) is not None
+        return self if is_searched else self._replace(folders=(*self.folders, folder))
 
     def in_time(self, read: Callable[[], T]) -> T:
         """Call `read` under the time limit. Raise `ReadTimeout` if it takes too long."""
@@ -140,6 +147,13 @@ class Attachment(NamedTuple):
     candidates: tuple[str, ...] = ()
 
 
+class DocumentRef(NamedTuple):
+    """The document with this `number` among the non-empty ones of a topology file."""
+
+    file: str
+    number: int
+
+
 class Deployment(NamedTuple):
     """Brokers that run together. It holds file names and no content, so it is cheap to send to a worker.
 
@@ -156,6 +170,11 @@ class Deployment(NamedTuple):
     former_names: tuple[tuple[str, str], ...] = ()
     #: A group name for each router id. Routers of different groups never form one network.
     router_groups: tuple[tuple[str, str], ...] = ()
+    #: The document that names the deployment, or the manifest that lists its configuration files.
+    described_by: DocumentRef | None = None
+    #: Whether another unit checks the same brokers. A supplement adds only the findings that the other one lacks, and
+    #: takes only ``hosts``, ``version`` and ``ignore`` from its document.
+    is_supplement: bool = False
 
     @property
     def grouped_by(self) -> str:

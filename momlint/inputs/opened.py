@@ -36,6 +36,10 @@ class Opened:
     assuming: Callable[[Assumption], Opened] | None = None
     #: Opens the unit again without its optional config fragments. It is None if there are none.
     without_optional: Callable[[], Opened] | None = None
+    #: The document that describes the deployment, with its includes. Its names are not resolved.
+    description: LoadedTopology | None = None
+    #: Opens the deployment as a supplement. It is None unless the description could hide a finding.
+    undescribed: Callable[[], Opened] | None = None
 
 
 def without_included(units: Sequence[Opened]) -> list[Opened]:

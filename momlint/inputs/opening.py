@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Mapping, Sequence
 from functools import partial
 from typing import TYPE_CHECKING, TypeAlias
 
@@ -11,11 +11,12 @@ from momlint.base.access import Access
 from momlint.base.errors import UsageError
 from momlint.base.read_cache import Parsed
 from momlint.inputs.kinds import TOPOLOGY, classify
-from momlint.inputs.model import Unit, Workspace
+from momlint.inputs.model import Deployment, Unit, Workspace
 from momlint.inputs.opened import Opened
 from momlint.products.registry import PRODUCTS, kind_of
 from momlint.source.collector import collector_paused
 from momlint.source.readers import Reader, read_any
+from momlint.source.utf8 import as_utf8
 from momlint.topology.load import LoadedTopology, Reject, load_source
 
 if TYPE_CHECKING:
@@ -37,7 +38,7 @@ def open_unit(unit: Unit, workspace: Workspace, complete: Complete | None = None
     """
     if isinstance(unit, str):
         access = workspace.topology_access(unit)
-        return open_bytes(access.read(unit), unit, access, complete, reader, workspace.variables)
+        return open_bytes(access.read(unit), unit, access, complete, reader, workspace)
     from momlint.inputs.deployment import open_deployment
 
     with collector_paused():
@@ -68,33 +69,46 @@ def open_bytes(
     access: Access,
     complete: Complete | None = None,
     reader: Reader = read_any,
-    variables: Mapping[str, str] | None = None,
+    settings: Workspace | None = None,
 ) -> Opened:
     """Open the content of a topology file, a manifest or a single broker's configuration file.
 
-    Paths in the content are relative to `file` and limited by `access`. `reader` parses topology files.
+    Paths in the content are relative to `file` and limited by `access`. `reader` parses topology files. `settings`
+    holds the run's variables and the options for finding a ``deployment``.
     """
-    workspace = _workspace(file, access, variables or {})
+    settings = settings or Workspace()
+    workspace = _workspace(file, access, settings.variables)
+    contents = {**access.contents, os.path.realpath(file): data}
+    searching = settings._replace(root=settings.root or workspace.root, max_bytes=access.most, contents=contents)
     kind = kind_of(file, data) or classify(file, data) or TOPOLOGY
     if kind != TOPOLOGY:
         from momlint.inputs.grouping import deployments_of
 
-        workspace = workspace._replace(contents={**access.contents, os.path.realpath(file): data})
-        deployments = deployments_of({file: kind}, (), workspace)
-        if len(deployments) != 1:
-            raise UsageError(f"{file}: it defines {len(deployments)} deployments; check its folder instead")
-        return open_unit(deployments[0], workspace)
+        workspace = workspace._replace(contents=contents)
+        return _open_only(file, deployments_of({file: kind}, (), workspace), workspace)
+    if b"deployment" in as_utf8(data):
+        from momlint.inputs.lookup import named_by
+
+        if deployments := named_by(file, searching):
+            return _open_only(file, deployments, searching)
     opened = _MANIFESTS.take(file, (data, reader, workspace))
-    opened = opened or _open_topology(reader(data, file), access, workspace, reader, {}, None)
+    opened = opened or _open_topology(reader(data, file), access, workspace, searching, reader, {}, None)
     if complete is not None:
         opened.wanted = [url for loaded in opened.topologies if (url := complete(loaded)) is not None]
     return opened
+
+
+def _open_only(file: str, deployments: Sequence[Deployment], workspace: Workspace) -> Opened:
+    if len(deployments) != 1:
+        raise UsageError(f"{file}: it defines {len(deployments)} deployments; check its folder instead")
+    return open_unit(deployments[0], workspace)
 
 
 def _open_topology(
     source: Source,
     access: Access,
     workspace: Workspace,
+    searching: Workspace,
     reader: Reader,
     read: ReadBrokers,
     assumption: Assumption | None,
@@ -104,10 +118,15 @@ def _open_topology(
     def configure(loaded: LoadedTopology, reject: Reject) -> Lowered | None:
         from momlint.inputs.manifest import join_manifest
 
+        if (model := loaded.checked[0].model) is not None and model.deployment is not None:
+            from momlint.inputs.lookup import explain_failure
+
+            explain_failure(loaded, reject, searching)
+            return None
         joined = join_manifest(loaded, reject, workspace, read, assumption)
         if joined is not None:
             opened.joined[loaded.index] = joined
-            opened.assuming = partial(_open_topology, source, access, workspace, reader, read)
+            opened.assuming = partial(_open_topology, source, access, workspace, searching, reader, read)
         return joined
 
     opened.topologies = load_source(

@@ -7,8 +7,10 @@ from dataclasses import replace
 from functools import cache
 from typing import TYPE_CHECKING, Literal, NamedTuple
 
+from momlint.base.read_cache import real_path
 from momlint.findings import Severity
 from momlint.report.masking import mask_lines, mask_problem
+from momlint.topology.files import directory, join
 
 if TYPE_CHECKING:
     from momlint.findings import Problem, Span
@@ -64,6 +66,16 @@ class Overview(NamedTuple):
 def deployment_count(opened: Opened) -> int:
     """Count the deployments in an input. Each document of a topology file is one."""
     return 1 if opened.deployment is not None else max(len(opened.topologies), 1)
+
+
+def config_paths(loaded: LoadedTopology) -> dict[str, str]:
+    """Return the real path of each ``config`` file of a manifest, by broker name."""
+    return {
+        name: real_path(join(directory(source.file), entry.config))
+        for (source, _), checked in zip(loaded.documents, loaded.checked, strict=True)
+        for name, entry in ((checked.model and checked.model.brokers) or {}).items()
+        if entry is not None and entry.config and "\0" not in entry.config
+    }
 
 
 def real_location(opened: Opened, file: str, span: Span) -> tuple[str, Span]:

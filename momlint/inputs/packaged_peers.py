@@ -28,7 +28,7 @@ def packaged_peers(
     A manifest reads files without their containers. Links that only a container adds are reported as MOM816.
     """
     unresolved = {key for key, one in peers.items() if one.kind in ("external", "similar", "ambiguous")}
-    packaged = resolve(collect(_packaging_files(brokers, workspace), (), workspace)[0])
+    packaged = resolve(collect(packaging_files([broker.file for broker in brokers], workspace), (), workspace)[0])
     by_path = {real_path(one.file): one for one in brokers}
     listed = {one: by_path[path] for one in packaged if (path := real_path(one.broker.file)) in by_path}
     ids: dict[str, set[str]] = defaultdict(set)
@@ -53,15 +53,15 @@ def packaged_peers(
     return [*updated.values()], found
 
 
-def _packaging_files(brokers: Sequence[Broker], workspace: Workspace) -> dict[str, str]:
-    """Return the kind of each packaging file in a folder between a configuration file and its root.
+def packaging_files(files: Sequence[str], workspace: Workspace) -> dict[str, str]:
+    """Return the kind of each packaging file in a folder between one of `files` and its root.
 
     Only files that are named after their format are opened, because a folder may hold thousands of manifests.
     """
     folders: set[str] = set()
-    for broker in brokers:
-        root = workspace.root_of(broker.file)
-        parts = os.path.relpath(broker.file, root).split(os.sep)
+    for file in files:
+        root = workspace.root_of(file)
+        parts = os.path.relpath(file, root).split(os.sep)
         folders.update(os.path.join(root, *parts[:depth]) for depth in range(len(parts)))
     suffixes = tuple(suffix for one in FORMATS.values() for suffix in one.suffixes)
     kinds = {}

@@ -11,19 +11,29 @@ from momlint.base.read_cache import real_path
 from momlint.inputs.discover import STDIN, fallback_kind, kind_on_disk
 from momlint.inputs.ignored import IGNORED
 from momlint.inputs.kinds import TOPOLOGY, classify, has_topology_name
-from momlint.inputs.model import Unit, Workspace, attempt
+from momlint.inputs.model import Deployment, Unit, Workspace, attempt
 from momlint.source.utf8 import as_utf8
 
 #: Marks a Kubernetes object, a Kafka connector or a Terraform file.
 _PACKAGING = rb'(?m)^apiVersion:|"connector\.class"|^output "'
 
 
-def units_of(files: Sequence[str], workspace: Workspace, known: Mapping[str, str] | None = None) -> list[Unit]:
-    """Return the topology files among `files`, then the deployments of the others. `known` has kinds from discovery."""
+def units_of(
+    files: Sequence[str], workspace: Workspace, known: Mapping[str, str] | None = None, *, supplements: bool = False
+) -> list[Unit]:
+    """Return the topology files among `files`, then the deployments. `known` has kinds from discovery.
+
+    A file with ``deployment`` becomes the deployments that it names. See `Deployment.is_supplement` for `supplements`.
+    """
     kinds = {file: (known or {}).get(file) or _kind(file, workspace) for file in files}
     topologies = [file for file in files if kinds[file] == TOPOLOGY]
+    described = [deployment for file in topologies for deployment in _named_by(file, workspace)]
+    if described:
+        describing = {real_path(file) for deployment in described for file in deployment.files}
+        topologies = [file for file in topologies if real_path(file) not in describing]
+    extra = _packaged_manifests(topologies, kinds, workspace) if supplements else []
     if {*kinds.values()} <= {TOPOLOGY, IGNORED}:
-        return [*topologies]
+        return [*topologies, *described, *extra]
     from momlint.inputs.grouping import deployments_of
 
     strays = {file: data for file in topologies if (data := _unrecognised(file, workspace)) is not None}
@@ -36,7 +46,39 @@ def units_of(files: Sequence[str], workspace: Workspace, known: Mapping[str, str
         read = {real_path(file) for one in deployments for file in one.files}
         companions = {file for file, data in strays.items() if real_path(file) in read or re.search(_PACKAGING, data)}
         topologies = [file for file in topologies if file not in companions]
-    return [*topologies, *deployments]
+    if described:
+        from momlint.inputs.overlaps import without_described
+
+        deployments = [
+            found for found in without_described(deployments, described) if supplements or not found.is_supplement
+        ]
+    return [*topologies, *described, *deployments, *extra]
+
+
+def _mentions(file: str, key: bytes, workspace: Workspace) -> bool:
+    """Return whether a topology file may have a key. The check of an unreadable file reports the error."""
+    data = None if file == STDIN else attempt(lambda: workspace.topology_access(file).read(file), workspace)
+    return data is not None and key in as_utf8(data)
+
+
+def _named_by(file: str, workspace: Workspace) -> list[Deployment]:
+    if not _mentions(file, b"deployment", workspace):
+        return []
+    from momlint.inputs.lookup import named_by
+
+    with listening():
+        return attempt(lambda: named_by(file, workspace), workspace._replace(timeout=None)) or []
+
+
+def _packaged_manifests(topologies: Sequence[str], kinds: Mapping[str, str], workspace: Workspace) -> list[Deployment]:
+    """Return a supplement for each project that runs the configuration files of a manifest."""
+    manifests = [file for file in topologies if _mentions(file, b"config", workspace)]
+    if not manifests:
+        return []
+    from momlint.inputs.overlaps import manifest_supplements
+
+    with listening():
+        return manifest_supplements(manifests, kinds, workspace)
 
 
 def _unrecognised(file: str, workspace: Workspace) -> bytes | None:

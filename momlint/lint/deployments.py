@@ -6,6 +6,7 @@ from collections.abc import Iterable
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
+from momlint.base.read_cache import real_path
 from momlint.findings import (
     Finding,
     Position,
@@ -13,8 +14,10 @@ from momlint.findings import (
     Span,
 )
 from momlint.inputs.model import Deployment
-from momlint.inputs.overview import real_location
+from momlint.inputs.overview import config_paths, real_location
+from momlint.lint.incomplete import withdraw_missing_paths
 from momlint.lint.results import FileResult, FormerNames
+from momlint.lint.selection import apply_ignores
 
 if TYPE_CHECKING:
     from momlint.inputs.opened import Opened
@@ -34,6 +37,21 @@ def finish_deployment(result: FileResult, opened: Opened, deployment: Deployment
             file, moved = real_location(opened, name, span)
             others = [one for one in result.suppressions.get(file, ()) if one[2].start.line != moved.start.line]
             result.suppressions[file] = [*others, (real_location(opened, name, setting)[1].start.line, codes, moved)]
+    if opened.description is not None:
+        apply_ignores(result, opened.description)
+    result.is_supplement = deployment.is_supplement
+    if deployment.is_supplement and _adds_links(opened):
+        withdraw_missing_paths(result, FileResult())
+
+
+def _adds_links(opened: Opened) -> bool:
+    """Return whether a deployment's topology file has links or configuration files that the deployment lacks."""
+    assert opened.deployment is not None
+    if opened.description is None:
+        return False
+    deployed = {*map(real_path, opened.deployment.files)}
+    has_links = any(checked.model and checked.model.links for checked in opened.description.checked)
+    return has_links or not deployed.issuperset(config_paths(opened.description).values())
 
 
 def _former_names(opened: Opened, deployment: Deployment) -> FormerNames:

@@ -55,11 +55,11 @@ def account_for_gaps(result: FileResult, opened: Opened, options: Options, servi
     }
     hiding = (gap for network in networks for gap in network.problems if may_hide_route(gap))
     if any((gap.file, gap.span) not in similar for gap in hiding):
-        _withdraw_missing_paths(result, FileResult())
+        withdraw_missing_paths(result, FileResult())
     if similar:
         joined = _check_assuming("similar-names", opened, options, services)
         _warn_of_hidden_finding(result, joined)
-        _withdraw_missing_paths(result, joined)
+        withdraw_missing_paths(result, joined)
     is_blockable = any(route.certain is not None for _, broker in brokers for route in broker.routes)
     if is_blockable and result.proof.codes & _EXTRA_COPIES:
         possible = _keep_certain_copies(result, _check_assuming("blocked-links", opened, options, services))
@@ -134,7 +134,7 @@ def _withdraw(result: FileResult, codes: frozenset[str], alternative: FileResult
     result.proof.codes -= codes - alternative.proof.codes
 
 
-def _withdraw_missing_paths(result: FileResult, alternative: FileResult) -> None:
+def withdraw_missing_paths(result: FileResult, alternative: FileResult) -> None:
     """Remove the findings that another link could make untrue, unless the `alternative` result has them too."""
     _withdraw(result, _MISSING_PATH, alternative)
     confirmed = set(map(_key, alternative.findings))

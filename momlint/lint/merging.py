@@ -18,6 +18,7 @@ from momlint.lint.known import apply_baseline
 from momlint.lint.options import Options
 from momlint.lint.results import FileResult, FormerNames, Suppression, add_counts, add_problem, add_proof
 from momlint.lint.selection import Selection, apply_suppressions
+from momlint.lint.supplements import with_supplements_reduced
 from momlint.report.baseline import NEVER
 from momlint.report.masking import mask_lines, mask_report
 
@@ -33,7 +34,7 @@ def merge(results: Iterable[FileResult], options: Options) -> Report:
     matched_rules: set[str] = set()
     inputs: set[str] = set()
     names: dict[str, FormerNames] = {}
-    for result in _without_included(results):
+    for result in with_supplements_reduced([*_without_included(results)]):
         if result.failure is not None:
             report.failures.append(result.failure)
             continue

@@ -74,6 +74,8 @@ class Options:
     ignored: tuple[str, ...] = ()
     #: The exclusion patterns, each with the folder that it is relative to.
     exclude: tuple[tuple[str, str], ...] = ()
+    #: Whether a search skips the files that Git ignores.
+    gitignore: bool = True
 
     def workspace(self, contents: Mapping[str, bytes] | None = None) -> Workspace:
         """Return the settings for reading. `contents` replaces the named files on disk."""
@@ -89,6 +91,7 @@ class Options:
             self.values,
             self.ignored,
             self.exclude,
+            self.gitignore,
         )
 
     def access(self, file: str) -> Access:

@@ -66,6 +66,8 @@ class FileResult:
     former_names: FormerNames | None = None
     #: The codes of the custom rules that match a topic of the unit.
     matched_rules: list[str] = field(default_factory=list)
+    #: See `momlint.inputs.model.Deployment.is_supplement`.
+    is_supplement: bool = False
 
 
 def add_problem(result: FileResult, problem: Problem, file: str, options: Options) -> None:

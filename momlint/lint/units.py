@@ -24,6 +24,7 @@ from momlint.lint.incomplete import account_for_conditions, account_for_gaps, ac
 from momlint.lint.merging import merge
 from momlint.lint.options import Options
 from momlint.lint.results import FileResult
+from momlint.lint.supplements import add_supplement
 
 if TYPE_CHECKING:
     from momlint.inputs.opened import Opened
@@ -39,7 +40,7 @@ def lint_files(
     progress: Callable[[str], None] | None = None,
 ) -> Report:
     """Group files into deployments and topologies, and check them. ``-`` stands for standard input."""
-    return lint_units(units_of(paths, options.workspace()), options, read_stdin, progress)
+    return lint_units(units_of(paths, options.workspace(), supplements=True), options, read_stdin, progress)
 
 
 def lint_units(
@@ -105,9 +106,9 @@ def open_for(data: bytes, file: str, options: Options, services: FleetServices =
     """Open the content of a file with its includes and recovery tables. Raise `ReadTimeout` if that takes too long."""
     from momlint.inputs.opening import open_bytes
 
-    access = options.access(file)
-    return options.workspace().in_time(
-        lambda: open_bytes(data, file, access, lambda loaded: complete(loaded, services), variables=options.variables)
+    access, workspace = options.access(file), options.workspace()
+    return workspace.in_time(
+        lambda: open_bytes(data, file, access, lambda loaded: complete(loaded, services), settings=workspace)
     )
 
 
@@ -123,10 +124,14 @@ def lint_opened(opened: Opened, options: Options, services: FleetServices = _ALO
     checked = [one for part in opened.joined.values() for one in part.network.checked_queues]
     if queues := sum(bool(one.producers and one.consumers) for one in checked):
         result.proof.claims[Claim("queue reaches its consumers", "queues reach their consumers")] = queues
-    if options.certificate_folder is not None:
+    is_supplement = opened.deployment is not None and opened.deployment.is_supplement
+    if options.certificate_folder is not None and not is_supplement:
         from momlint.lint.certificates import certify_bridges
 
         certify_bridges(result, opened, options.workspace(), options.certificate_folder)
     if opened.deployment is not None:
         finish_deployment(result, opened, opened.deployment)
+    if opened.undescribed is not None:
+        supplement = lint_opened(opened.undescribed(), options, services)
+        add_supplement(result, supplement, result.findings)
     return result

@@ -139,7 +139,7 @@ class _Documents:
         return declared
 
     def _subscriptions(self, broker: Broker, number: int) -> Iterator[Node]:
-        for client in () if self._peers.manifest.declares_interest else broker.clients:
+        for client in () if self._peers.manifest.replaces_clients else broker.clients:
             if client.at.text == number:
                 name = self._peers.name(broker.id, client.key)
                 fields = _present({"at": name, "filter": client.pattern, "local": True, "syntax": self._syntax(broker)})

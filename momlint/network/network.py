@@ -72,7 +72,8 @@ class Network:
     @property
     def external(self) -> set[str]:
         """Return the names of the external brokers."""
-        return {node.name for nodes in self.implied.values() for node in nodes if node.external}
+        implied = {node.name for nodes in self.implied.values() for node in nodes if node.external}
+        return implied | self.peers.manifest.external
 
     def all_links(self) -> Iterator[Link]:
         """Yield the links of all brokers."""

@@ -61,7 +61,7 @@ class Manifest(NamedTuple):
 
     `routing` holds the keys that its ``routing`` section sets. `others` are its brokers without files. `closed`
     forbids external brokers. `subscriptions` holds (filter, syntax) by broker name, and `prefixes` holds topic prefixes
-    by broker id. If `declares_interest`, it has topics or subscriptions, which replace the brokers' own clients.
+    by broker id. If `declares_interest`, it has topics or subscriptions, whose delivery is checked.
     """
 
     routing: frozenset[str] = frozenset()
@@ -77,8 +77,12 @@ class Manifest(NamedTuple):
     required_queues: tuple[tuple[str, str], ...] = ()
     declares_failures: bool = False
     declares_links: bool = False
-    #: False for a discovered deployment.
+    #: Whether the file lists the brokers. False for a discovered deployment.
     exists: bool = False
+    #: Whether the file lists all subscribers, which then replace the brokers' own clients.
+    replaces_clients: bool = False
+    #: The external brokers that a file with ``deployment`` names.
+    external: frozenset[str] = frozenset()
 
 
 class MqttBridge(NamedTuple):

@@ -23,8 +23,11 @@ def read_container(container: Container, context: Context) -> Broker | None:
     if container.config:
         return read_config(container.product, context.files.read("", container.config), context)
     for product in [PRODUCTS[container.product]] if container.product else PRODUCTS.values():
-        versioned = context._replace(version=image_version(container.image, product.images))
-        if product.launch and (builder := load(product.launch)(container, versioned)) is not None:
+        version = context.version if context.version.numbers else image_version(container.image, product.images)
+        if (
+            product.launch
+            and (builder := load(product.launch)(container, context._replace(version=version))) is not None
+        ):
             return _finished(builder, product)
     return None
 

@@ -61,13 +61,13 @@ class Run:
         cache, self._cache = self._cache, ReadCache()
         return cache.active()
 
-    def units(self) -> list[Unit]:
-        """Group the files.
+    def units(self, *, supplements: bool = False) -> list[Unit]:
+        """Group the files. `supplements` adds the units that only contribute findings.
 
         With ``--changed``, return only the deployments and topologies that the changed files affect.
         """
         workspace, paths = self.options.workspace(), paths_of(self.arguments)
-        units = units_of(self.files, workspace, self._kinds)
+        units = units_of(self.files, workspace, self._kinds, supplements=supplements)
         if not self.arguments.changed:
             if self.files and not units and not self.failures:
                 self.failures.append(f"{paths[0]}: {discover.NOTHING_FOUND}")
@@ -87,13 +87,13 @@ class Run:
 
         if self._runner is None:
             with self.reading():
-                report = lint_units(self.units(), self.options, read_stdin, progress)
+                report = lint_units(self.units(supplements=True), self.options, read_stdin, progress)
         else:
             from momlint.workers.check import check_units
             from momlint.workers.choose import choose
 
             with self.reading():
-                units = self.units()
+                units = self.units(supplements=True)
             choice = choose(units, self._runner, progress, self.options.engine)
             if self._runner.runner is not None or self._runner.master is not None:
                 self._note(choice.reason)
@@ -115,8 +115,7 @@ class Run:
         arguments, most = self.arguments, self.options.max_bytes
         excluded = exclusion(arguments.exclude, self.settings)
         inputs_only = arguments.estates_only or arguments.changed
-        gitignore = self.settings.respect_gitignore and not arguments.no_respect_gitignore
-        search = partial(discover.discover, excluded=excluded, most=most, gitignore=gitignore)
+        search = partial(discover.discover, excluded=excluded, most=most, gitignore=self.options.gitignore)
         found = search(paths_of(arguments), force=arguments.force_exclude, estates_only=inputs_only)
         self._changed_inputs = found.files
         if arguments.changed:

@@ -103,6 +103,7 @@ def build_options(arguments: Arguments, settings: Config, rules: Sequence[RuleNa
         folders=(os.curdir,) if arguments.changed else tuple(filter(os.path.isdir, paths_of(arguments))),
         variables=variables_of(settings, arguments.var_file, arguments.var),
         exclude=_exclusion_patterns(arguments.exclude, settings),
+        gitignore=settings.respect_gitignore and not arguments.no_respect_gitignore,
         render=arguments.render,
         values=_values_files(arguments),
         strict=arguments.strict or bool(settings.strict),

@@ -124,7 +124,8 @@ class BrokerEntry(Model):
         None, description="The broker product of `config`. Detected from the file name and content if omitted."
     )
     version: Text | None = Field(
-        None, description="The release of the product that runs `config`, such as 3.13. The current one if omitted."
+        None,
+        description="The release of the product, such as 3.13. By default the one in the image tag or the current one.",
     )
     hosts: Texts | None = Field(
         None, description="The addresses (host or host:port) that other brokers' config files use for this broker."

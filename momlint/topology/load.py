@@ -154,7 +154,7 @@ def load_source(
             access = Access.of(source.file)
         files = _Files(access, read, find)
         loaded = [
-            _Load(source, number, document, files).run(configure, kinds)
+            Loader(source, number, document, files).run(configure, kinds)
             for number, document in enumerate(_filled(source))
         ]
     if not loaded and not source.problems:
@@ -172,10 +172,17 @@ def load_source(
     return loaded
 
 
+def read_documents(source: Source, access: Access) -> list[Loader]:
+    """Validate each non-empty document of a file with its includes, but resolve no names."""
+    files = _Files(access, None, None)
+    with collector_paused():
+        return [Loader(source, number, document, files).read() for number, document in enumerate(_filled(source))]
+
+
 def load_configuration(configuration: Configuration, access: Access, name: str, index: int = 0) -> LoadedTopology:
     """Load the topology of broker configuration that has no manifest."""
     first = configuration.sources[0]
-    load = _Load(first, index, first.documents[0], _Files(access, None, None))
+    load = Loader(first, index, first.documents[0], _Files(access, None, None))
     load.add_configuration(configuration)
     return load.resolve(name, None)
 
@@ -242,8 +249,8 @@ class _Alike:
         return [Draft("MOM102", place, message, help_, related=related)]
 
 
-class _Load:
-    """Builds one `LoadedTopology`."""
+class Loader:
+    """Builds a `LoadedTopology` from one document."""
 
     def __init__(self, source: Source, index: int, document: Document, files: _Files) -> None:
         self.loaded = LoadedTopology(source, index, files.access, sources=[source])
@@ -260,17 +267,42 @@ class _Load:
 
     def run(self, configure: Configure | None, kinds: Collection[str] | None) -> LoadedTopology:
         """Load the document, its includes and the configuration files that its brokers name."""
-        self.add(self.loaded.source, self.document)
+        self.read()
         if kinds is not None:
             for number, checked in enumerate(self.checked):
                 check_kinds(checked, self.loaded.documents[number][1].root, number, kinds)
         own = len(self.checked)
         brokers = (entry for one in self.checked if one.model for entry in (one.model.brokers or {}).values())
         is_manifest = any(entry is not None and entry.config for entry in brokers)
+        is_manifest |= any(checked.model and checked.model.deployment for checked in self.checked[:1])
         configuration = configure(self.loaded, self.refuse) if is_manifest and configure is not None else None
         if configuration is not None:
             self.add_configuration(configuration)
         return self.resolve(_stem(self.loaded.source.file), None if configuration is None else own)
+
+    def read(self) -> Loader:
+        """Validate the document and its includes."""
+        self.add(self.loaded.source, self.document)
+        return self
+
+    def with_configuration(
+        self, configuration: Configuration, share: Sequence[Checked], name: str, index: int
+    ) -> LoadedTopology:
+        """Return the topology of a configuration and of the `share` of the documents that concerns it."""
+        loader = Loader(self.loaded.source, index, self.document, self.files)
+        loader.loaded.sources[:] = self.loaded.sources
+        loader.loaded.documents += self.loaded.documents
+        loader.checked += share
+        loader.lost = set(self.lost)
+        loader.add_configuration(configuration)
+        return loader.resolve(name, len(share))
+
+    def problems(self) -> list[Problem]:
+        """Return the mistakes that validation and includes have found."""
+        # An include cycle also explains any excess depth.
+        drafts = [*self.drafts, *(self.circles.drafts() or self.too_many.drafts())]
+        drafts += [draft for checked in self.checked for draft in checked.drafts]
+        return [*self.loaded.problems, *map(self.loaded.problem, drafts)]
 
     def add_configuration(self, configuration: Configuration) -> None:
         """Add the documents and problems of broker configuration."""
@@ -287,17 +319,13 @@ class _Load:
     def resolve(self, name: str, completing: int | None) -> LoadedTopology:
         """Resolve all names. Documents from index `completing` on may add to brokers that a manifest declares."""
         loaded = self.loaded
-        # An include cycle also explains any excess depth.
-        self.drafts += self.circles.drafts() or self.too_many.drafts()
         directories = [directory(source.file) for source, _ in loaded.documents]
         resolver = Resolver(self.checked, directories, name, self.lost, completing)
         if (files := loaded.configuration) is None:
             loaded.topology = resolver.run()
         else:
             loaded.topology = resolver.run(has_routers=files.routed, inlets=files.inlets, parts=files.parts)
-        for checked in self.checked:
-            self.drafts.extend(checked.drafts)
-        loaded.problems.extend(loaded.problem(draft) for draft in [*self.drafts, *resolver.drafts])
+        loaded.problems = [*self.problems(), *map(loaded.problem, resolver.drafts)]
         return loaded
 
     def add(self, source: Source, document: Document) -> None:
@@ -309,6 +337,9 @@ class _Load:
         self.checked.append(checked)
         if checked.model is None:
             return
+        if number and checked.model.deployment is not None:
+            place = Place(number, ("deployment",), "key")
+            self.refuse(place, phrase("deployment-in-include"), "move `deployment` to the file that includes this one")
         for position, entry in enumerate(checked.model.include or ()):
             kept = checked.kept.get(("include",))
             place = Place(number, ("include", position if kept is None else kept[position]))

@@ -27,7 +27,7 @@ from momlint.topology.failures_model import (
     SpecEntry,
     TolerateEntry,
 )
-from momlint.topology.forms import subscriber_form
+from momlint.topology.forms import deployment_form, subscriber_form
 from momlint.topology.kinds import Count, Flag, Id, Model, Path, Takes, Text
 from momlint.topology.link_model import (
     BrokerEntry,
@@ -182,6 +182,15 @@ class InterestEntry(Model):
     )
 
 
+class DeploymentEntry(Model):
+    """One of the deployments at a path."""
+
+    path: Path = Field(description="A folder or file, relative to this file.")
+    name: Id | None = Field(
+        None, description="The deployment's name, as `momlint inspect` prints it, or the name of its variant."
+    )
+
+
 class TopologyFile(Model):
     """A topology of brokers, or a part of one that another file includes."""
 
@@ -189,6 +198,14 @@ class TopologyFile(Model):
 
     momlint: Literal[1] = Field(description="The version of the file format.")
     name: Text | None = Field(None, description="The name of the topology, shown in messages.")
+    deployment: (
+        Annotated[
+            Annotated[Path, Tag("\0path")] | Annotated[DeploymentEntry, Tag("\0named"), Takes("{path, name}")],
+            Discriminator(deployment_form),
+            Takes("a path, or {path, name}"),
+        ]
+        | None
+    ) = Field(None, description="The folder or file whose brokers this file describes, relative to this file.")
     brokers: (
         Annotated[
             dict[Id, Annotated[BrokerEntry | None, Takes("a mapping of attributes, or nothing")]],

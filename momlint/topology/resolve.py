@@ -100,6 +100,7 @@ class Resolver:
             after_failure=after_failure,
             withdraws_rows=static_rows == "withdraw",
             section_places=context.section_places,
+            partial_topics=any(model.deployment is not None for _, model in context.models),
         )
         topics.check_simulation(declared_topics, relays=protocol == "relay")
         resolve_bridged(context, brokers, topology)

@@ -262,6 +262,9 @@ class _Check:
                 return self.removal_in_pubsub(path)
             case ("sites" | "delivery" | "clients", *_):
                 return self.removal_in_delivery(path, is_extra=is_extra)
+            case ("deployment", *_):
+                self.checked.lost.update(SECTIONS)
+                return path[:1]
             case ("specs", int(), *_):
                 self.incomplete("specs")
                 return path[:2]
@@ -278,7 +281,9 @@ class _Check:
         from momlint.topology.slots import known_fields
 
         meant = nearest(str(path[-1]), known_fields(path[:-1]))
-        if meant is not None:
+        if meant == "deployment":
+            self.checked.lost.update(SECTIONS)
+        elif meant is not None:
             self.lose(".".join([*map(str, path[:-1]), meant]))
 
     def removal_in_link(self, path: Path, *, is_extra: bool) -> Path:

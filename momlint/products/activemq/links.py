@@ -48,7 +48,7 @@ def link(members: Sequence[Broker], peers: Peers) -> Linked:
         broker.client_ids = [id_ for id_ in broker.client_ids if network.at(broker, id_.address) != (broker.id, "")]
     problems = (problem for broker in brokers for problem in broker.problems)
     is_complete = not any(problem.code == "MOM101" or is_unread(problem) for problem in problems)
-    if is_complete and not linker.manifest.declares_interest and not linker.manifest.queues:
+    if is_complete and not linker.manifest.replaces_clients and not linker.manifest.queues:
         check_default_ttl(bridges, linker)
     clients = Clients(bridges, linker)
     network.check_settings(bridges, clients.nodes)

@@ -1,0 +1,131 @@
+"""Combines a deployment with the topology file that describes it."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Sequence
+from dataclasses import replace
+from typing import NamedTuple
+
+from momlint.base.phrasing import phrase
+from momlint.base.read_cache import Parsed
+from momlint.findings import Draft
+from momlint.inputs.facts import Facts, broker_entries, read_facts
+from momlint.inputs.joining import Part
+from momlint.inputs.manifest import settings_of
+from momlint.inputs.model import DocumentRef, Workspace
+from momlint.network.lowering import Lowered
+from momlint.network.peers import PeerKey, Resolution
+from momlint.source.readers import read_any
+from momlint.topology.dividing import Candidate, changed, divide
+from momlint.topology.load import LoadedTopology, Loader, read_documents
+from momlint.topology.validate import Checked
+
+#: The keys of a broker that `momlint.inputs.facts` handles.
+_FACTS = frozenset({"hosts", "version", "config", "kind"})
+#: The keys that only add checks to a bridged deployment.
+_REQUIREMENTS = frozenset(
+    {"momlint", "name", "deployment", "include", "ignore", "brokers", "topics", "groups", "specs", "failures"}
+)
+_DOCUMENTS: Parsed[list[Loader]] = Parsed()
+
+
+def documents_of(file: str, workspace: Workspace) -> list[Loader]:
+    """Read the documents of a topology file. Raise `OSError` if it cannot be read."""
+    access = workspace.topology_access(file)
+    if (documents := _DOCUMENTS.get(file, workspace)) is None:
+        documents = read_documents(read_any(access.read(file), file), access)
+        _DOCUMENTS.put(file, workspace, documents)
+    return documents
+
+
+def workspace_of(file: str, workspace: Workspace) -> Workspace:
+    """Return the workspace for the deployment of a topology file, which may use all files below the file's folder."""
+    return workspace.searching(os.path.dirname(file) or os.curdir)
+
+
+class Share(NamedTuple):
+    """One topology of a deployment, and the parts of the describing documents that concern it, if there are any."""
+
+    joined: Lowered
+    documents: Sequence[Checked] | None
+
+
+class Description:
+    """The document that describes a deployment. With `facts_only`, only ``hosts`` and ``version`` take effect."""
+
+    def __init__(self, document: DocumentRef, workspace: Workspace, *, facts_only: bool) -> None:
+        """Read the document. Raise `OSError` if that fails."""
+        documents = documents_of(document.file, workspace)
+        if document.number >= len(documents):
+            raise OSError(phrase("changed-while-read"))
+        self.loader = documents[document.number]
+        self.workspace = workspace_of(document.file, workspace)
+        self._documents = self.loader.checked
+        self._facts_only = facts_only
+        self._facts = Facts()
+        self._conflicts: list[Draft] = []
+        #: Whether the document changes the checks that run without it. `shares` sets this.
+        self.may_hide_findings = False
+
+    @property
+    def has_facts(self) -> bool:
+        """Return whether the document has entries under ``brokers``."""
+        return any(broker_entries(self._documents))
+
+    def read_facts(self, parts: Sequence[Part], peers: Sequence[tuple[PeerKey, Resolution]]) -> Facts:
+        """Return what ``brokers`` says about the brokers of `parts`, and keep it for `shares`."""
+        self._facts = read_facts(self.loader.loaded, parts, peers)
+        return self._facts
+
+    def shares(self, parts: Sequence[Part]) -> list[Share]:
+        """Join each part under the settings that concern it. Parts that one requirement spans become one."""
+        if self._facts_only or not parts:
+            return [Share(part.joined, None) for part in parts]
+        documents = [self._without_facts(checked, parts[0]) for checked in self._documents]
+        if len(parts) == 1:
+            return [self._share(parts[0], documents)]
+        division = divide(documents, [Candidate(part.names, part.joined.routed) for part in parts])
+        self._conflicts = division.conflicts
+        shares = []
+        for numbers, own in division.groups:
+            brokers = [broker for number in numbers for broker in parts[number].brokers]
+            part = parts[numbers[0]] if len(numbers) == 1 else replace(parts[numbers[0]], brokers=brokers)
+            self.may_hide_findings |= len(numbers) > 1
+            shares.append(Share(part.joined, None) if own is None else self._share(part, own))
+        return shares
+
+    def entry(self, index: int) -> LoadedTopology:
+        """Return the document's own files and mistakes, as an entry without a topology."""
+        loaded = self.loader.loaded
+        drafts = [*self._facts.drafts, *self._conflicts]
+        problems = [] if self._facts_only else [*self.loader.problems(), *map(loaded.problem, drafts)]
+        return replace(loaded, index=index, problems=problems)
+
+    def _without_facts(self, checked: Checked, part: Part) -> Checked:
+        """Remove what the deployment has absorbed. A broker keeps its location unless the file adds attributes."""
+        if checked.model is None:
+            return replace(checked, drafts=[])
+        brokers = {}
+        for _, name, entry in broker_entries([checked]):
+            if name in self._facts.others:
+                is_external = entry is not None and entry.external and part.assumption != "external-subscribers"
+                brokers[name] = entry and changed(entry, config=None, hosts=None, version=None, external=is_external)
+            elif entry is not None and entry.__pydantic_fields_set__ - _FACTS:
+                brokers[name] = changed(entry, config=None, hosts=None, version=None)
+                self.may_hide_findings = True
+        return replace(checked, model=changed(checked.model, brokers=brokers or None), drafts=[])
+
+    def _share(self, part: Part, documents: Sequence[Checked]) -> Share:
+        entries = {name: entry for _, name, entry in broker_entries(documents)}
+        others = tuple(name for name in self._facts.others if name in entries)
+        prefixes = {
+            node.broker: entry.prefix
+            for name, entry in entries.items()
+            if entry is not None and entry.prefix is not None
+            for node in part.configured.get(name, ())
+        }
+        joined = part.joined_with(settings_of(documents, others, prefixes)._replace(external=frozenset(others)))
+        keys = {key for checked in documents if checked.model for key in checked.model.__pydantic_fields_set__}
+        self.may_hide_findings |= joined.routed or not keys <= _REQUIREMENTS
+        return Share(joined, documents)

@@ -1,0 +1,138 @@
+"""Applies the ``brokers`` section of a topology file to the brokers that momlint found."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Iterator, Mapping, Sequence
+from typing import TYPE_CHECKING, NamedTuple, TypeAlias
+
+from momlint.base.phrasing import phrase
+from momlint.base.read_cache import real_path
+from momlint.base.versions import Version
+from momlint.findings import Draft, Place
+from momlint.inputs.joining import Part
+from momlint.inputs.manifest import read_version
+from momlint.inputs.overview import config_paths
+from momlint.network.addresses import read_address
+from momlint.network.locations import TOP
+from momlint.network.model import NodeId
+from momlint.network.peers import PeerKey, Resolution
+from momlint.topology.load import LoadedTopology, version_place
+from momlint.topology.nearest import did_you_mean
+from momlint.topology.validate import Checked
+
+if TYPE_CHECKING:
+    from momlint.topology.model import BrokerEntry
+
+#: The broker name for each host and port. A port of None matches any port.
+Hosts: TypeAlias = dict[tuple[str, int | None], str]
+#: The resolutions that only guess, so that a broker which is named like the host wins.
+_GUESSES = ("external", "similar", "service")
+
+
+class Facts(NamedTuple):
+    """What a topology file adds to a deployment.
+
+    `versions` is keyed by broker id. `others` names the brokers that the file declares and the deployment does not
+    configure. `drafts` are the mistakes in the section.
+    """
+
+    peers: tuple[tuple[PeerKey, Resolution], ...] = ()
+    versions: Mapping[str, Version] = {}
+    others: tuple[str, ...] = ()
+    drafts: Sequence[Draft] = ()
+
+
+def broker_entries(documents: Sequence[Checked]) -> Iterator[tuple[int, str, BrokerEntry | None]]:
+    """Yield the document number, name and attributes of each entry of ``brokers``."""
+    for number, checked in enumerate(documents):
+        for name, entry in ((checked.model and checked.model.brokers) or {}).items():
+            yield number, name, entry
+
+
+def declared_hosts(documents: Sequence[Checked]) -> Hosts:
+    """Return the addresses that ``hosts`` lists."""
+    return {
+        ((address := read_address(host, TOP)).host, address.port): name
+        for _, name, entry in broker_entries(documents)
+        for host in (entry and entry.hosts) or ()
+    }
+
+
+def declared_name(hosts: Hosts, host: str, port: int | None) -> str | None:
+    """Return the name of the broker that is declared at an address, or None."""
+    return hosts.get((host, port)) or hosts.get((host, None))
+
+
+def read_facts(loaded: LoadedTopology, parts: Sequence[Part], peers: Sequence[tuple[PeerKey, Resolution]]) -> Facts:
+    """Match the entries of ``brokers`` to the brokers of `parts`, by name or in a manifest by ``config``."""
+    configured = _configured(loaded, parts)
+    implied = {name for part in parts for name in part.names} - configured.keys()
+    hosts = declared_hosts(loaded.checked)
+    versions: dict[str, Version] = {}
+    others: list[str] = []
+    drafts: list[Draft] = []
+
+    def reject(place: Place, message: str, help_: str) -> None:
+        drafts.append(Draft("MOM102", place, message, help_))
+
+    for number, name, entry in broker_entries(loaded.checked):
+        if entry is not None:
+            for key, message in _misplaced(name, entry, is_configured=name in configured):
+                reject(Place(number, ("brokers", name, key), "key"), message, f"remove `{key}`")
+            version = read_version(entry.version, version_place(number, name), reject, "the topology file")
+            versions.update({node.broker: version for node in configured.get(name, ()) if version.numbers})
+        if name in configured or (name in implied and not (entry and entry.hosts)):
+            continue
+        others.append(name)
+        if name in implied:
+            address = read_address(name, TOP)
+            hosts.setdefault((address.host, address.port), name)
+        elif entry is None or not (entry.external or entry.config):
+            message = phrase("broker-not-in-deployment", name=name, hint=did_you_mean(name, [*configured, *implied]))
+            help_ = "`momlint inspect` lists the brokers; add `external: true` to a broker that runs elsewhere"
+            drafts.append(Draft("MOM104", Place(number, ("brokers", name), "key"), message, help_))
+    by_label = {name.lower(): name for name in (*others, *config_paths(loaded))}
+    families = {broker.id: broker.family for part in reversed(parts) for broker in part.brokers}
+
+    def resolved(key: PeerKey, found: Resolution) -> Resolution:
+        source, host, port = key
+        name = declared_name(hosts, host, port)
+        if name is None and found.kind in _GUESSES:
+            name = by_label.get(host) or by_label.get(host.partition(".")[0])
+        if name is None:
+            return found
+        servers = tuple(node.broker for node in configured.get(name, ()) if not node.key)
+        if not servers:
+            return Resolution("declared", (name,))
+        if found.kind in ("found", "foreign") and not {*servers}.isdisjoint(found.targets):
+            return found
+        return Resolution("found" if families[source].connects_to(families[servers[0]]) else "foreign", servers[:1])
+
+    return Facts(tuple((key, resolved(key, found)) for key, found in peers), versions, tuple(others), drafts)
+
+
+def _configured(loaded: LoadedTopology, parts: Sequence[Part]) -> dict[str, list[NodeId]]:
+    """Return the nodes that each name may stand for."""
+    nodes: dict[str, list[NodeId]] = defaultdict(list)
+    if (model := loaded.checked[0].model) is not None and model.deployment is not None:
+        for part in parts:
+            for name, own in part.configured.items():
+                nodes[name] += own
+        return dict(nodes)
+    names = {path: name for name, path in config_paths(loaded).items()}
+    for broker in (broker for part in parts for broker in part.brokers if broker.has_config):
+        if (path := real_path(broker.file)) in names:
+            nodes[names[path]].append(NodeId(broker.id, ""))
+    return dict(nodes)
+
+
+def _misplaced(name: str, entry: BrokerEntry, *, is_configured: bool) -> Iterator[tuple[str, str]]:
+    """Yield each key of a broker that cannot apply, with a message."""
+    for key in ("config", "kind"):
+        if getattr(entry, key) is not None:
+            yield key, phrase("key-with-deployment", key=key)
+    if is_configured and entry.external:
+        yield "external", phrase("broker-not-external", name=name)
+    if not is_configured and entry.external and entry.version is not None:
+        yield "version", phrase("version-without-config", name=name)

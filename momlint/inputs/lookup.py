@@ -1,0 +1,130 @@
+"""Finds the deployment that the ``deployment`` key of a topology file names."""
+
+from __future__ import annotations
+
+import os
+from collections import defaultdict
+from collections.abc import Sequence
+from functools import reduce
+
+from momlint.base.access import Refused
+from momlint.base.components import connected
+from momlint.base.phrasing import listed, phrase
+from momlint.findings import Place
+from momlint.inputs.deployment import parts_of
+from momlint.inputs.description import documents_of, workspace_of
+from momlint.inputs.discover import discover
+from momlint.inputs.facts import declared_hosts, declared_name
+from momlint.inputs.grouping import called, deployments_of
+from momlint.inputs.model import Deployment, DocumentRef, Workspace
+from momlint.topology.files import directory, is_address, join
+from momlint.topology.load import LoadedTopology, Reject
+
+_RELATIVE = "the path is relative to this file"
+_MAX_LISTED = 30
+
+
+class _NotFound(Exception):
+    """The value of ``deployment`` selects no single deployment."""
+
+    def __init__(self, message: str, help_: str) -> None:
+        super().__init__(message)
+        self.message, self.help = message, help_
+
+
+def named_by(file: str, workspace: Workspace) -> list[Deployment]:
+    """Return the deployment of each document of a file. Return none unless every document has one."""
+    documents = [loader.loaded for loader in documents_of(file, workspace)]
+    if not all((model := loaded.checked[0].model) and model.deployment for loaded in documents):
+        return []
+    try:
+        return [_find(loaded, workspace) for loaded in documents]
+    except _NotFound:
+        return []  # The file stays a unit of its own, and `explain_failure` reports the reason.
+
+
+def explain_failure(loaded: LoadedTopology, reject: Reject, workspace: Workspace) -> None:
+    """Report why `named_by` found nothing for a document that has ``deployment``."""
+    place = Place(0, ("deployment",), "value")
+    try:
+        _find(loaded, workspace)
+    except _NotFound as error:
+        reject(place, error.message, error.help)
+    else:
+        reject(place, phrase("deployment-not-in-each-document"), "correct that document, or move it to its own file")
+
+
+def _find(loaded: LoadedTopology, workspace: Workspace) -> Deployment:
+    model, file = loaded.checked[0].model, loaded.source.file
+    assert model is not None
+    assert model.deployment is not None
+    value = model.deployment
+    written, name = (value, None) if isinstance(value, str) else (value.path, value.name)
+    workspace = workspace_of(file, workspace)
+    found = _joined_by_hosts(_search(written, loaded, workspace), loaded, workspace)
+    if not found:
+        raise _NotFound(phrase("no-deployment-at-path", path=written), "`momlint inspect` shows what a folder holds")
+    names = listed([deployment.name for deployment in found], _MAX_LISTED)
+    selected = found if name is None else called(name, found)
+    if not selected:
+        raise _NotFound(phrase("no-such-deployment", name=name, path=written, names=names), "correct `name`")
+    if len(selected) > 1:
+        message = phrase("several-deployments", path=written, count=len(found), names=names)
+        raise _NotFound(message, "select one with `deployment: {path: …, name: …}`")
+    files = (*selected[0].files, *(source.file for source in loaded.sources))
+    return selected[0]._replace(files=tuple(dict.fromkeys(files)), described_by=DocumentRef(file, loaded.index))
+
+
+def _search(written: str, loaded: LoadedTopology, workspace: Workspace) -> list[Deployment]:
+    """Return the deployments at a path. No manifest claims their files."""
+    path = join(directory(loaded.source.file), written) or os.curdir
+    if is_address(path):
+        raise _NotFound(phrase("deployment-is-url", path=written), _RELATIVE)
+    try:
+        loaded.access.check(path)
+        os.stat(path)
+    except Refused as error:
+        raise _NotFound(phrase("unreadable-file", file=written, why=error.strerror), error.help) from error
+    except OSError as error:
+        raise _NotFound(
+            phrase("unreadable-file", file=written, why=(error.strerror or "").lower()), _RELATIVE
+        ) from error
+    except ValueError as error:
+        raise _NotFound(phrase("not-a-path", path=written), _RELATIVE) from error
+    # A file named `-` is not standard input.
+    path = os.path.join(os.curdir, path) if (path := os.path.normpath(path)) == "-" else path
+    found = discover([path], workspace.excludes, most=workspace.max_bytes, gitignore=workspace.gitignore)
+    if found.failures and found.kinds:
+        raise _NotFound(phrase("unreadable-file", file=written, why=found.failures[0]), "exclude what cannot be read")
+    return deployments_of(dict(sorted(found.kinds.items())), (), workspace)
+
+
+def _joined_by_hosts(found: Sequence[Deployment], loaded: LoadedTopology, workspace: Workspace) -> Sequence[Deployment]:
+    """Merge the deployments that the ``hosts`` of a topology file connect."""
+    hosts = declared_hosts(loaded.checked)
+    if len(found) < 2 or not hosts:
+        return found
+    owners: dict[str, set[int]] = defaultdict(set)
+    for number, deployment in enumerate(found):
+        for name in (name for part in parts_of(deployment, workspace) for name in part.configured):
+            owners[name].add(number)
+    edges = [
+        (number, min(targets))
+        for number, deployment in enumerate(found)
+        for (_, host, port), _ in deployment.peers
+        if len(targets := owners.get(declared_name(hosts, host, port) or "", ())) == 1
+    ]
+    return [reduce(_merged, (found[n] for n in sorted(group))) for group in connected(range(len(found)), edges)]
+
+
+def _merged(first: Deployment, second: Deployment) -> Deployment:
+    return Deployment(
+        first.name,
+        (*first.files, *second.files),
+        (*first.loose, *second.loose),
+        (*first.packages, *second.packages),
+        tuple(dict.fromkeys((*first.unread, *second.unread))),
+        (*first.peers, *second.peers),
+        (*first.former_names, *second.former_names),
+        (*first.router_groups, *second.router_groups),
+    )

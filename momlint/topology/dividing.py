@@ -1,0 +1,173 @@
+"""Divides a topology file among the unconnected broker families of its deployment.
+
+Each family keeps its own topology, and with it its own topic syntax. An entry goes to the family whose brokers it
+names. An entry that names brokers of several families makes them one topology.
+"""
+
+from __future__ import annotations
+
+import copy
+import re
+from collections import defaultdict
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
+from dataclasses import replace
+from typing import Any, NamedTuple, TypeVar
+
+from momlint.base.components import connected
+from momlint.base.globs import matching_names
+from momlint.base.phrasing import phrase
+from momlint.findings import Draft, Place
+from momlint.topology.validate import Checked, Path
+
+T = TypeVar("T")
+
+#: The words of a formula that may be broker names.
+_WORD = re.compile(r'"([^"]*)"|([^\s"()!&|=<>,{}\[\]]+)')
+#: The broker names and patterns in one entry of each section, given its key and value.
+_NAMES: Mapping[Path, Callable[[Any, Any], Iterable[str]]] = {
+    ("topics",): lambda _, topic: [
+        name if isinstance(name, str) else name.broker
+        for names in ((topic.publishers, topic.subscribers, topic.never) if topic else ())
+        for name in names or ()
+    ],
+    ("queues",): lambda _, queue: [*(queue.producers or ()), *(queue.consumers or ())],
+    ("subscriptions",): lambda _, interest: [interest.at],
+    ("publications",): lambda _, interest: [interest.at],
+    ("links",): lambda _, link: link.between or [link.source, link.target],
+    ("failures", "takeover"): lambda name, targets: [name, *([targets] if isinstance(targets, str) else targets)],
+    ("specs",): lambda _, spec: [quoted or bare for quoted, bare in _WORD.findall(spec.ctl or spec.ltl)],
+}
+#: The sections that map names to lists of failing brokers and links.
+_FAILING: Sequence[Path] = (("groups",), ("failures", "colours"))
+#: The sections that concern no broker, and therefore go to one topology only.
+_UNDIVIDED = ("name", "findings", "pubsub", "sites", "delivery", "clients", "simulation")
+
+
+class Candidate(NamedTuple):
+    """The broker names of one family, and whether its brokers are routers."""
+
+    names: Collection[str]
+    routed: bool
+
+
+class Division(NamedTuple):
+    """The candidate numbers of each topology, with its documents or None, and the entries that fit no topology."""
+
+    groups: list[tuple[list[int], list[Checked] | None]]
+    conflicts: list[Draft]
+
+
+def changed(model: T, **fields: object) -> T:
+    """Return a copy of a validated model with other field values."""
+    result = copy.copy(model)
+    result.__dict__.update(fields)
+    return result
+
+
+def divide(documents: Sequence[Checked], candidates: Sequence[Candidate]) -> Division:
+    """Assign each entry of the documents to a topology."""
+    owners: dict[str, list[int]] = defaultdict(list)
+    # A router is also in the bridged topology of the brokers that it exchanges messages with.
+    for number, candidate in sorted(enumerate(candidates), key=lambda item: not item[1].routed):
+        for name in candidate.names:
+            owners[name].append(number)
+    homes: dict[tuple[int, Path, Any], list[int]] = {}
+    conflicts = []
+    for document, checked in enumerate(documents):
+        for section, names_of in _NAMES.items():
+            for key, value in _items(checked, section):
+                home = _home([owners[name] for one in names_of(key, value) for name in matching_names(one, owners)])
+                if len({candidates[number].routed for number in home}) > 1:
+                    source_key = checked.kept[section][key] if section in checked.kept else key
+                    help_ = "write one entry for the routers and one for the brokers"
+                    place = Place(document, (*section, source_key))
+                    conflicts.append(Draft("MOM102", place, phrase("routers-and-brokers"), help_))
+                else:
+                    homes[document, section, key] = home
+    named = {number for home in homes.values() for number in home}
+    named = named or {number for number, candidate in enumerate(candidates) if candidate.routed} or {0}
+    first = min(named)
+    edges = [(home[0], number) for home in homes.values() for number in home]
+    groups: list[tuple[list[int], list[Checked] | None]] = []
+    for group in sorted(map(sorted, connected(range(len(candidates)), edges))):
+        selection = _Selection(set(group), first in group, not named.isdisjoint(group), owners, homes)
+        own = [selection.of(document, checked) for document, checked in enumerate(documents)]
+        is_described = selection.has_requirements or any(checked.model and checked.model.brokers for checked in own)
+        groups.append((group, own if is_described else None))
+    return Division(groups, conflicts)
+
+
+def _home(choices: Sequence[Sequence[int]]) -> list[int]:
+    """Return the candidates that together have all names of an entry. `choices` lists those that have each name."""
+    common = [number for own in choices[:1] for number in own if all(number in others for others in choices)]
+    home = common[:1]
+    for own in sorted(choices, key=len):
+        if not any(number in home for number in own):
+            home.append(own[-1])
+    return home
+
+
+def _section(checked: Checked, path: Path) -> Any:
+    value: Any = checked.model
+    for key in path:
+        value = value and getattr(value, str(key))
+    return value
+
+
+def _items(checked: Checked, path: Path) -> Iterator[tuple[Any, Any]]:
+    section = _section(checked, path) or ()
+    yield from section.items() if isinstance(section, dict) else enumerate(section)
+
+
+class _Selection(NamedTuple):
+    """Selects the entries for the candidates in `numbers`. The first topology also gets those with unknown names."""
+
+    numbers: set[int]
+    is_first: bool
+    has_requirements: bool
+    owners: Mapping[str, Sequence[int]]
+    homes: Mapping[tuple[int, Path, Any], Sequence[int]]
+
+    def of(self, document: int, checked: Checked) -> Checked:
+        """Return a document without the entries of other topologies."""
+        if checked.model is None:
+            return checked
+        kept = dict(checked.kept)
+        values: dict[Path, Any] = {} if self.is_first else {(section,): None for section in _UNDIVIDED}
+        for path in filter(lambda path: _section(checked, path), _NAMES):
+            homes = ((key, self.homes.get((document, path, key))) for key, _ in _items(checked, path))
+            keys = [key for key, home in homes if home is not None and self._has(home[:1])]
+            values[path] = _only(_section(checked, path), keys, path, kept) or None
+        groups = {name for name, _ in _items(checked, ("groups",))}
+        for path in filter(lambda path: _section(checked, path), _FAILING):
+            values[path] = {}
+            for name, members in _items(checked, path):
+                keys = [n for n, member in enumerate(members or ()) if member in groups or self._may_fail(member)]
+                values[path][name] = _only(members or [], keys, (*path, name), kept)
+        brokers = {name: entry for name, entry in _items(checked, ("brokers",)) if self._has(self.owners.get(name, ()))}
+        values["brokers",] = brokers or None
+        if not self.has_requirements:
+            values |= {("failures",): None, ("groups",): None, ("routing",): None}
+        fields = {str(path[0]): value for path, value in values.items() if len(path) == 1}
+        if checked.model.failures is not None and self.has_requirements:
+            failures = {str(path[1]): value for path, value in values.items() if len(path) == 2}
+            fields["failures"] = changed(checked.model.failures, **failures)
+        emptied = {".".join(map(str, path)) for path, value in values.items() if value is None}
+        order = {name: rank for name, rank in checked.order.items() if emptied.isdisjoint((name, name.split(".")[0]))}
+        return replace(checked, model=changed(checked.model, **fields), kept=kept, order=order)
+
+    def _has(self, candidates: Sequence[int]) -> bool:
+        return not self.numbers.isdisjoint(candidates) if candidates else self.is_first
+
+    def _may_fail(self, member: str) -> bool:
+        """Return whether a member of a colour or group belongs here. A link's name starts with a broker's."""
+        prefixes = [member, *(member[: match.start()] for match in re.finditer(r"\.|--|->", member))]
+        return self._has(next((self.owners[name] for name in prefixes if name in self.owners), ()))
+
+
+def _only(section: Any, keys: Sequence[Any], path: Path, kept: dict[Path, list[int]]) -> Any:
+    """Return the entries of a mapping or list with these keys. Record a list's source positions in `kept`."""
+    if isinstance(section, dict):
+        return {key: section[key] for key in keys}
+    kept[path] = [kept[path][key] for key in keys] if path in kept else [*keys]
+    return [section[key] for key in keys]
