@@ -63,6 +63,7 @@ class Observer(handlers.MessagingHandler):
         self.arrivals: Counter[str] = Counter()
         self._url, self._broker_port, self._address = f"127.0.0.1:{router_port}", broker_port, address
         self._consumers: dict[str, list[Any]] = defaultdict(list)
+        self._is_busy = False
         self._steps = [self._connect, self._attach, self._send, self._stop]
 
     def on_start(self, event: Any) -> None:
@@ -72,7 +73,10 @@ class Observer(handlers.MessagingHandler):
         self.on_timer_task(event)
 
     def on_timer_task(self, event: Any) -> None:
-        self._steps.pop(0)(event.container)
+        # Take the next step only after an interval without traffic.
+        if not self._is_busy:
+            self._steps.pop(0)(event.container)
+        self._is_busy = False
         if self._steps:
             event.container.schedule(0.3, self)
 
@@ -90,12 +94,13 @@ class Observer(handlers.MessagingHandler):
         running_container.stop()
 
     def on_link_opening(self, event: Any) -> None:
-        link = event.link
+        link, self._is_busy = event.link, True
         link.source.address, link.target.address = link.remote_source.address, link.remote_target.address
         if link.is_sender:
             self._consumers[link.source.address].append(link)
 
     def on_message(self, event: Any) -> None:
+        self._is_busy = True
         if event.link == self._receiver:
             self.arrivals["consumer"] += 1
         elif self.arrivals.total() <= MOST_VISITS:
