@@ -10,11 +10,11 @@ from momlint.analysers.bridged.analyser import SECONDS
 from momlint.analysers.bridged.form import Relay, relay_of
 from momlint.analysers.bridged.graph import MAX_COPIES
 from momlint.analysers.bridged.patterns import TooLarge
-from momlint.analysers.bridged.resilience import Element, elements, without
+from momlint.analysers.bridged.scenarios import Element, Scenario, elements, scenario_in, scenario_of
 from momlint.base.clock import limited
 from momlint.base.errors import UsageError
 from momlint.base.phrasing import arrow, counted, joined
-from momlint.cli import exits
+from momlint.cli import exits, topologies
 from momlint.cli.console import complain
 from momlint.cli.query import Query
 from momlint.flow.causes import Cause, Explanation, explain
@@ -63,7 +63,9 @@ def _answer(query: Query, fail: Sequence[str], compute: Callable[[], _Result]) -
     subject = "topics" if arguments.topic is None else f"a message on {arguments.topic}"
     title = f"topology {query.topology.name}: {subject} from {arguments.source}"
     title += (f" to {arguments.dest}" if arguments.dest else "") + (f" ({joined(fail)} failed)" if fail else "")
-    query.print([title, *result.lines], result.data)
+    colour = {} if arguments.colour is None else {"colour": arguments.colour}
+    title += f" in colour {arguments.colour}" if colour else ""
+    query.print([title, *result.lines], colour | result.data)
     return exits.OK if result.success else exits.FINDINGS
 
 
@@ -76,29 +78,55 @@ def _check_topic(query: Query, topic: str) -> None:
         raise UsageError(f"--topic: `{topic}` has a wildcard; name one topic, or run `momlint trace` without --topic")
 
 
+def _scenario(query: Query, fail: Sequence[str]) -> Scenario:
+    """Return the scenario that ``--colour`` or ``--fail`` selects."""
+    relay, name = relay_of(query.topology), query.arguments.colour
+    if name is None:
+        return Scenario(relay, tuple(_failed(relay, one) for one in fail))
+    if fail:
+        raise UsageError("--colour and --fail both select a failure scenario; choose one")
+    return scenario_in(relay, query.topology.colours[topologies.colour(query.topology, name)])
+
+
 def _failed(relay: Relay, name: str) -> Element:
-    """Find a broker, or a connection by its name or one of its links. The ``broker.`` prefix is optional."""
+    """Find a broker, a group, or a connection by its name or one of its links. The ``broker.`` prefix is optional."""
     parts = elements(relay)
-    connections = {one.connection: one for one in parts}
-    known = {relay.topology.links[arc.link].id: connections[arc.connection] for arc in relay.arcs}
-    known.update({one.name: one for one in parts})
+    known = {one.name: one for one in parts}
+    links = [link.id for link in relay.topology.links]
     if name in known:
         return known[name]
+    if name in relay.names:
+        return scenario_of(relay, brokers=[relay.names.index(name)]).failed[0]
+    if name in links and (failed := scenario_of(relay, links=[links.index(name)]).failed):
+        return failed[0]
     found = [one for one in parts if one.kind == "connection" and one.name.endswith(f".{name}")]
     if len(found) > 1:
         raise UsageError(f"--fail: `{name}` is ambiguous; choose {joined([one.name for one in found], 'or')}")
     if not found:
-        raise UsageError(f"--fail: there is no broker or link `{name}`{did_you_mean(name, [*known])}")
+        raise UsageError(f"--fail: there is no broker or link `{name}`{did_you_mean(name, [*links, *known])}")
     return found[0]
 
 
+def _ends(query: Query, scenario: Scenario) -> tuple[int, int | None, list[str]]:
+    """Return the brokers that serve the clients of ``--from`` and ``--to``, and a line for each one that failed."""
+    names, lines, ends = scenario.normal.names, [], {}
+    for broker in (query.start, query.goal):
+        if broker is not None and (target := scenario.moved.get(broker)) is not None:
+            ends[broker] = target
+            lines.append(f"{names[broker]} has failed, and its clients move to {names[target]}")
+        elif broker in scenario.down and scenario.colour is not None:
+            lines.append(f"{names[broker]} has failed in this colour")
+    return ends.get(query.start, query.start), None if query.goal is None else ends.get(query.goal, query.goal), lines
+
+
 def _trace(query: Query, fail: Sequence[str]) -> _Result:
-    source, dest, topic = query.arguments.source, query.arguments.dest, query.arguments.topic
-    relay = relay_of(query.topology)
-    relay = without(relay, [_failed(relay, name) for name in fail])
+    scenario = _scenario(query, fail)
+    relay, topic = scenario.relay, query.arguments.topic
+    start, goal, notes = _ends(query, scenario)
+    source, dest = relay.names[start], query.arguments.dest if goal is None else relay.names[goal]
     data: dict[str, object]
     if topic is None:
-        patterns, loops = travelling(relay, query.start, dest)
+        patterns, loops = travelling(relay, start, dest)
         reached = {one.broker for one in patterns}
         groups: dict[tuple[str, str, str], list[str]] = defaultdict(list)
         for one in patterns:
@@ -110,7 +138,7 @@ def _trace(query: Query, fail: Sequence[str]) -> _Result:
         )
         data = {"patterns": [one._asdict() | {"topics": one.topics._asdict()} for one in patterns]}
     else:
-        message = Message(relay, query.start, topic)
+        message = Message(relay, start, topic)
         deliveries, loops, (hops, stops) = message.deliveries(), message.loops, message.route()
         reached = {source, *(one.broker for one in deliveries)}
         lines = [*_route_lines(query.opened, hops, stops, deliveries)]
@@ -119,7 +147,7 @@ def _trace(query: Query, fail: Sequence[str]) -> _Result:
             "hops": [_step(query.opened, one) | {"depth": one.depth, "repeats": one.repeats} for one in hops],
             "stops": [_step(query.opened, one) | {"reason": one.reason} for one in stops],
         }
-    arrives = dest in reached and dest not in fail
+    arrives = dest in reached and goal not in scenario.down
     if loops:
         lines.append(f"{'some topics loop' if topic is None else 'the message loops'} forever")
     if dest is None:
@@ -128,7 +156,9 @@ def _trace(query: Query, fail: Sequence[str]) -> _Result:
         data["arrives"] = arrives
         reason = ": no link connects their deployments" if query.goal is None else ""
         lines.append(f"arrives at {dest}" if arrives else f"does not arrive at {dest}{reason}")
-    return _Result(not loops if dest is None else arrives, lines, {"failed": [*fail], "loops": loops, **data})
+    return _Result(
+        not loops if dest is None else arrives, [*notes, *lines], {"failed": [*fail], "loops": loops, **data}
+    )
 
 
 def _route_lines(
@@ -172,8 +202,13 @@ def _step(topology: Topology, step: Hop | Stop) -> dict[str, object]:
 
 
 def _why(query: Query, topic: str) -> _Result:
-    message = Message(relay_of(query.topology), query.start, topic)
-    found = Explanation([], [], []) if query.goal is None else explain(message, query.goal)
+    scenario = _scenario(query, ())
+    start, goal, notes = _ends(query, scenario)
+    message, dest = (
+        Message(scenario.relay, start, topic),
+        query.arguments.dest if goal is None else scenario.normal.names[goal],
+    )
+    found = Explanation([], [], []) if goal is None else explain(message, goal)
     sources = {one: query.opened.line(one.place) for one in (*found.lines, *found.alternatives)}
 
     def rows(causes: Sequence[Cause]) -> list[str]:
@@ -191,12 +226,12 @@ def _why(query: Query, topic: str) -> _Result:
             lines += ["Delivery depends on:", *rows(found.lines)]
         if found.alternatives:
             lines += ["It takes several paths, and needs at least one of these lines:", *rows(found.alternatives)]
-        if all(one.subscribed is False for one in message.deliveries() if one.broker == query.arguments.dest):
-            lines.append(f"No subscription at {query.arguments.dest} matches it.")
+        if all(one.subscribed is False for one in message.deliveries() if one.broker == dest):
+            lines.append(f"No subscription at {dest} matches it.")
     elif found.lines:
         lines = ["does not arrive", "The path with the fewest obstacles is blocked by:", *rows(found.lines)]
     else:
-        lines = [f"does not arrive: found no links that lead to {query.arguments.dest}"]
+        lines = [f"does not arrive: found no links that lead to {dest}"]
     if message.loops:
         lines.append("The message loops forever; `momlint trace` shows where.")
     data: dict[str, object] = {
@@ -207,7 +242,7 @@ def _why(query: Query, topic: str) -> _Result:
         "either": [[*map(as_json, found.alternatives)]] if found.alternatives else [],
         "way": [],
     }
-    return _Result(bool(found.path), lines, data)
+    return _Result(bool(found.path), [*notes, *lines], data)
 
 
 def _copies(count: int | None) -> str:

@@ -49,8 +49,6 @@ class Query:
         self.start = topologies.broker(self.topology, arguments.source, "--from")
         dest, elsewhere = arguments.dest, []
         if self.opened.bridged:
-            if arguments.colour is not None:
-                raise UsageError("--colour does not apply to bridged topologies; use `momlint trace --fail`")
             if dest not in self.opened.brokers:
                 elsewhere = [one for one in everything if dest in one.brokers]
         elif arguments.topic is not None:

@@ -58,7 +58,8 @@ class EndNames:
         name = self._peers.name_at(broker, address, end.key)
         if name is not None:
             if name not in self._taken:
-                self.implied[broker.id].append(Implied(reserve(name, self._taken), address.at, external=False))
+                host = self._peers.name_at(broker, address) if end.key else None
+                self.implied[broker.id].append(Implied(reserve(name, self._taken), address.at, False, host))
             return name
         if self._peers.manifest.closed and not address.unknown:
             return None
@@ -79,6 +80,11 @@ class EndNames:
             name = self._peers.name_at(broker, address, route.remote.key)
             if name in self._taken and name and not changes_protocol(broker, route, address, self._peers):
                 yield name
+            elif name is None and self._peers.manifest.declares_failures:
+                # An external standby never fails, so the route does not reach the addresses after it.
+                yield from filter(
+                    None, [self._name(broker, route.remote._replace(addresses=(address,), external_id=()))]
+                )
 
 
 def changes_protocol(broker: Broker, route: Route, standby: Address, peers: Peers) -> bool:

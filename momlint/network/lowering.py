@@ -71,6 +71,20 @@ class Lowered(NamedTuple):
                     parts[peers.name(broker.id, node.key)] = peers.name(broker.id, node.part_of)
         return parts
 
+    @property
+    def hosts(self) -> dict[str, str]:
+        """Map each virtual host, account and internal step to the broker process that runs it."""
+        network, peers = self.network, self.network.peers
+        hosts = {
+            peers.name(broker.id, node.key): peers.name_of(broker)
+            for broker in network.brokers.values()
+            for node in broker.nodes
+            if node.key and (broker.id, node.key) not in peers.renamed
+        }
+        hosts.update((node.name, node.host) for nodes in network.implied.values() for node in nodes if node.host)
+        returning = (link for link in network.all_links() if _returns(link))
+        return hosts | {_extra_name(link, peers): hosts.get(link.tail, link.tail) for link in returning}
+
     def link_traits(self) -> dict[str, LinkTraits]:
         """Return the traits of each link, by link id."""
         return link_traits(self.network)

@@ -27,11 +27,12 @@ class Link(NamedTuple):
 
 
 class Implied(NamedTuple):
-    """A node that a route names and no file declares."""
+    """A node that a route names and no file declares. `host` names the known broker that runs it, if any."""
 
     name: str
     at: At
     external: bool
+    host: str | None = None
 
 
 @dataclass(frozen=True, slots=True)

@@ -125,6 +125,10 @@ class Configuration(Protocol):
     def parts(self) -> Mapping[str, str]:
         """Map each broker that only models an internal step to the broker that it belongs to."""
 
+    @property
+    def hosts(self) -> Mapping[str, str]:
+        """Map each virtual host, account and internal step to the broker process that runs it."""
+
     def link_traits(self) -> dict[str, LinkTraits]:
         """Return the traits of each link, by link id."""
 
@@ -324,7 +328,9 @@ class Loader:
         if (files := loaded.configuration) is None:
             loaded.topology = resolver.run()
         else:
-            loaded.topology = resolver.run(has_routers=files.routed, inlets=files.inlets, parts=files.parts)
+            loaded.topology = resolver.run(
+                has_routers=files.routed, inlets=files.inlets, parts=files.parts, hosts=files.hosts
+            )
         loaded.problems = [*self.problems(), *map(loaded.problem, resolver.drafts)]
         return loaded
 

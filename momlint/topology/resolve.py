@@ -55,16 +55,18 @@ class Resolver:
         has_routers: bool = False,
         inlets: Mapping[tuple[str, str], Inlet] | None = None,
         parts: Mapping[str, str] | None = None,
+        hosts: Mapping[str, str] | None = None,
     ) -> Topology | None:
         """Return the topology, or None if it has neither brokers nor a section that can be checked without them.
 
-        `has_routers` says that the configuration files of a manifest describe routers. `inlets` and `parts` are as in
+        `has_routers` says that the configuration files of a manifest describe routers. The other arguments are as in
         `momlint.topology.load.Configuration`.
         """
         context = self._context
         brokers = Brokers(context)
         brokers.resolve(self._completing)
         brokers.mark_parts(parts or {})
+        brokers.mark_hosts(hosts or {})
         if not brokers.declared and not any(section in context.section_places for section in WITHOUT_BROKERS):
             if "brokers" not in context.lost:
                 brokers.report_none_declared()

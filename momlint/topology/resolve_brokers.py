@@ -30,6 +30,7 @@ class Brokers:
         self.declared: list[Broker] = []
         self.index: dict[str, int] = {}
         self.unknown: dict[str, list[Place]] = {}
+        self._hosted: dict[str, list[int]] = {}
         self._matches: dict[str, list[int]] = {}
 
     def resolve(self, completing: int) -> None:
@@ -108,6 +109,17 @@ class Brokers:
                 self.declared[self.index[name]] = replace(
                     self.declared[self.index[name]], part_of=self.index.get(owner)
                 )
+
+    def mark_hosts(self, hosts: Mapping[str, str]) -> None:
+        """Record which broker process runs each virtual host, account and internal step."""
+        for name, host in hosts.items():
+            if name in self.index:
+                self.declared[self.index[name]] = replace(self.declared[self.index[name]], host=host)
+                self._hosted.setdefault(host, []).append(self.index[name])
+
+    def failing_with(self, name: str) -> tuple[int, ...]:
+        """Return the broker of this name and everything that it runs. The result is empty for an unknown name."""
+        return (*([self.index[name]] if name in self.index else ()), *self._hosted.get(name, ()))
 
     def look_up_pattern(self, pattern: str, number: int, path: Path, part: Part = "entry") -> list[int]:
         """Return the brokers that a name or a pattern with ``*`` matches. Record the reference if there are none."""

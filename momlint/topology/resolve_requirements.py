@@ -55,17 +55,11 @@ def report_unchecked_requirements(context: Context, topology: Topology) -> None:
             context.drafts.append(
                 Draft("MOM816", topic.durable_place, phrase("durable-not-checked"), "remove `durable`")
             )
-    if topology.colours_declared:
-        help_ = "state the failures under `failures.tolerate`, and remove `colours`"
-        report("failures.colours", phrase("colours-not-checked"), help_)
     tolerate = topology.tolerate
-    if tolerate is not None and tolerate.groups:
-        message = phrase("groups-not-checked")
-        report("failures.tolerate", message, "tolerate `links` or `brokers` instead")
     # The sites analyser checks `tolerate` against its own clients.
-    if tolerate is not None and (tolerate.links or tolerate.brokers) and "sites" not in context.section_places:
+    if tolerate not in (None, Tolerate()) and "sites" not in context.section_places:
         is_published = topology.publications or any(topic.publishers for topic in topology.topics)
-        is_subscribed = topology.subscriptions or any(topic.subscribers or topic.queues for topic in topology.topics)
-        if not (is_published and is_subscribed):
+        is_subscribed = any(not entry.local for entry in topology.subscriptions or ())
+        if not is_published and (is_subscribed or any(topic.subscribers for topic in topology.topics)):
             message = phrase("tolerate-not-checked")
             report("failures.tolerate", message, "declare `publications` and `subscriptions`, or `topics`")

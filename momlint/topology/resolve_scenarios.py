@@ -3,9 +3,10 @@
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
+from functools import cached_property
 from typing import TypeAlias
 
-from momlint.base.phrasing import phrase
+from momlint.base.phrasing import listed, phrase
 from momlint.findings import Draft, Place, RelatedDraft
 from momlint.topology.nearest import looks_like
 from momlint.topology.resolve_brokers import Brokers
@@ -127,7 +128,7 @@ class Scenarios:
         return tuple(sorted(links)), tuple(sorted(brokers))
 
     def _resolve_member(self, item: str, place: Place) -> _Failing:
-        """Resolve a name by trying link ids, link endpoints, brokers and groups, in that order."""
+        """Resolve a name by trying link ids, link endpoints, brokers, groups and connections, in that order."""
         names = self._links.names
         found = names.by_given_id.get(item) or self._links.find_by_endpoints(item)
         if found and item in self._brokers.index:
@@ -148,12 +149,12 @@ class Scenarios:
         if item in names.by_given_id:
             return tuple(names.by_given_id[item]), ()
         if not found:
-            if item in self._brokers.index:
-                return (), (self._brokers.index[item],)
+            if brokers := self._brokers.failing_with(item):
+                return (), brokers
             if item in self.group_index:
                 group = self.groups[self.group_index[item]]
                 return group.links, group.brokers
-            return None
+            return self._resolve_connection(item, place)
         if self._links.is_ambiguous(found) and not names.reported.intersection(found):
             called = ", ".join(f"`{self._links.declared[link].id}`" for link in found[:MAX_RELATED])
             self._context.drafts.append(
@@ -169,6 +170,28 @@ class Scenarios:
                 )
             )
         return tuple(found), ()
+
+    @cached_property
+    def _connections(self) -> dict[str, dict[str, list[int]]]:
+        """Index the links of each connection by its name, and by each part of that name that follows a dot."""
+        index: dict[str, dict[str, list[int]]] = {}
+        for number, link in enumerate(self._links.declared):
+            rest = link.connection or ""
+            while rest:
+                index.setdefault(rest, {}).setdefault(link.connection or "", []).append(number)
+                rest = rest.partition(".")[2]
+        return index
+
+    def _resolve_connection(self, item: str, place: Place) -> _Failing:
+        """Resolve the name of a connection. Its ``broker.`` prefix is optional if the rest is unique."""
+        found = self._connections.get(item)
+        if not found:
+            return None
+        if item not in found and len(found) > 1:
+            self._ambiguous_names.add(item)
+            message = phrase("several-connections", item=item, connections=listed([*found]))
+            self._context.drafts.append(Draft("MOM102", place, message, "write the connection's full name"))
+        return tuple(found.get(item) or next(iter(found.values()))), ()
 
     def _record_unknown(self, item: str, place: Place) -> None:
         """Record a name that is not a link, broker or group."""

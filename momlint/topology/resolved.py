@@ -6,7 +6,7 @@ reading order. Each record carries the `Place` where it was declared.
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import field
 from typing import Literal
 
@@ -89,6 +89,8 @@ class Broker:
     config_place: Place | None = None
     #: The broker that this one belongs to, if it only models an internal step such as a divert.
     part_of: int | None = None
+    #: The name of the broker process that runs this virtual host, account or internal step.
+    host: str | None = None
 
 
 @dataclass(frozen=True, slots=True)
@@ -344,6 +346,16 @@ class Topology:
     def place(self) -> Place:
         """Return the location of the topology's ``momlint:`` key."""
         return Place(0, ("momlint",), "key")
+
+    def with_hosted(self, brokers: Iterable[int]) -> list[int]:
+        """Return some brokers and everything that fails with them, in order."""
+        failed = set(brokers)
+        names = {self.brokers[number].id for number in failed}
+        return [
+            number
+            for number, broker in enumerate(self.brokers if failed else ())
+            if number in failed or broker.host in names or broker.part_of in failed
+        ]
 
     @property
     def has_requirements(self) -> bool:

@@ -2,13 +2,15 @@
 
 from __future__ import annotations
 
+import time
 from typing import TYPE_CHECKING
 
 from momlint.analysers.bridged.classes import Passed, Rewritten
 from momlint.analysers.bridged.form import relay_of
 from momlint.analysers.bridged.outcomes import AnalysedClass, Outcomes
 from momlint.analysers.bridged.patterns import Constrained, Tokens, TooLarge
-from momlint.analysers.bridged.resilience import Element, failing, taken, without
+from momlint.analysers.bridged.resilience import taken
+from momlint.analysers.bridged.scenarios import Scenario, colours_of, scenario_of
 from momlint.base.clock import limited
 from momlint.base.errors import ReplayError
 from momlint.base.phrasing import counted, joined
@@ -35,7 +37,7 @@ def draw(
 ) -> Picture:
     """Build the diagram of a bridged topology. `findings` supplies the undelivered messages.
 
-    The failure in `sight` gets a scenario if it can be analysed within the limits.
+    Each colour, and the failure in `sight`, gets a scenario if it can be analysed within the limits.
     """
     topology = loaded.topology
     assert topology is not None
@@ -54,8 +56,12 @@ def draw(
         return picture
     copies = _Copies(loaded, picture, outcomes, places)
     copies.run(findings)
+    deadline = time.monotonic() + seconds
+    colours = colours_of(outcomes.relay)
+    if omitted := sum(not copies.fail(scenario, deadline - time.monotonic()) for scenario in colours):
+        picture.notes.append(f"The search space is too large for {counted(omitted, 'colour')}.")
     if sight.failure is not None and any(sight.failure):
-        copies.fail(*sight.failure, seconds)
+        copies.fail(scenario_of(outcomes.relay, *sight.failure), seconds, sight.failure)
     return picture
 
 
@@ -156,36 +162,44 @@ class _Copies:
 
     # -- failures ------------------------------------------------------------------------------------------------------
 
-    def fail(self, links: tuple[int, ...], brokers: tuple[int, ...], seconds: float) -> None:
-        """Add a scenario in which these brokers and the connections of these links fail, unless it is too large."""
+    def fail(
+        self, scenario: Scenario, seconds: float, chosen: tuple[tuple[int, ...], tuple[int, ...]] | None = None
+    ) -> bool:
+        """Add a failure scenario, or return False if it is too large. `chosen` holds the user's links and brokers."""
         relay = self.outcomes.relay
-        failed = failing(relay, links, brokers)
         try:
-            found = limited(seconds, lambda: self._failed(failed, set(brokers))) if self.outcomes.whole else None
+            found = limited(seconds, lambda: self._failed(scenario)) if self.outcomes.whole and seconds > 0 else None
         except (TooLarge, ReplayError):
             found = None
         if found is None:
-            return
+            return False
         lost, deliveries = found
-        analysed = tuple((source, relay.wanted[number].broker, relay.wanted[number].name) for source, number in lost)
-        state = len(self.picture.states)
         # Without declared subscriptions, the page shows losses per broker pair.
-        name = " + ".join(one.name for one in failed)
-        self.picture.states.append(State(name, "supposed", links, brokers, -1, analysed if relay.wanted else None))
+        analysed = tuple((source, relay.wanted[number].broker, relay.wanted[number].name) for source, number in lost)
+        if (colour := scenario.colour) is None:
+            assert chosen is not None
+            state = State(" + ".join(one.name for one in scenario.failed), "supposed", *chosen)
+        else:
+            connections = {name for element in scenario.failed for name in element.connections}
+            links = tuple(dict.fromkeys(arc.link for arc in relay.arcs if arc.connection in connections))
+            at = self.places.of(self.loaded, colour.place)
+            state = State(colour.name, "colour", links, tuple(sorted(scenario.down)), at)
         for pair, delivery in zip(self.picture.pairs, deliveries, strict=False):
             if delivery != pair.usual:
-                pair.others[state] = delivery
+                pair.others[len(self.picture.states)] = delivery
+        self.picture.states.append(state._replace(lost=analysed if relay.wanted else None))
+        return True
 
-    def _failed(self, failed: Sequence[Element], down: set[int]) -> tuple[list[tuple[int, int]], list[Delivery]]:
+    def _failed(self, scenario: Scenario) -> tuple[list[tuple[int, int]], list[Delivery]]:
         """Return the lost subscriptions and the outcome for each pair after a failure."""
-        left = Outcomes(without(self.outcomes.relay, failed), "graph")
+        left = Outcomes(scenario.relay, "graph")
         left.compute()
         parts = _Parts(self.outcomes, left)
         deliveries = [
-            self._left(left, parts.of(one), pair, topic, down)
+            self._left(left, parts.of(one), pair, topic, scenario.down)
             for pair, (one, topic) in zip(self.picture.pairs, self.analysed, strict=False)
         ]
-        return taken(self.outcomes, left, failed), deliveries
+        return taken(self.outcomes, left, scenario), deliveries
 
     def _left(
         self,
@@ -193,7 +207,7 @@ class _Copies:
         parts: Sequence[tuple[AnalysedClass, Tokens]] | None,
         pair: Pair,
         topic: Rewritten,
-        down: set[int],
+        down: frozenset[int],
     ) -> Delivery:
         """Return the worst outcome among the `parts` of a topic pattern after a failure. None means unaffected."""
         names = left.relay.names

@@ -1,0 +1,203 @@
+"""Defines the failure scenarios of a bridged topology, and the topology that each one leaves."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from dataclasses import dataclass, replace
+from functools import cached_property
+from itertools import combinations, product
+from typing import NamedTuple
+
+from momlint.analysers.bridged.form import Arc, Need, Relay
+from momlint.base.phrasing import joined, phrase
+from momlint.findings import Draft, Place, RelatedDraft, Witness
+from momlint.topology.resolved import Colour, Tolerate
+
+
+class Element(NamedTuple):
+    """A unit of failure. `kind` is ``connection``, ``broker`` or ``group``. `name` and `place` are as declared.
+
+    `connections` holds values of `Arc.connection`. `brokers` includes the virtual hosts and accounts of a broker.
+    """
+
+    kind: str
+    name: str
+    place: Place
+    connections: tuple[str, ...] = ()
+    brokers: tuple[int, ...] = ()
+
+
+@dataclass(frozen=True, eq=False)
+class Scenario:
+    """The topology `normal` after some elements have failed. `colour` is None unless a colour declares them."""
+
+    normal: Relay
+    failed: tuple[Element, ...]
+    colour: Colour | None = None
+
+    @cached_property
+    def down(self) -> frozenset[int]:
+        """Return the failed brokers."""
+        return frozenset(broker for element in self.failed for broker in element.brokers)
+
+    @cached_property
+    def changed(self) -> dict[int, Arc | None]:
+        """Return each arc that moves to a standby broker, and None for each arc that stops working."""
+        normal, down = self.normal, self.down
+        connections = {connection for element in self.failed for connection in element.connections}
+        changed: dict[int, Arc | None] = {}
+        for number, arc in enumerate(normal.arcs):
+            if arc.connection in connections:
+                changed[number] = None
+            elif arc.tail in down or arc.head in down:
+                standbys = dict(normal.topology.links[arc.link].alternatives)
+                tail, head = (self._first_up((end, *standbys.get(end, ()))) for end in (arc.tail, arc.head))
+                is_lost = tail is None or head is None or tail == head
+                changed[number] = None if is_lost else arc._replace(tail=tail, head=head)  # type: ignore[arg-type]
+        return changed
+
+    @cached_property
+    def moved(self) -> dict[int, int | None]:
+        """Return the broker that takes over the clients of each failed broker, or None if they are exempt."""
+        return {broker: self._first_up(self._adopters(broker)) for broker in self.down}
+
+    @cached_property
+    def relay(self) -> Relay:
+        """Return the topology after failover. Arcs and subscriptions keep their numbers; `outs` says which arcs work."""
+        normal = self.normal
+        if not self.failed:
+            return normal
+        relay = rewired(normal, self.changed)
+        if all(target is None for target in self.moved.values()):
+            return relay
+        published, wanted = (tuple(map(self._taken_over, needs)) for needs in (normal.published, normal.wanted))
+        return replace(relay, published=published, wanted=wanted)
+
+    @property
+    def words(self) -> str:
+        """Return the failed elements, formatted for a message."""
+        return joined([f"{element.kind} `{element.name}`" for element in self.failed])
+
+    def _first_up(self, brokers: Iterable[int]) -> int | None:
+        return next((broker for broker in brokers if broker not in self.down), None)
+
+    def _adopters(self, broker: int) -> Iterator[int]:
+        """Yield the takeover targets of a broker. A virtual host moves to its namesake at the target of its host."""
+        topology, names = self.normal.topology, self.normal.names
+        yield from topology.takeover.get(broker, ())
+        if (host := topology.brokers[broker].host) is not None:
+            for target in (one for failed, own in topology.takeover.items() if names[failed] == host for one in own):
+                namesake = names[target] + names[broker].removeprefix(host)
+                yield names.index(namesake) if namesake in names else target
+
+    def _taken_over(self, need: Need) -> Need:
+        # A binding is part of the failed broker's configuration, so it does not move.
+        target = None if need.local or need.pattern is None else self.moved.get(need.broker)
+        return need if target is None else self.normal.as_called(need, target)._replace(broker=target)
+
+
+def rewired(relay: Relay, changed: Mapping[int, Arc | None]) -> Relay:
+    """Return a topology in which some arcs are replaced. None disables an arc."""
+    arcs, outs = [*relay.arcs], [*relay.outs]
+    added: dict[int, list[int]] = {arcs[number].tail: [] for number in changed}
+    for number, arc in changed.items():
+        if arc is not None:
+            arcs[number] = arc
+            added.setdefault(arc.tail, []).append(number)
+    for broker, numbers in added.items():
+        outs[broker] = tuple(sorted([*(number for number in outs[broker] if number not in changed), *numbers]))
+    return replace(relay, arcs=tuple(arcs), outs=tuple(outs))
+
+
+def elements(relay: Relay) -> list[Element]:
+    """Return all units of failure: the connections, then the brokers and then the groups, in declaration order."""
+    topology = relay.topology
+    connections: dict[str, Element] = {}
+    for arc in relay.arcs:
+        if arc.connection not in connections and not _is_internal(relay, arc):
+            connections[arc.connection] = _connection(relay, arc)
+    groups = [
+        Element("group", group.name, group.place, tuple(_connections(relay, group.links)), group.brokers)
+        for group in topology.groups
+    ]
+    return [*connections.values(), *_brokers(relay, range(len(topology.brokers))), *groups]
+
+
+def _is_internal(relay: Relay, arc: Arc) -> bool:
+    """Return whether an arc models a step inside one broker, which cannot fail alone."""
+    brokers = relay.topology.brokers
+    return brokers[arc.tail].part_of == arc.head or brokers[arc.head].part_of == arc.tail
+
+
+def _connection(relay: Relay, arc: Arc) -> Element:
+    link = relay.topology.links[arc.link]
+    name = link.id if link.connection is None else link.connection
+    return Element("connection", name, link.place, (arc.connection,))
+
+
+def _connections(relay: Relay, links: Iterable[int]) -> dict[str, Element]:
+    chosen = set(links)
+    return {arc.connection: _connection(relay, arc) for arc in relay.arcs if arc.link in chosen} if chosen else {}
+
+
+def _brokers(relay: Relay, numbers: Iterable[int]) -> list[Element]:
+    """Group brokers by the process that runs them."""
+    brokers = relay.topology.brokers
+    hosted: dict[str, list[int]] = {}
+    for number in numbers:
+        hosted.setdefault(brokers[number].host or brokers[number].id, []).append(number)
+    return [Element("broker", name, brokers[own[0]].place, (), tuple(own)) for name, own in hosted.items()]
+
+
+def scenario_of(relay: Relay, links: Sequence[int] = (), brokers: Sequence[int] = ()) -> Scenario:
+    """Return the scenario in which some links and brokers fail. A link fails with its whole connection."""
+    failed = relay.topology.with_hosted(brokers)
+    return Scenario(relay, (*_connections(relay, links).values(), *_brokers(relay, failed)))
+
+
+def scenario_in(relay: Relay, colour: Colour) -> Scenario:
+    """Return the scenario of a colour."""
+    return replace(scenario_of(relay, colour.failed_links, colour.failed_brokers), colour=colour)
+
+
+def colours_of(relay: Relay) -> list[Scenario]:
+    """Return the scenario of each colour whose failures are all known, in file order."""
+    return [scenario_in(relay, colour) for colour in relay.topology.colours if not colour.incomplete]
+
+
+def tolerated(relay: Relay) -> Iterator[Scenario]:
+    """Yield each combination of failures that ``tolerate`` covers, smallest first."""
+    promise = relay.topology.tolerate or Tolerate()
+    limits = {"connection": promise.links, "broker": promise.brokers, "group": promise.groups}
+    units = elements(relay) if any(limits.values()) else []
+    kinds = [[element for element in units if element.kind == kind] for kind in limits]
+    choices = (range(min(limit, len(own)), -1, -1) for limit, own in zip(limits.values(), kinds, strict=True))
+    for counts in sorted(filter(any, product(*choices)), key=sum):
+        yield from (Scenario(relay, failed) for failed in _combined(kinds, counts))
+
+
+def _combined(kinds: Sequence[Sequence[Element]], counts: Sequence[int]) -> Iterator[tuple[Element, ...]]:
+    """Yield each choice of some elements of every kind. Unlike `itertools.product`, this is lazy."""
+    for first in combinations(kinds[0], counts[0]):
+        yield from ((*first, *rest) for rest in _combined(kinds[1:], counts[1:])) if kinds[1:] else (first,)
+
+
+def named(draft: Draft, scenario: Scenario) -> Draft:
+    """Return a finding that names the scenario in which it exists."""
+    witness, colour = draft.witness or Witness(), scenario.colour
+    if colour is None:
+        names = tuple(element.name for element in scenario.failed)
+        verb = "fails" if len(names) == 1 else "fail"
+        return replace(
+            draft,
+            message=phrase("after-failure", failed=scenario.words, verb=verb, message=draft.message),
+            witness=replace(witness, cut=names),
+            data={**draft.data, "failed": names},
+        )
+    return replace(
+        draft,
+        message=phrase("only-in-colour", colour=colour.name, message=draft.message),
+        witness=replace(witness, colour=colour.name),
+        related=(*draft.related, RelatedDraft(colour.place, f"colour `{colour.name}` is declared here")),
+        data={**draft.data, "colour": colour.name},
+    )
