@@ -167,8 +167,9 @@ class Draft:
 
     `message` states the problem in one sentence, `label` annotates the primary location, and `help` gives advice. They
     do not repeat `witness`, `affected` or `related`, which the reports add. `data` holds the names in the message.
-    `steps` locates the line that forwards each hop of the witness. `noted` lowers the severity to a note. `anchor`,
-    `repair` and `examples` are as in `Finding`. Build `message` with `momlint.base.phrasing.phrase`.
+    `steps` locates the line that forwards each hop of the witness. `noted` lowers the severity to a note, and
+    `warned` to a warning. `anchor`, `repair` and `examples` are as in `Finding`. Build `message` with
+    `momlint.base.phrasing.phrase`.
 
     The other fields are for `momlint.lint.precedence`. `about` lists the affected objects, each with all its aliases.
     `rank` decides between two drafts whose rules supersede each other. `without` returns the draft without the objects
@@ -186,6 +187,7 @@ class Draft:
     data: Data = field(default_factory=dict, hash=False)
     steps: Sequence[RelatedDraft] = ()
     noted: bool = False
+    warned: bool = False
     anchor: Place | None = None
     repair: Repair | None = None
     examples: tuple[str, ...] = ()

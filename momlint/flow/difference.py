@@ -18,10 +18,10 @@ from momlint.analysers.bridged.patterns import Constrained, Constraint, Tokens, 
 from momlint.analysers.bridged.topic_class import Rewritten, coinciding
 from momlint.flow.affected import affected_topics
 from momlint.flow.filters import Filters, Partition, intersection, prefix_of
-from momlint.flow.network import Network, comparable_relays
+from momlint.flow.network import Network
 from momlint.flow.spread import Spread, finite, spreads
 from momlint.report.change_records import FlowChange, FlowKind
-from momlint.topology import Topology
+from momlint.topology.resolved import Topic
 
 
 class _Effect(NamedTuple):
@@ -43,6 +43,10 @@ class _Version:
         self.names = [renamed.get(name, name) for name in relay.names]
         self.index = {name: number for number, name in enumerate(self.names)}
         self.subscriptions: dict[str, prefixes.PrefixIndex] = defaultdict(prefixes.PrefixIndex)
+        self._forbidding: dict[str, list[Topic]] = defaultdict(list)
+        for topic in relay.topology.topics:
+            for broker in topic.never:
+                self._forbidding[self.names[broker]].append(topic)
         for number, need in enumerate(relay.wanted):
             self.subscriptions[self.names[need.broker]].add(prefixes.prefix_of(need.pattern), number)
 
@@ -66,6 +70,16 @@ class _Version:
         needs = self.near(broker, topic)
         return [need for need in needs if need.pattern is None or sets.matches(whole(need.pattern), topic)]
 
+    def forbids(self, origin: str, example: Tokens, broker: str) -> bool:
+        """Return whether ``never`` forbids a broker to receive a topic from `origin`."""
+        relay, source = self.relay, self.index[origin]
+        filters = (
+            relay.language.filter(relay.topology.brokers[source].prefix + topic.name)
+            for topic in self._forbidding.get(broker, ())
+            if source in topic.publishers and origin != broker
+        )
+        return any(self.classes.sets.matches(whole(pattern), example) for pattern in filters)
+
     def may_subscribe(self, broker: str) -> bool:
         """Return whether a broker's subscriptions are unknown."""
         number = self.index[broker]
@@ -73,14 +87,18 @@ class _Version:
 
 
 class Difference:
-    """Compares two bridged topologies of one topic syntax. `renamed` maps old broker names to new ones."""
+    """Compares two topologies from `comparable_relays`. `renamed` maps old broker names to new ones."""
 
-    def __init__(self, old: Topology, new: Topology, renamed: Mapping[str, str]) -> None:
-        before, after = comparable_relays(old, new)
+    def __init__(self, before: Relay, after: Relay, renamed: Mapping[str, str]) -> None:
         self._old, self._new = _Version(before, renamed), _Version(after, {})
         self._filters = Filters(self._new.relay.language)
         self._affected = affected_topics(*(Network(one.relay, one.names) for one in (self._old, self._new)))
         self._of_first_twins: dict[tuple[str, Tokens], list[FlowChange]] = {}
+
+    @property
+    def affected(self) -> Collection[str]:
+        """Return the brokers whose messages may travel differently."""
+        return self._affected.keys()
 
     def changes(
         self, origin: str, *, in_old: bool = True, in_new: bool = True, ignored: Collection[str] = ()
@@ -212,7 +230,7 @@ class Difference:
                 elif lost:
                     yield _Effect("lost", breaking, lost if after else ()), broker
                 elif gained:
-                    yield _Effect("gained", False, (), gained), broker
+                    yield _Effect("gained", self._new.forbids(origin, example, broker), (), gained), broker
                 for rewrite in new.rewrites(broker):
                     was, now = before.get(rewrite, 1), after[rewrite]
                     if math.inf not in (was, now) and was != now:

@@ -103,11 +103,12 @@ def make_finding(
     """Create a finding. Pass `rule` if the code may belong to a custom rule."""
     rule = rule_name(code).load() if rule is None else rule
     severity = about.severity if isinstance(about, Problem) else None
-    noted = isinstance(about, Draft) and about.noted
+    if isinstance(about, Draft) and (about.noted or about.warned):
+        severity = Severity.NOTE if about.noted else Severity.WARNING
     return Finding(
         code,
         rule.id,
-        Severity.NOTE if noted else severity or rule.severity,
+        severity or rule.severity,
         file,
         span,
         message,

@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence, Set
 from functools import partial
 from itertools import pairwise
-from typing import Final
+from typing import Final, Protocol
 
-from momlint.analysers.bridged.advice import Adviser, Fault, Paths
+from momlint.analysers.bridged.advice import Fault, Paths
 from momlint.analysers.bridged.anchors import Duplicate, Trials, anchor_arc
 from momlint.analysers.bridged.causes import (
     connections_of,
@@ -30,6 +30,13 @@ MOST = 100
 #: The values of `data["guard"]` in MOM802. Baselines depend on them, so they must not change.
 _HOP_LIMIT, _VISITED_SET = "a hop limit", "the memory of where a message has been"
 _GUARD_NAMES: Final = {_HOP_LIMIT: phrase("hop-limit"), _VISITED_SET: phrase("loop-detection")}
+
+
+class Adviser(Protocol):
+    """Says how to remove a fault."""
+
+    def advise(self, draft: Draft, fault: Fault) -> Draft:
+        """Return the finding with its help line and its repair."""
 
 
 class _Groups:
@@ -123,14 +130,18 @@ def _grouped(cycles: Sequence[_Cycle]) -> list[list[_Cycle]]:
     return list(found.values())
 
 
-def loops(outcomes: Outcomes, adviser: Adviser) -> tuple[list[Draft], set[str]]:
-    """Return the MOM801 and MOM807 findings, and the connections that are part of a loop."""
+def loops(outcomes: Outcomes, adviser: Adviser, reported: Set[str] = frozenset()) -> tuple[list[Draft], set[str]]:
+    """Return the MOM801 and MOM807 findings, and the connections that are part of a loop.
+
+    Cycles over the connections in `reported` give no finding.
+    """
     endless = [_Cycle(outcomes, one, steps) for one in outcomes.analysed for steps in one.class_outcome.cycles]
     growing = [_Cycle(outcomes, one, one.class_outcome.growth) for one in outcomes.analysed if one.class_outcome.growth]
     looping = {connection for cycle in (*endless, *growing) for connection in cycle.connections}
     looping.update(
         outcomes.relay.arcs[arc].connection for one in outcomes.analysed for arc in one.class_outcome.looping
     )
+    endless, growing = ([one for one in own if reported.isdisjoint(one.connections)] for own in (endless, growing))
     drafts = [_growth(cycle) for cycle, *_ in _grouped(growing)]
     longer = {connection for cycle in growing for connection in cycle.connections}
     apart = [group for group in _grouped(endless) if longer.isdisjoint(group[0].connections)]

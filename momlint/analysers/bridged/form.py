@@ -11,7 +11,7 @@ apply:
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from functools import cached_property
 from typing import NamedTuple
 
@@ -136,6 +136,16 @@ class Relay:
     declared: bool
     most_hops: int
     counters: int = 1
+
+    def with_arcs(self, arcs: Sequence[Arc]) -> Relay:
+        """Return the same brokers with other arcs, all of which work."""
+        leaving: dict[int, list[int]] = {}
+        for number, arc in enumerate(arcs):
+            leaving.setdefault(arc.tail, []).append(number)
+        outs: list[tuple[int, ...]] = [()] * len(self.outs)
+        for broker, numbers in leaving.items():
+            outs[broker] = tuple(numbers)
+        return replace(self, arcs=tuple(arcs), outs=tuple(outs))
 
     def counted(self, arc: Arc, hops: int) -> int:
         """Return the hop count that a link compares with its hop limit, capped at one above the highest limit."""

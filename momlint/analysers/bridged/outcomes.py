@@ -54,6 +54,10 @@ class Outcomes:
         self._engines = Engines(self.engine, self.solver, self.timeout)
         self.cross_check = CrossCheck(self._engines, self.queries)
 
+    def of(self, relay: Relay) -> Outcomes:
+        """Return the outcomes of another topology, not yet computed, with the same engines and query counts."""
+        return Outcomes(relay, self.engine, self.solver, self.timeout, self.spread, queries=self.queries)
+
     @cached_property
     def origins(self) -> list[int]:
         """Return the brokers whose messages are checked."""

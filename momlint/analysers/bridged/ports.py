@@ -7,7 +7,7 @@ broker from the port at which it arrived. A *channel* holds the filters of one a
 
 from __future__ import annotations
 
-from collections import Counter, defaultdict
+from collections import defaultdict
 from collections.abc import Iterator, Sequence
 from typing import NamedTuple, TypeAlias
 
@@ -119,7 +119,7 @@ def _prune_trees(relay: Relay, ports: Sequence[int], neighbours: _Neighbours) ->
     leaves = [(port, 1) for port in ports if len(neighbours[port]) == 1]
     for leaf, height in leaves:
         for parent, between in [*neighbours[leaf].items()]:
-            if _is_tree_edge(relay, between):
+            if is_tree_edge(relay, between):
                 for one in between:
                     (inward if one.tail == leaf else outward).append(one)
                 del neighbours[leaf][parent], neighbours[parent][leaf]
@@ -130,7 +130,7 @@ def _prune_trees(relay: Relay, ports: Sequence[int], neighbours: _Neighbours) ->
     return Family(sorted(core), inward[::-1], outward, longest_path)
 
 
-def _is_tree_edge(relay: Relay, between: Sequence[Channel]) -> bool:
+def is_tree_edge(relay: Relay, between: Sequence[Channel]) -> bool:
     """Return whether the channels between two ports carry one copy of a message and do not send it back."""
     first, last = relay.arcs[between[0].arc], relay.arcs[between[-1].arc]
     if relay.asks and (first.per_subscription or last.per_subscription):
@@ -170,30 +170,50 @@ def _departure_group(relay: Relay, arc: Arc) -> str | int:
 
 
 def may_loop(relay: Relay, channels: Sequence[Channel]) -> bool:
-    """Return False if no message can cross these channels forever, whatever the filters are.
+    """Return False if no message can cross these channels forever, whatever the filters are."""
+    return bool(cyclic_channels(relay, channels))
 
-    The test removes the channels that no remaining channel can precede, as in a topological sort.
-    """
+
+def cyclic_channels(relay: Relay, channels: Sequence[Channel]) -> list[Channel]:
+    """Return some of the channels, among them all that a message can cross forever."""
     arcs = relay.arcs
     forgets = any(arcs[one.arc].forgets for one in channels)
     guarded = not any(arcs[one.arc].unguarded for one in channels)
-    arriving: dict[int, Counter[object]] = defaultdict(Counter)
-    leaving: dict[int, dict[object, list[Channel]]] = defaultdict(dict)
+    passages = []
     for one in channels:
         arc = arcs[one.arc]
         is_bounded = arc.max_hops is not None or (guarded and relay.identity[arc.head] is not None)
         if relay.guards[arc.head].passes_on and (forgets or not is_bounded):
-            arriving[one.head][_arrival_group(relay, arc)] += 1
-            leaving[one.tail].setdefault(_departure_group(relay, arc), []).append(one)
+            passages.append(_Passage(one.tail, _departure_group(relay, arc), one.head, _arrival_group(relay, arc), one))
+    backwards = [_Passage(one.head, one.arrival, one.tail, one.departure, one.channel) for one in _preceded(passages)]
+    return [one.channel for one in _preceded(backwards)]
+
+
+class _Passage(NamedTuple):
+    """A channel with the split-horizon group at each of its ports."""
+
+    tail: int
+    departure: object
+    head: int
+    arrival: object
+    channel: Channel
+
+
+def _preceded(passages: Sequence[_Passage]) -> list[_Passage]:
+    """Remove the passages that no remaining one can precede, as in a topological sort."""
+    arriving: dict[int, dict[object, int]] = defaultdict(dict)
+    leaving: dict[int, dict[object, list[_Passage]]] = defaultdict(dict)
+    for one in passages:
+        arriving[one.head][one.arrival] = arriving[one.head].get(one.arrival, 0) + 1
+        leaving[one.tail].setdefault(one.departure, []).append(one)
     waiting = [*leaving]
     for port in waiting:
         if len(arriving[port]) > 1:
             continue
         for group in [*(arriving[port] or leaving[port])]:
             for one in leaving[port].pop(group, ()):
-                came = _arrival_group(relay, arcs[one.arc])
-                arriving[one.head][came] -= 1
-                if not arriving[one.head][came]:
-                    del arriving[one.head][came]
+                arriving[one.head][one.arrival] -= 1
+                if not arriving[one.head][one.arrival]:
+                    del arriving[one.head][one.arrival]
                     waiting.append(one.head)
-    return any(leaving.values())
+    return [one for groups in leaving.values() for own in groups.values() for one in own]

@@ -64,13 +64,17 @@ class Reduction:
 
     def regions(self) -> list[Region]:
         """Return the regions that may have a loop or a duplicate."""
+        return [region for region in self.suspect_regions() if region.origins]
+
+    def suspect_regions(self) -> list[Region]:
+        """Return the regions that have suspects, even if no broker publishes in them."""
         if not any(True for family in self._by_broker for _ in self._search(_shape(family.core)[0])):
             self._confirm_trees(self._by_broker)
             return []
         self._confirm_trees(self.families)
         self._applied["topic families"] += len(self.families) > len(self._by_broker)
-        regions = (self._region(family, self._suspects_of(family)) for family in self.families if family.core)
-        return [one for one in regions if one.origins]
+        cyclic = ((family, self._suspects_of(family)) for family in self.families if family.core)
+        return [self._region(family, suspects) for family, suspects in cyclic if suspects]
 
     def looping_regions(self, relay: Relay) -> list[Region]:
         """Return the regions that may have a loop under the weaker loop prevention of `relay`."""

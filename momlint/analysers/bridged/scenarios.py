@@ -63,7 +63,7 @@ class Scenario:
 
     @cached_property
     def relay(self) -> Relay:
-        """Return the topology after failover. Arcs and subscriptions keep their numbers; `outs` says which arcs work."""
+        """Return the topology after failover. Arcs and subscriptions keep their numbers; only `outs` loses arcs."""
         normal = self.normal
         if not self.failed:
             return normal
@@ -72,6 +72,13 @@ class Scenario:
             return relay
         published, wanted = (tuple(map(self._taken_over, needs)) for needs in (normal.published, normal.wanted))
         return replace(relay, published=published, wanted=wanted)
+
+    @property
+    def enables_parallel_links(self) -> bool:
+        """Return whether a broker that uses only the first of its parallel links may now use another."""
+        normal, after = self.normal, self.relay
+        lost = {(arc.tail, arc.head) for arc in map(normal.arcs.__getitem__, self.changed) if normal.guards[arc.tail].once}
+        return any((tail, after.arcs[one].head) in lost for tail in {tail for tail, _ in lost} for one in after.outs[tail])
 
     @property
     def words(self) -> str:

@@ -1,0 +1,151 @@
+"""Reports the loops and duplicates that arise when links move to their standby addresses.
+
+Removing a link creates no loop or duplicate. Only a scenario that puts a link to new use therefore needs a search.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import replace
+from itertools import islice
+from typing import NamedTuple
+
+from momlint.analysers.bridged import diagnosis
+from momlint.analysers.bridged.advice import Fault
+from momlint.analysers.bridged.form import Arc, Relay
+from momlint.analysers.bridged.leaves import Leaves
+from momlint.analysers.bridged.outcomes import Outcomes
+from momlint.analysers.bridged.ports import broker_channels, cyclic_channels, topic_channels
+from momlint.analysers.bridged.reduction import Reduction
+from momlint.analysers.bridged.scenarios import Scenario, named, rewired
+from momlint.base.phrasing import phrase
+from momlint.findings import Draft, RelatedDraft, Repair
+
+#: The search of single moves ends once the topologies that it has searched have this many filters in total.
+_MAX_FILTERS = 100_000
+
+
+class _Advice(NamedTuple):
+    """Leads a finding to the link that moved. An edit that suits one scenario may break another, so it offers no fix."""
+
+    normal: Relay
+    changed: Mapping[int, Arc | None]
+    topology: int
+
+    def advise(self, draft: Draft, fault: Fault) -> Draft:
+        """Return the finding with the standby address that causes it."""
+        draft = replace(draft, repair=Repair(self.topology, ()))
+        for number in (step.arc for path in fault.paths for step in path):
+            if (arc := self.changed.get(number)) is not None:
+                link, standby = _describe_move(self.normal, number, arc)
+                return replace(
+                    draft,
+                    help=f"remove the standby `{standby}` from `{link}`, or narrow a filter on the path",
+                    related=(*draft.related, RelatedDraft(arc.place, f"`{link}` moves to `{standby}`")),
+                )
+        return draft
+
+
+def _describe_move(normal: Relay, number: int, moved: Arc) -> tuple[str, str]:
+    """Return the names of a connection and of the standby broker to which one of its arcs has moved."""
+    link = normal.topology.links[moved.link]
+    return link.connection or link.id, normal.names[moved.head if moved.tail == normal.arcs[number].tail else moved.tail]
+
+
+class Failovers:
+    """Finds the faults that normal operation lacks. Faults that share a connection with an earlier one are omitted.
+
+    `looping` and `duplicating` hold the connections of the faults that are already reported. `topology` is the index
+    of the topology in its input.
+    """
+
+    def __init__(
+        self, outcomes: Outcomes, leaves: Leaves, looping: set[str], duplicating: set[str], topology: int
+    ) -> None:
+        self._outcomes = outcomes
+        self._relay = outcomes.relay
+        self._leaves = leaves
+        self._looping = {*looping}
+        self._duplicating = {*duplicating}
+        self._topology = topology
+
+    def faults(self, scenario: Scenario) -> list[Draft]:
+        """Return the MOM801, MOM804 and MOM807 findings of a scenario. Raises `TooLarge` or `ReplayError`."""
+        if not self._may_add_faults(scenario):
+            return []
+        after, advice = self._search(scenario.relay), _Advice(self._relay, scenario.changed, self._topology)
+        loops, looping = diagnosis.loops(after, advice, self._looping)
+        self._looping |= looping
+        duplicates, duplicating = diagnosis.duplicates(after, advice, self._looping | self._duplicating)
+        self._duplicating |= duplicating
+        return [named(draft, scenario) for draft in (*loops, *duplicates)]
+
+    def _search(self, relay: Relay) -> Outcomes:
+        after = self._outcomes.of(relay)
+        after.find_faults()
+        return after
+
+    def _may_add_faults(self, scenario: Scenario) -> bool:
+        normal, after = self._relay, scenario.relay
+        if (after.published, after.wanted) != (normal.published, normal.wanted):
+            return True
+        moved = {number for number, arc in scenario.changed.items() if arc is not None}
+        if scenario.enables_parallel_links:
+            return True
+        if not moved or self._outcomes.reduction is None:
+            return bool(moved)
+        # Search the shape of the topology, without the leaves that the scenario does not change.
+        ends = {end for number in moved for end in (after.arcs[number].tail, after.arcs[number].head)}
+        core, numbers = self._leaves.keeping(scenario, ends)
+        for region in Reduction(core, self._outcomes.cross_check, self._outcomes.applied).suspect_regions():
+            # If every broker receives every topic, a tree adds nothing to the faults of its core.
+            is_core_enough = region.is_self_contained and not normal.wanted
+            if any(numbers[one.arc] in moved for one in (region.family.core if is_core_enough else region.family.channels)):
+                return True
+        return False
+
+    def single_moves(self) -> list[Draft]:
+        """Return a warning for each loop that arises when one connection moves to a standby address."""
+        relay, drafts = self._relay, []
+        moves = (move for move in _suspect_moves(relay) if next(iter(move.values())).connection not in self._looping)
+        for move in islice(moves, 1 + _MAX_FILTERS // max(1, sum(len(arc.entries) for arc in relay.arcs))):
+            after = self._search(rewired(relay, move))
+            loops, looping = diagnosis.loops(after, _Advice(relay, move, self._topology), self._looping)
+            self._looping |= looping
+            link, standby = _describe_move(relay, *next(iter(move.items())))
+            drafts += [
+                replace(
+                    draft,
+                    message=phrase("after-failover", link=link, standby=standby, message=draft.message),
+                    data={**draft.data, "connection": link, "standby": standby},
+                    warned=True,
+                )
+                for draft in loops
+            ]
+        return drafts
+
+
+def _moves(relay: Relay) -> list[dict[int, Arc]]:
+    """Return each way to move one connection to one standby broker, as the arcs that change."""
+    moves: dict[tuple[str, int, int], dict[int, Arc]] = defaultdict(dict)
+    for number, arc in enumerate(relay.arcs):
+        for end, standbys in relay.topology.links[arc.link].alternatives:
+            for standby in standbys:
+                if standby not in (arc.tail, arc.head):
+                    moved = arc._replace(tail=standby) if end == arc.tail else arc._replace(head=standby)
+                    moves[arc.connection, end, standby][number] = moved
+    return [*moves.values()]
+
+
+def _suspect_moves(relay: Relay) -> Iterator[dict[int, Arc]]:
+    """Yield the moves that could close a cycle, judged on one topology that has the arcs of all moves at once."""
+    moves = _moves(relay)
+    arcs: Sequence[Arc] = [*relay.arcs, *(arc for move in moves for arc in move.values())] if moves else ()
+    # Broker-level channels are cheap, and usually leave nothing for the topic-level ones.
+    for channels_of in (broker_channels, topic_channels):
+        if arcs:
+            union = relay.with_arcs(arcs)
+            arcs = [arcs[number] for number in sorted({one.arc for one in cyclic_channels(union, channels_of(union))})]
+    cyclic = {(arc.link, arc.tail, arc.head) for arc in arcs}
+    return (move for move in moves if any((arc.link, arc.tail, arc.head) in cyclic for arc in move.values()))

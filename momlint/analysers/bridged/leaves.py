@@ -1,0 +1,153 @@
+"""Finds the small part of a large topology that a failure scenario can affect.
+
+A *leaf* is a broker that forwards nothing it receives, and exchanges each topic with at most one neighbour. No message
+between other brokers depends on it. A *stub* forwards only to and from leaves, like the hub of some edges.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Collection, Hashable, Iterable, Iterator, Sequence
+from functools import cached_property
+
+from momlint.analysers.bridged.form import Arc, Entry, Relay
+from momlint.analysers.bridged.patterns import Tokens
+from momlint.analysers.bridged.ports import Channel, is_tree_edge, may_follow, topic_channels
+from momlint.analysers.bridged.prefixes import overlap, prefix_after, prefix_of
+from momlint.analysers.bridged.scenarios import Scenario
+
+
+class Leaves:
+    """The leaves of a topology in normal operation."""
+
+    def __init__(self, relay: Relay) -> None:
+        self._relay = relay
+
+    @cached_property
+    def brokers(self) -> set[int]:
+        """Return the leaves. Standby brokers and takeover targets are never leaves."""
+        relay = self._relay
+        if any(arc.demand_hops is not None for arc in relay.arcs):
+            return set()  # a subscription at a leaf creates demand on other links
+        ports: dict[tuple[int, int], list[Channel]] = defaultdict(list)
+        for channel in topic_channels(relay):
+            ports[relay.arcs[channel.arc].tail, channel.tail].append(channel)
+            ports[relay.arcs[channel.arc].head, channel.head].append(channel)
+        inner = {broker for (broker, port), channels in ports.items() if not self._is_leaf_port(port, channels)}
+        for end, standbys in (pair for link in relay.topology.links for pair in link.alternatives):
+            inner.update((end, *standbys))
+        inner.update(target for targets in relay.topology.takeover.values() for target in targets)
+        return set(range(len(relay.outs))) - inner
+
+    def _is_leaf_port(self, port: int, channels: Sequence[Channel]) -> bool:
+        relay = self._relay
+        arriving = [channel for channel in channels if channel.head == port]
+        leaving = [channel for channel in channels if channel.tail == port]
+        if len(arriving) > 1 or len(leaving) > 1:
+            return False
+        if not arriving:
+            return True
+        inward = relay.arcs[arriving[0].arc]
+        if _may_merge_topics([inward.entries[index] for index in arriving[0].entries]):
+            return False
+        return not leaving or (
+            leaving[0].head == arriving[0].tail
+            and not may_follow(relay, inward, relay.arcs[leaving[0].arc])
+            and is_tree_edge(relay, channels)
+        )
+
+    @cached_property
+    def _arcs_at(self) -> dict[int, list[int]]:
+        arcs_at: dict[int, list[int]] = defaultdict(list)
+        for number, arc in enumerate(self._relay.arcs):
+            arcs_at[arc.tail].append(number)
+            arcs_at[arc.head].append(number)
+        return arcs_at
+
+    @cached_property
+    def _inner_arcs(self) -> list[int]:
+        leaves = self.brokers
+        return [number for number, arc in enumerate(self._relay.arcs) if leaves.isdisjoint((arc.tail, arc.head))]
+
+    def keeping(self, scenario: Scenario, brokers: Collection[int]) -> tuple[Relay, list[int]]:
+        """Return the topology of a scenario without the leaves outside `brokers`, and the old number of each arc."""
+        arcs, leaves = scenario.relay.arcs, self.brokers
+        kept = {number for leaf in leaves.intersection(brokers) for number in self._arcs_at[leaf]}
+        numbers = sorted(one for one in kept.union(self._inner_arcs) if scenario.changed.get(one, True) is not None)
+        return scenario.relay.with_arcs([arcs[number] for number in numbers]), numbers
+
+    def affected(self, scenario: Scenario) -> set[int] | None:
+        """Return brokers such that a scenario changes no path between two others, or None if there are no such few."""
+        relay, leaves = self._relay, self.brokers
+        affected = set(scenario.down)
+        for number, moved in scenario.changed.items():
+            ends = {relay.arcs[number].tail, relay.arcs[number].head}
+            staying = ends if moved is None else ends & {moved.tail, moved.head}
+            if staying & leaves:
+                affected |= staying & leaves
+                continue
+            stubs = [broker for broker in staying if self._is_stub(scenario, broker)]
+            if not stubs:
+                return None
+            stub = min(stubs, key=lambda broker: (broker not in scenario.down, len(self._arcs_at[broker])))
+            arcs = [relay.arcs[one] for one in self._arcs_at[stub]]
+            affected |= {stub} | leaves.intersection(end for arc in arcs for end in (arc.tail, arc.head))
+        return affected
+
+    def _is_stub(self, scenario: Scenario, broker: int) -> bool:
+        relay = self._relay
+        moved = [arc for arc in map(scenario.changed.get, self._inner_arcs) if arc is not None]
+        arcs = [*(relay.arcs[number] for number in self._inner_arcs), *moved]
+        arriving, leaving = [arc for arc in arcs if arc.head == broker], [arc for arc in arcs if arc.tail == broker]
+        return not any(_may_pass_on(relay, first, second) for first in arriving for second in leaving)
+
+    def twins(self, brokers: Iterable[int], prefix: Tokens, *, publishing: bool) -> list[list[int]]:
+        """Group the leaves that send, or receive, the topics with a prefix in the same way. Other brokers stay alone."""
+        groups: dict[Hashable, list[int]] = defaultdict(list)
+        for broker in brokers:
+            is_leaf = broker in self.brokers
+            groups[tuple(self._role(broker, prefix, publishing)) if is_leaf else broker].append(broker)
+        return [*groups.values()]
+
+    def _role(self, leaf: int, prefix: Tokens, publishing: bool) -> Iterator[Hashable]:
+        relay = self._relay
+        identity, prefix = relay.identity[leaf], relay.prefixes[leaf] + prefix
+        yield relay.guards[leaf], relay.prefixes[leaf], identity == relay.names[leaf] or identity
+        for arc in (relay.arcs[number] for number in self._arcs_at[leaf]):
+            outward = arc.tail == leaf
+            if outward != publishing:
+                relevant = []
+            elif publishing:
+                relevant = [prefix]
+            else:
+                relevant = [prefix_of(entry.pattern) for entry in arc.entries if overlap(prefix_after(entry), prefix)]
+            entries = (one for one in arc.entries if any(overlap(prefix_of(one.pattern), own) for own in relevant))
+            yield (
+                (outward, arc.head if outward else arc.tail),
+                self._connection_ends[arc.connection] > 2 and arc.connection,
+                (arc.max_hops, arc.counter, arc.echoes, arc.unguarded, arc.forgets),
+                tuple((entry.pattern, entry.strip, entry.add, entry.deny, entry.whole) for entry in entries),
+            )
+
+    @cached_property
+    def _connection_ends(self) -> dict[str, int]:
+        ends: dict[str, set[int]] = defaultdict(set)
+        for arc in self._relay.arcs:
+            ends[arc.connection].update((arc.tail, arc.head))
+        return {connection: len(brokers) for connection, brokers in ends.items()}
+
+
+def _may_merge_topics(entries: Sequence[Entry]) -> bool:
+    """Return whether some filters may give the same name to topics that arrive from different families."""
+    if not any(entry.add or entry.strip for entry in entries):
+        return False
+    first = entries[0]
+    return len(entries) > 1 or first.whole or prefix_of(first.pattern)[: len(first.strip)] != first.strip
+
+
+def _may_pass_on(relay: Relay, first: Arc, second: Arc) -> bool:
+    return may_follow(relay, first, second) and any(
+        overlap(prefix_after(arriving), prefix_of(leaving.pattern))
+        for arriving in first.entries
+        for leaving in second.entries
+    )
