@@ -121,7 +121,7 @@ def _ends(query: Query, scenario: Scenario) -> tuple[int, int | None, list[str]]
 
 def _trace(query: Query, fail: Sequence[str]) -> _Result:
     scenario = _scenario(query, fail)
-    relay, topic = scenario.relay, query.arguments.topic
+    relay, topic = scenario.working, query.arguments.topic
     start, goal, notes = _ends(query, scenario)
     source, dest = relay.names[start], query.arguments.dest if goal is None else relay.names[goal]
     data: dict[str, object]
@@ -205,7 +205,7 @@ def _why(query: Query, topic: str) -> _Result:
     scenario = _scenario(query, ())
     start, goal, notes = _ends(query, scenario)
     message, dest = (
-        Message(scenario.relay, start, topic),
+        Message(scenario.working, start, topic),
         query.arguments.dest if goal is None else scenario.normal.names[goal],
     )
     found = Explanation([], [], []) if goal is None else explain(message, goal)

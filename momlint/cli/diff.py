@@ -35,6 +35,7 @@ class Arguments(NamedTuple):
     output: str | None
     strict: bool
     reading: Reading
+    colour: str | None = None
 
 
 class _Input(NamedTuple):
@@ -54,7 +55,7 @@ def diff(arguments: Arguments) -> int:
         progress("reading both versions")
         old, new = _open_paths(arguments) if arguments.base is None else _open_revision(arguments, arguments.base)
         refuse_input("--output", arguments.output, topologies.files_of([*old.units, *new.units]))
-        result = _compare(old, new, arguments.topology, progress)
+        result = _compare(old, new, arguments.topology, arguments.colour, progress)
     for one in (*old.topologies, *new.topologies):
         if arguments.topology is None or one.is_called(arguments.topology):
             topologies.note_errors(one)
@@ -140,7 +141,9 @@ def _exists(path: str) -> bool:
     return os.path.lexists(path) or any(glob.iglob(path, recursive=True))
 
 
-def _compare(old: _Input, new: _Input, name: str | None, progress: Callable[[str], None]) -> Comparison | Review:
+def _compare(
+    old: _Input, new: _Input, name: str | None, colour: str | None, progress: Callable[[str], None]
+) -> Comparison | Review:
     """Compare the selected deployments. Two single routed topologies give a `Comparison`."""
     olds, news = old.topologies, new.topologies
     matches = match(Version(olds, old.root), Version(news, new.root))
@@ -148,6 +151,12 @@ def _compare(old: _Input, new: _Input, name: str | None, progress: Callable[[str
         named = topologies.called([*olds, *news], name, new.root)
         selected = {one for group in related([*olds, *news], matches) if {*group} & {*named} for one in group}
         olds, news = [one for one in olds if one in selected], [one for one in news if one in selected]
+    if colour is not None:
+        colours = [own.name for one in news if one.topology.colours_declared for own in one.topology.colours]
+        if colour not in colours:
+            raise UsageError(
+                f"--colour: the new version has no colour `{colour}`{config.did_you_mean(colour, colours)}"
+            )
     before, after = [*old.missing, *unread_input(old.units, olds)], unread_input(new.units, news)
     incomplete = [*after, *(f"{gap} (old version)" for gap in before if gap not in after)]
     if len(olds) == len(news) == 1:
@@ -156,5 +165,5 @@ def _compare(old: _Input, new: _Input, name: str | None, progress: Callable[[str
         if not olds[0].bridged:
             from momlint.analysers.routed.difference import compare
 
-            return replace(compare(olds[0].topology, news[0].topology, progress), incomplete=tuple(incomplete))
-    return replace(review(olds, news, matches, progress), incomplete=incomplete)
+            return replace(compare(olds[0].topology, news[0].topology, progress, colour), incomplete=tuple(incomplete))
+    return replace(review(olds, news, matches, progress, colour), incomplete=incomplete)

@@ -33,13 +33,13 @@ class NamedArc(NamedTuple):
     entries: tuple[Entry, ...]
 
 
-def comparable_relays(old: Topology, new: Topology) -> list[Relay]:
+def comparable_relays(old: Topology, new: Topology) -> tuple[Relay, Relay]:
     """Build the relays of two versions so that both split topics into tokens in the same way."""
-    relays = [relay_of(old), relay_of(new)]
+    relays = relay_of(old), relay_of(new)
     glued, dollars = any(one.language.glued for one in relays), any(one.language.dollars for one in relays)
     if all((one.language.glued, one.language.dollars) == (glued, dollars) for one in relays):
         return relays
-    return [relay_of(one, glued=glued, dollars=dollars) for one in (old, new)]
+    return relay_of(old, glued=glued, dollars=dollars), relay_of(new, glued=glued, dollars=dollars)
 
 
 def behaviour(entry: Entry) -> Hashable:

@@ -11,7 +11,9 @@ from momlint.analysers.bridged.patterns import TooLarge
 from momlint.base.clock import limited
 from momlint.base.phrasing import listed
 from momlint.flow.difference import Difference
+from momlint.flow.failures import FailureDifference
 from momlint.flow.matching import Matches
+from momlint.flow.network import comparable_relays
 from momlint.flow.topology import Topology
 from momlint.report.change_records import FLOW_KINDS, DeploymentChanges, FlowChange, Review
 
@@ -32,10 +34,15 @@ class _Task(NamedTuple):
 
 
 def review(
-    olds: Sequence[Topology], news: Sequence[Topology], matches: Matches, progress: Callable[[str], None]
+    olds: Sequence[Topology],
+    news: Sequence[Topology],
+    matches: Matches,
+    progress: Callable[[str], None],
+    colour: str | None = None,
 ) -> Review:
-    """Compare two versions. Topologies that share brokers are reported together."""
-    result = Review()
+    """Compare two versions, in one colour if given. Topologies that share brokers are reported together."""
+    result = Review(colour=colour)
+    after_failures: list[tuple[DeploymentChanges, FailureDifference, Difference]] = []
     tasks: list[_Task] = []
     for group in related([*olds, *news], matches):
         before, after = [one for one in group if one in olds], [one for one in group if one in news]
@@ -47,12 +54,14 @@ def review(
             if not old.bridged and not new.bridged:
                 from momlint.analysers.routed.difference import compare
 
-                section.routed.append(compare(old.topology, new.topology, progress))
+                section.routed.append(compare(old.topology, new.topology, progress, colour))
             elif old.bridged != new.bridged or old.topology.syntax != new.topology.syntax:
                 reason = "the routing protocol or topic syntax changed"
                 result.undecided.append(f"messages from {listed([*shared.values()])} in `{section.name}`: {reason}")
             else:
-                difference = differences[old] = differences[new] = Difference(old.topology, new.topology, shared)
+                relays = comparable_relays(old.topology, new.topology)
+                difference = differences[old] = differences[new] = Difference(*relays, shared)
+                after_failures.append((section, FailureDifference(*relays, shared), difference))
                 tasks += [
                     _Task(section, difference, name, ignored=_compared_elsewhere(name, old, new, pairs))
                     for name in shared.values()
@@ -68,10 +77,34 @@ def review(
             names = [name for name in one.brokers if name not in matched]
             (section.removed if is_old else section.added).extend(names)
             if names and one.bridged:
-                difference = differences.get(one) or Difference(one.topology, one.topology, {})
+                difference = differences.get(one) or Difference(*comparable_relays(one.topology, one.topology), {})
                 tasks += [_Task(section, difference, name, is_old, not is_old) for name in names]
-    _run(tasks, result, progress)
+    _run(tasks if colour is None else [], result, progress)
+    for section, failures, difference in after_failures:
+        progress("comparing the failure scenarios")
+        if colour is None:
+            changes = failures.breaking([*section.changes], has_same_filters=not difference.affected)
+        else:
+            changes = failures.in_colour(colour)
+        if not _collect(changes, section):
+            result.undecided.append(f"the failure scenarios of `{section.name}`: the search space is too large")
+    for section in result.deployments:
+        section.changes = _merge_sources(section.changes)
     return result
+
+
+def _collect(changes: Iterable[FlowChange], section: DeploymentChanges) -> bool:
+    """Add changes to a deployment. Return False if a limit ends the search."""
+
+    def add_all() -> bool:
+        for change in changes:
+            section.changes.append(change)
+        return True
+
+    try:
+        return bool(limited(SECONDS, add_all))
+    except TooLarge:
+        return False
 
 
 def related(topologies: Sequence[Topology], matches: Matches) -> list[list[Topology]]:
@@ -108,8 +141,6 @@ def _run(tasks: Sequence[_Task], result: Review, progress: Callable[[str], None]
             task.section.changes += changes
     for name, origins in unfinished.items():
         result.undecided.append(f"messages from {listed(origins)} in `{name}`: the search space is too large")
-    for section in result.deployments:
-        section.changes = _merge_sources(section.changes)
 
 
 def _merge_sources(changes: Iterable[FlowChange]) -> list[FlowChange]:
@@ -119,5 +150,12 @@ def _merge_sources(changes: Iterable[FlowChange]) -> list[FlowChange]:
         sources[change._replace(sources=())].update(change.sources)
     return sorted(
         (change._replace(sources=tuple(sorted(names))) for change, names in sources.items()),
-        key=lambda one: (not one.breaking, FLOW_KINDS.index(one.kind), -len(one.sources), one.topics, one.sources),
+        key=lambda one: (
+            not one.breaking,
+            one.failure is not None,
+            FLOW_KINDS.index(one.kind),
+            -len(one.sources),
+            one.topics,
+            one.sources,
+        ),
     )

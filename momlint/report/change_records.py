@@ -87,6 +87,7 @@ class FlowChange(NamedTuple):
 
     For a loop, `destinations` are the brokers on it. `old_names` and `new_names` are the affected topic names at the
     destination. A loss has no names if nothing arrives any more. `copies` is the new count, if that changed.
+    `failure` is the scenario in which the change occurs, or None for normal operation.
     """
 
     kind: FlowKind
@@ -97,6 +98,7 @@ class FlowChange(NamedTuple):
     old_names: tuple[str, ...]
     new_names: tuple[str, ...]
     copies: int | None
+    failure: FailureScenario | None = None
 
 
 @dataclass(slots=True)
@@ -117,6 +119,8 @@ class Review:
     deployments: list[DeploymentChanges] = field(default_factory=list)
     incomplete: list[str] = field(default_factory=list)
     undecided: list[str] = field(default_factory=list)
+    #: The only colour that was compared, if one was selected.
+    colour: str | None = None
 
     @property
     def breaking(self) -> bool:

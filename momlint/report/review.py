@@ -11,7 +11,7 @@ from collections.abc import Iterator, Sequence
 from momlint.base.escaping import json_printable, printable
 from momlint.base.phrasing import counted, joined, listed
 from momlint.report import changes as routed
-from momlint.report.change_records import DeploymentChanges, FlowChange, Review, Topics
+from momlint.report.change_records import DeploymentChanges, FailureScenario, FlowChange, Review, Topics
 from momlint.report.markdown import MOST, plain
 from momlint.report.masking import mask, mask_data
 from momlint.report.wording import no_command
@@ -57,7 +57,7 @@ def json_text(review: Review) -> str:
             "name": one.name,
             "added_brokers": one.added,
             "removed_brokers": one.removed,
-            "changes": [change._asdict() | {"topics": change.topics._asdict()} for change in one.changes],
+            "changes": [*map(_as_json, one.changes)],
             "routed": [json.loads(routed.json_text(comparison)) for comparison in one.routed],
         }
         for one in review.deployments
@@ -70,6 +70,13 @@ def json_text(review: Review) -> str:
         "deployments": deployments,
     }
     return json_printable(json.dumps(mask_data(document), ensure_ascii=False, indent=2) + "\n")
+
+
+def _as_json(change: FlowChange) -> dict[str, object]:
+    data = change._asdict() | {"topics": change.topics._asdict()}
+    if (failure := data.pop("failure")) is not None:
+        data["failure"] = {"failed": failure.failed, **({} if failure.colour is None else {"colour": failure.colour})}
+    return data
 
 
 def topics_phrase(topics: Topics) -> str:
@@ -134,7 +141,7 @@ def _sentences(changes: Sequence[FlowChange]) -> Iterator[str]:
     """Describe changes. Merge those of many sources that each add their own prefix."""
     groups: dict[object, list[FlowChange]] = defaultdict(list)
     for one in changes:
-        groups[one.kind, one.topics, one.destinations, one.copies, bool(one.old_names)].append(one)
+        groups[one.kind, one.topics, one.destinations, one.copies, bool(one.old_names), one.failure].append(one)
     for group in groups.values():
         if len(group) > _NAMED:
             sources = tuple(sorted({name for one in group for name in one.sources}))
@@ -144,7 +151,7 @@ def _sentences(changes: Sequence[FlowChange]) -> Iterator[str]:
 
 
 def _sentence(change: FlowChange, qualifier: str = "") -> str:
-    sentence = f"{topics_phrase(change.topics)} from {brokers_phrase(change.sources)} "
+    sentence = f"{_circumstances(change.failure)}{topics_phrase(change.topics)} from {brokers_phrase(change.sources)} "
     sentence += f"{_VERBS[change.kind]} {brokers_phrase(change.destinations)}"
     names = change.new_names or change.old_names
     if change.kind == "renamed":
@@ -154,9 +161,18 @@ def _sentence(change: FlowChange, qualifier: str = "") -> str:
     return sentence if change.copies is None else f"{sentence} ({counted(change.copies, 'copy', 'copies')})"
 
 
+def _circumstances(failure: FailureScenario | None) -> str:
+    if failure is None:
+        return ""
+    if failure.colour is not None:
+        return f"in colour `{failure.colour}`, "
+    return f"if {listed(failure.failed)} {'fails' if len(failure.failed) == 1 else 'fail'}, "
+
+
 def _verdict(review: Review) -> str:
     changed = sum(bool(one.changes or any(each.changes for each in one.routed)) for one in review.deployments)
     total = counted(len(review.deployments), "deployment")
+    total += "" if review.colour is None else f" in colour `{review.colour}`"
     partial = bool(review.incomplete or review.undecided)
     caveat = "Incomplete: some input was not read or compared, so"
     if not changed:
@@ -164,6 +180,10 @@ def _verdict(review: Review) -> str:
     verdict = f"Message flow changes in {changed:,} of {total}"
     if review.breaking:
         verdict += ", with breaking changes"
+        flows = [change for one in review.deployments for change in one.changes if change.breaking]
+        is_routed = any(each.of("broken") for one in review.deployments for each in one.routed)
+        if not is_routed and review.colour is None and all(change.failure for change in flows):
+            verdict += " only after a failure"
     return f"{verdict}. {caveat} the real changes may differ." if partial else f"{verdict}."
 
 

@@ -132,7 +132,8 @@ def diff_schema() -> dict[str, Any]:
             "topics": _topics(),
             **dict.fromkeys(("sources", "destinations", "old_names", "new_names"), texts),
             "copies": _nullable(_POSITIVE),
-        }
+        },
+        {"failure": failure},
     )
     deployment = _object(
         {

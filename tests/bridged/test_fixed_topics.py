@@ -12,6 +12,7 @@ import pytest
 from momlint.analysers.bridged.form import relay_of
 from momlint.fixing.fixer import Fixer
 from momlint.flow.difference import Difference
+from momlint.flow.network import comparable_relays
 from momlint.lint import Options, lint_bytes
 from tests.bridged.brute import parsed, published, random_routes, random_topic
 from tests.bridged.test_brute import topology_of
@@ -93,7 +94,7 @@ def test_a_slash_does_not_separate_amqp_levels(kafka: bool, pattern: str, arrive
 
 def test_diff_omits_the_topic_that_keeps_its_name() -> None:
     old, new = (topology_of(topology(route(entry))) for entry in ("filter: t/#", "filter: t/#, to: t/all"))
-    (change,) = Difference(old, new, {}).changes("a")
+    (change,) = Difference(*comparable_relays(old, new), {}).changes("a")
     assert (change.kind, change.topics.filters, change.topics.excluded) == ("renamed", ("t/#",), ("t/all",))
 
 

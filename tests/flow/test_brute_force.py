@@ -15,6 +15,7 @@ from momlint.analysers.bridged.patterns import TooLarge
 from momlint.flow.causes import explain
 from momlint.flow.difference import Difference
 from momlint.flow.message import Message
+from momlint.flow.network import comparable_relays
 from momlint.flow.spread import travelling
 from momlint.report.change_records import Topics
 from tests.bridged.brute import GENERATORS, SEPARATORS, matches, published, random_filter, random_topic
@@ -83,7 +84,7 @@ def test_diff(block: int, generate: Callable[..., str]) -> None:
             topology["routing"]["syntax"],
             {s["at"]: s["filter"] for s in topology.get("subscriptions", ())},
         )
-        difference = Difference(topology_of(old), topology_of(new), {})
+        difference = Difference(*comparable_relays(topology_of(old), topology_of(new)), {})
         for origin in topology["brokers"]:
             try:
                 changes = [*difference.changes(origin)]

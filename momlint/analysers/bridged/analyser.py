@@ -59,6 +59,8 @@ class _BridgedAnalysis:
         #: The result for the requirements in normal operation, unless the topology has only plain entries.
         self.verdict: Verdict | None = None
         self.required_routes = 0
+        #: The number of failure scenarios, and of the required routes that colours disconnect.
+        self.scenarios = self.disconnected = 0
         self._delivery_drafts: list[Draft] = []
 
     def drafts(self) -> Iterator[Draft]:
@@ -105,6 +107,8 @@ class _BridgedAnalysis:
             parts.append((phrase("requirement-check"), lambda: self._requirements(outcomes)))
         for subject, part in parts:
             yield from self.selected(self.ask(subject, part) or [])
+        if outcomes.whole:
+            yield from self.selected(self._failures(outcomes, looping, several))
         for policy in self.request.policies:
             if self.request.selects(policy.code) and policy.speaks_of(self.topology.topics):
                 yield from self._broken(policy, outcomes)
@@ -130,7 +134,23 @@ class _BridgedAnalysis:
         self.verdict = check_requirements(outcomes.relay, outcomes.cross_check)
         self.required_routes = self.verdict.routes
         known = {(draft.code, draft.place) for draft in self._delivery_drafts}
-        return [draft for draft in requirement_drafts(self.verdict) if (draft.code, draft.place) not in known]
+        drafts = [draft for draft in requirement_drafts(self.verdict) if (draft.code, draft.place) not in known]
+        self._delivery_drafts = [*self._delivery_drafts, *drafts]
+        return drafts
+
+    def _failures(self, outcomes: Outcomes, looping: set[str], duplicating: set[str]) -> list[Draft]:
+        """Return the findings that exist only after a failure or a failover."""
+        topology = self.topology
+        if not (topology.colours_declared or topology.tolerate or any(link.alternatives for link in topology.links)):
+            return []
+        from momlint.analysers.bridged.failures import Failures
+
+        failures = Failures(outcomes, self.verdict, self._delivery_drafts, looping, duplicating, self.loaded.index)
+        for subject, check in failures.checks():
+            self.ask(subject, check)
+        self.undecided[:] = dict.fromkeys(self.undecided)
+        self.scenarios, self.disconnected = failures.scenarios, failures.disconnected
+        return failures.drafts
 
     def _broken(self, policy: Policy, outcomes: Outcomes) -> list[Draft]:
         """Return the violations of a custom rule. Record the rule as undecided if it cannot be checked."""
@@ -192,6 +212,7 @@ class _BridgedAnalysis:
             Summary(
                 brokers=len(topology.brokers),
                 links=len(topology.links),
+                colours=len(topology.colours) * topology.colours_declared,
                 topics=len(topology.topics),
                 undecided=len(self.undecided),
             ),

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 
 from momlint.analysers.bridged.classes import Passed
 from momlint.analysers.bridged.states import Group, Junction, Move, Path, StateGraph
@@ -64,6 +64,11 @@ def components(graph: StateGraph, states: Sequence[int]) -> tuple[list[list[int]
     `states` must include all their successors. Negative nodes are not states (see `_successors`).
     """
     successors = _successors(graph, states)
+    return strong_components(successors, states), successors
+
+
+def strong_components(successors: Mapping[int, Sequence[int]], states: Iterable[int]) -> list[list[int]]:
+    """Return the strongly connected components that `states` reach, successors first."""
     found: list[list[int]] = []
     # This is Tarjan's algorithm. A node is numbered by its position on the stack.
     low: dict[int, int] = {}
@@ -83,7 +88,7 @@ def components(graph: StateGraph, states: Sequence[int]) -> tuple[list[list[int]
                 found.append(stack[position:])
                 low.update(dict.fromkeys(found[-1], len(successors)))
                 del stack[position:]
-    return found, successors
+    return found
 
 
 def _successors(graph: StateGraph, states: Sequence[int]) -> dict[int, list[int]]:

@@ -14,9 +14,9 @@ from typing import NamedTuple
 from momlint.analysers.bridged import diagnosis
 from momlint.analysers.bridged.advice import Fault
 from momlint.analysers.bridged.form import Arc, Relay
-from momlint.analysers.bridged.leaves import Leaves
 from momlint.analysers.bridged.outcomes import Outcomes
 from momlint.analysers.bridged.ports import broker_channels, cyclic_channels, topic_channels
+from momlint.analysers.bridged.pruning import Pruner
 from momlint.analysers.bridged.reduction import Reduction
 from momlint.analysers.bridged.scenarios import Scenario, named, rewired
 from momlint.base.phrasing import phrase
@@ -50,7 +50,9 @@ class _Advice(NamedTuple):
 def _describe_move(normal: Relay, number: int, moved: Arc) -> tuple[str, str]:
     """Return the names of a connection and of the standby broker to which one of its arcs has moved."""
     link = normal.topology.links[moved.link]
-    return link.connection or link.id, normal.names[moved.head if moved.tail == normal.arcs[number].tail else moved.tail]
+    return link.connection or link.id, normal.names[
+        moved.head if moved.tail == normal.arcs[number].tail else moved.tail
+    ]
 
 
 class Failovers:
@@ -61,11 +63,11 @@ class Failovers:
     """
 
     def __init__(
-        self, outcomes: Outcomes, leaves: Leaves, looping: set[str], duplicating: set[str], topology: int
+        self, outcomes: Outcomes, pruner: Pruner, looping: set[str], duplicating: set[str], topology: int
     ) -> None:
         self._outcomes = outcomes
         self._relay = outcomes.relay
-        self._leaves = leaves
+        self._pruner = pruner
         self._looping = {*looping}
         self._duplicating = {*duplicating}
         self._topology = topology
@@ -97,11 +99,13 @@ class Failovers:
             return bool(moved)
         # Search the shape of the topology, without the leaves that the scenario does not change.
         ends = {end for number in moved for end in (after.arcs[number].tail, after.arcs[number].head)}
-        core, numbers = self._leaves.keeping(scenario, ends)
+        core, numbers = self._pruner.keeping(scenario, ends)
         for region in Reduction(core, self._outcomes.cross_check, self._outcomes.applied).suspect_regions():
             # If every broker receives every topic, a tree adds nothing to the faults of its core.
             is_core_enough = region.is_self_contained and not normal.wanted
-            if any(numbers[one.arc] in moved for one in (region.family.core if is_core_enough else region.family.channels)):
+            if any(
+                numbers[one.arc] in moved for one in (region.family.core if is_core_enough else region.family.channels)
+            ):
                 return True
         return False
 

@@ -40,7 +40,7 @@ def served(outcomes: Outcomes) -> Served:
 def cuts(outcomes: Outcomes) -> Iterator[Draft]:
     """Yield the MOM501 and MOM502 findings. Raises `TooLarge` if there are too many failure scenarios."""
     relay = outcomes.relay
-    if not relay.wanted or not any(need.pattern is not None for need in relay.published):
+    if all(need.required for need in relay.wanted) or not any(need.pattern is not None for need in relay.published):
         return
     losses = _Losses(outcomes)
     if not any(losses.delivered.values()):
@@ -106,7 +106,10 @@ class _Losses:
     """Computes the deliveries that failures interrupt."""
 
     def __init__(self, outcomes: Outcomes) -> None:
-        self.delivered = delivered(outcomes)
+        wanted = outcomes.relay.wanted
+        self.delivered = {
+            number: sources for number, sources in delivered(outcomes).items() if not wanted[number].required
+        }
         self._outcomes = outcomes
         coverage = outcomes.coverage
         self._branches = None if coverage is None else Branches(outcomes.relay, coverage, self.delivered)
@@ -146,7 +149,7 @@ class _Losses:
 
 def _single_unit(scenario: Scenario) -> Unit | None:
     """Return the connection or broker that fails, or None if several fail or if clients move."""
-    units: list[Unit] = [*(name for element in scenario.failed for name in element.connections), *scenario.down]
+    units = [*scenario.units]
     return units[0] if len(units) == 1 and all(target is None for target in scenario.moved.values()) else None
 
 

@@ -6,12 +6,15 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from functools import cached_property
 from itertools import combinations, product
+from math import comb, prod
 from typing import NamedTuple
 
 from momlint.analysers.bridged.form import Arc, Need, Relay
 from momlint.base.phrasing import joined, phrase
 from momlint.findings import Draft, Place, RelatedDraft, Witness
 from momlint.topology.resolved import Colour, Tolerate
+
+_KINDS = "connection", "broker", "group"
 
 
 class Element(NamedTuple):
@@ -43,8 +46,7 @@ class Scenario:
     @cached_property
     def changed(self) -> dict[int, Arc | None]:
         """Return each arc that moves to a standby broker, and None for each arc that stops working."""
-        normal, down = self.normal, self.down
-        connections = {connection for element in self.failed for connection in element.connections}
+        normal, down, connections = self.normal, self.down, self.units
         changed: dict[int, Arc | None] = {}
         for number, arc in enumerate(normal.arcs):
             if arc.connection in connections:
@@ -73,12 +75,33 @@ class Scenario:
         published, wanted = (tuple(map(self._taken_over, needs)) for needs in (normal.published, normal.wanted))
         return replace(relay, published=published, wanted=wanted)
 
+    @cached_property
+    def working(self) -> Relay:
+        """Return `relay` with only its working arcs, renumbered."""
+        arcs = self.relay.arcs
+        return self.relay.with_arcs([arc for number, arc in enumerate(arcs) if self.changed.get(number, arc)])
+
+    @cached_property
+    def touched(self) -> set[int]:
+        """Return the brokers that fail, or that lose or gain a link."""
+        arcs = (arcs[number] for arcs in (self.normal.arcs, self.relay.arcs) for number in self.changed)
+        return {end for arc in arcs for end in (arc.tail, arc.head)} | self.down
+
+    @property
+    def units(self) -> frozenset[str | int]:
+        """Return the failed connections and brokers."""
+        return self.down.union(name for element in self.failed for name in element.connections)
+
     @property
     def enables_parallel_links(self) -> bool:
         """Return whether a broker that uses only the first of its parallel links may now use another."""
         normal, after = self.normal, self.relay
-        lost = {(arc.tail, arc.head) for arc in map(normal.arcs.__getitem__, self.changed) if normal.guards[arc.tail].once}
-        return any((tail, after.arcs[one].head) in lost for tail in {tail for tail, _ in lost} for one in after.outs[tail])
+        lost = {
+            (arc.tail, arc.head) for arc in map(normal.arcs.__getitem__, self.changed) if normal.guards[arc.tail].once
+        }
+        return any(
+            (tail, after.arcs[one].head) in lost for tail in {tail for tail, _ in lost} for one in after.outs[tail]
+        )
 
     @property
     def words(self) -> str:
@@ -174,13 +197,29 @@ def colours_of(relay: Relay) -> list[Scenario]:
 
 def tolerated(relay: Relay) -> Iterator[Scenario]:
     """Yield each combination of failures that ``tolerate`` covers, smallest first."""
+    kinds, choices = _tolerance(relay)
+    return (Scenario(relay, failed) for counts in choices for failed in _combined(kinds, counts))
+
+
+def count_scenarios(relay: Relay) -> int:
+    """Count the tolerated combinations of failures, and the other colours in which something fails."""
+    kinds, choices = _tolerance(relay)
+    groups = [Scenario(relay, (group,)).units for group in kinds[2]] if (0, 0, 1) in choices else []
+    count = sum(prod(map(comb, map(len, kinds), counts)) for counts in choices)
+    for scenario in colours_of(relay):
+        counts = tuple(sum(element.kind == kind for element in scenario.failed) for kind in _KINDS)
+        count += any(counts) and counts not in choices and scenario.units not in groups
+    return count
+
+
+def _tolerance(relay: Relay) -> tuple[list[list[Element]], list[tuple[int, ...]]]:
+    """Return the elements of each of `_KINDS`, and the numbers of them that may fail together."""
     promise = relay.topology.tolerate or Tolerate()
-    limits = {"connection": promise.links, "broker": promise.brokers, "group": promise.groups}
-    units = elements(relay) if any(limits.values()) else []
-    kinds = [[element for element in units if element.kind == kind] for kind in limits]
-    choices = (range(min(limit, len(own)), -1, -1) for limit, own in zip(limits.values(), kinds, strict=True))
-    for counts in sorted(filter(any, product(*choices)), key=sum):
-        yield from (Scenario(relay, failed) for failed in _combined(kinds, counts))
+    limits = promise.links, promise.brokers, promise.groups
+    units = elements(relay) if any(limits) else []
+    kinds = [[element for element in units if element.kind == kind] for kind in _KINDS]
+    ranges = (range(min(limit, len(own)) + 1) for limit, own in zip(limits, kinds, strict=True))
+    return kinds, sorted(filter(any, product(*ranges)), key=sum)
 
 
 def _combined(kinds: Sequence[Sequence[Element]], counts: Sequence[int]) -> Iterator[tuple[Element, ...]]:

@@ -34,8 +34,10 @@ _Names: TypeAlias = frozenset[tuple[str, str]]
 _STOP = -1
 
 
-def compare(old: Topology, new: Topology, progress: Callable[[str], None] = lambda _: None) -> Comparison:
-    """Return the delivery changes from `old` to `new`. Failures are matched by element names."""
+def compare(
+    old: Topology, new: Topology, progress: Callable[[str], None] = lambda _: None, colour: str | None = None
+) -> Comparison:
+    """Return the delivery changes from `old` to `new`, in one colour if given. Failures are matched by element names."""
     before, after = _Side(old), _Side(new)
     too_many = max(before.too_many, after.too_many)
     wanted: dict[_Names, None] = {frozenset(): None}
@@ -44,6 +46,10 @@ def compare(old: Topology, new: Topology, progress: Callable[[str], None] = lamb
     if not too_many:
         for side in (after, before):
             wanted.update(dict.fromkeys(side.promised()))
+    if colour is not None:
+        chosen = (own for own in new.colours if own.name == colour and not own.incomplete)
+        wanted = dict.fromkeys(after.names(Failure(own.failed_links, own.failed_brokers)) for own in chosen)
+        too_many = 0
     common = [names for names in wanted if before.can(names) and after.can(names)]
     described = {names: _circumstances(names, before, after) for names in wanted}
     progress("computing the routes of both versions")

@@ -73,7 +73,8 @@ EstateName = TopologyName
 Source = Annotated[str, typer.Option("--from", metavar="BROKER", help="The broker where the message is published.")]
 Destination = Annotated[str, typer.Option("--to", metavar="BROKER", help="The destination broker.")]
 Colour = Annotated[
-    str | None, typer.Option(metavar="COLOUR", help="The failure scenario. Default: the first declared colour.")
+    str | None,
+    typer.Option(metavar="COLOUR", help="The failure scenario. Default: no failure if bridged, else the first colour."),
 ]
 Root = Annotated[
     str | None,

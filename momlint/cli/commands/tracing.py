@@ -109,6 +109,9 @@ def diff(
     base: Annotated[
         str | None, typer.Option(metavar="GIT_REF", help="Compare the work tree with this Git revision.")
     ] = None,
+    colour: Annotated[
+        str | None, typer.Option(metavar="COLOUR", help="Compare only this failure scenario. Default: all of them.")
+    ] = None,
     strict: Annotated[bool, typer.Option("--strict", help="Exit with 3 if some input could not be read.")] = False,
     form: Annotated[
         str, typer.Option("--format", "-f", **words("text|json|markdown"), help="The output format.")
@@ -125,7 +128,8 @@ def diff(
     """Show how a change affects message flow.
 
     For bridged brokers, lists the topic patterns that stop or start arriving, are renamed, are duplicated or start to
-    loop. For routed topologies, lists the routes that are broken, fixed or rerouted in each failure scenario.
+    loop, and the changes that break something only after a failure. For routed topologies, lists the routes that are
+    broken, fixed or rerouted in each failure scenario.
 
     Exit codes: 0 nothing breaks; 1 a delivery is lost, or a loop or duplicate is new; 2 invalid usage or unreadable
     input; 3 undecided, or incomplete with --strict.
@@ -134,4 +138,4 @@ def diff(
     from momlint.cli.diff import diff as run_diff
 
     reading = Reading(root, max_file_mb, var or (), var_file or (), render, values or ())
-    raise typer.Exit(run_diff(Arguments(paths or (), base, form, topology, output, strict, reading)))
+    raise typer.Exit(run_diff(Arguments(paths or (), base, form, topology, output, strict, reading, colour)))

@@ -17,14 +17,14 @@ from momlint.analysers.bridged.prefixes import overlap, prefix_after, prefix_of
 from momlint.analysers.bridged.scenarios import Scenario
 
 
-class Leaves:
-    """The leaves of a topology in normal operation."""
+class Pruner:
+    """Prunes the leaves of one topology."""
 
     def __init__(self, relay: Relay) -> None:
         self._relay = relay
 
     @cached_property
-    def brokers(self) -> set[int]:
+    def leaves(self) -> set[int]:
         """Return the leaves. Standby brokers and takeover targets are never leaves."""
         relay = self._relay
         if any(arc.demand_hops is not None for arc in relay.arcs):
@@ -66,19 +66,19 @@ class Leaves:
 
     @cached_property
     def _inner_arcs(self) -> list[int]:
-        leaves = self.brokers
+        leaves = self.leaves
         return [number for number, arc in enumerate(self._relay.arcs) if leaves.isdisjoint((arc.tail, arc.head))]
 
     def keeping(self, scenario: Scenario, brokers: Collection[int]) -> tuple[Relay, list[int]]:
         """Return the topology of a scenario without the leaves outside `brokers`, and the old number of each arc."""
-        arcs, leaves = scenario.relay.arcs, self.brokers
+        arcs, leaves = scenario.relay.arcs, self.leaves
         kept = {number for leaf in leaves.intersection(brokers) for number in self._arcs_at[leaf]}
         numbers = sorted(one for one in kept.union(self._inner_arcs) if scenario.changed.get(one, True) is not None)
         return scenario.relay.with_arcs([arcs[number] for number in numbers]), numbers
 
     def affected(self, scenario: Scenario) -> set[int] | None:
         """Return brokers such that a scenario changes no path between two others, or None if there are no such few."""
-        relay, leaves = self._relay, self.brokers
+        relay, leaves = self._relay, self.leaves
         affected = set(scenario.down)
         for number, moved in scenario.changed.items():
             ends = {relay.arcs[number].tail, relay.arcs[number].head}
@@ -105,7 +105,7 @@ class Leaves:
         """Group the leaves that send, or receive, the topics with a prefix in the same way. Other brokers stay alone."""
         groups: dict[Hashable, list[int]] = defaultdict(list)
         for broker in brokers:
-            is_leaf = broker in self.brokers
+            is_leaf = broker in self.leaves
             groups[tuple(self._role(broker, prefix, publishing)) if is_leaf else broker].append(broker)
         return [*groups.values()]
 

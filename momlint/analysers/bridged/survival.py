@@ -1,0 +1,256 @@
+"""Checks the required deliveries of a bridged topology in its colours and after its tolerated failures."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from dataclasses import replace
+from functools import cached_property
+from itertools import islice
+from typing import TypeVar
+
+from momlint.analysers.bridged import reach, undelivered
+from momlint.analysers.bridged.arrivals import bit_set, members_of
+from momlint.analysers.bridged.cycles import strong_components
+from momlint.analysers.bridged.delivery import Verdict, check_requirements
+from momlint.analysers.bridged.form import Need, Relay
+from momlint.analysers.bridged.outcomes import Outcomes
+from momlint.analysers.bridged.patterns import Tokens
+from momlint.analysers.bridged.prefixes import prefix_of
+from momlint.analysers.bridged.pruning import Pruner
+from momlint.analysers.bridged.requirement_findings import requirement_drafts
+from momlint.analysers.bridged.requirements import Requirement, requirements_of
+from momlint.analysers.bridged.resilience import delivered, interruption
+from momlint.analysers.bridged.scenarios import Scenario, named
+from momlint.analysers.bridged.undelivered import Missing
+from momlint.findings import Affected, Draft, Place
+
+Key = TypeVar("Key")
+#: A topology whose `Outcomes.size` exceeds this is pruned for each scenario.
+PRUNE_FROM = 10_000
+
+
+class Survival:
+    """Finds the deliveries that only a failure breaks, once for each cause.
+
+    `verdict` and `reported` hold the results for normal operation. `disconnected` counts the routes that colours exempt.
+    """
+
+    def __init__(self, outcomes: Outcomes, pruner: Pruner, verdict: Verdict | None, reported: Iterable[Draft]) -> None:
+        self.disconnected = 0
+        self.requirements = [] if verdict is None else requirements_of(outcomes.relay)
+        self._outcomes = outcomes
+        self._relay = outcomes.relay
+        self._pruner = pruner
+        self._normal = verdict or Verdict(outcomes.relay)
+        self._causes = {_cause(draft) for draft in reported}
+        self._twins: dict[tuple[int, bool], list[list[int]]] = {}
+
+    def in_colour(self, scenario: Scenario) -> list[Draft]:
+        """Return the findings of a colour. Raises `TooLarge` or `ReplayError`."""
+        if not self.requirements and not self._subscriptions:
+            return []
+        sources = _sources(scenario.relay)
+        self.disconnected += sum(
+            (publishers & ~sources[broker]).bit_count() for publishers, broker in self._routes(scenario)
+        )
+        drafts = [*requirement_drafts(self._violations(scenario, sources.__getitem__))]
+        if self._subscriptions:
+            after = self._outcomes.of(scenario.working)
+            after.find_faults()
+            drafts += reach.report(after, self._missed_subscriptions(scenario, after, sources))
+        return self._new(drafts, scenario)
+
+    def tolerating(self, scenario: Scenario) -> list[Draft]:
+        """Return the findings about the requirements after a tolerated failure, in which no route is exempt."""
+        verdict = self._violations(scenario, None)
+        drafts = self._new(requirement_drafts(replace(verdict, lost=[])), scenario)
+        if verdict.undelivered:
+            (name, subscriber), publishers = next(iter(verdict.undelivered.items()))
+            topics = tuple(dict.fromkeys(topic for topic, _ in verdict.undelivered))
+            affected = Affected(topics, sum(map(int.bit_count, verdict.undelivered.values())))
+            broker = self._relay.owners[subscriber.broker]
+            drafts.append(interruption("MOM502", scenario, next(members_of(publishers)), broker, name, affected))
+        return drafts
+
+    def _new(self, drafts: Iterable[Draft], scenario: Scenario) -> list[Draft]:
+        """Name the scenario in the findings whose cause is new. Their edits are not verified for other scenarios."""
+        new = [draft for draft in drafts if _cause(draft) not in self._causes]
+        self._causes.update(map(_cause, new))
+        return [named(replace(draft, repair=None), scenario) for draft in new]
+
+    def _violations(self, scenario: Scenario, connected: Callable[[int], int] | None) -> Verdict:
+        """Return the verdict of a scenario, without the routes that fail in the same way in normal operation."""
+
+        def check(relay: Relay, requirements: Sequence[Requirement]) -> Verdict:
+            cross_check, moved = self._outcomes.cross_check, scenario.moved
+            verdict = check_requirements(
+                relay, cross_check, moved=moved, connected=connected, requirements=requirements
+            )
+            return _without(verdict, self._normal)
+
+        requirements = self.requirements
+        if requirements and self._outcomes.size > PRUNE_FROM and not self._relay.has_demand_links:
+            narrowed = [*self._narrowed(scenario)]
+            brokers = {broker for requirement in narrowed for broker in _brokers(requirement)}
+            sample = check(self._pruner.keeping(scenario, brokers)[0], narrowed)
+            self._outcomes.applied["pruned scenarios"] += 1
+            # The sample decides which requirements hold. The findings and counts need the whole topology.
+            violated = {name for name, _ in (*sample.undelivered, *sample.too_far, *sample.leaked)}
+            requirements = [requirement for requirement in requirements if requirement.topic.name in violated]
+        return check(scenario.working, requirements) if requirements else Verdict(self._relay)
+
+    @cached_property
+    def _ends(self) -> list[tuple[frozenset[int], frozenset[int]]]:
+        """Return the publishers of each requirement, and its subscribers and forbidden brokers."""
+        return [
+            (frozenset(one.publishers), frozenset(_brokers(one._replace(publishers=())))) for one in self.requirements
+        ]
+
+    def _narrowed(self, scenario: Scenario) -> Iterator[Requirement]:
+        """Yield the requirements that a scenario may violate, with enough clients to show each violation."""
+        affected = self._pruner.affected(scenario)
+        for number, (requirement, (senders, receivers)) in enumerate(zip(self.requirements, self._ends, strict=True)):
+            near_senders = senders if affected is None else senders & affected
+            near_receivers = receivers if affected is None else receivers & affected
+            if not near_senders and not near_receivers:
+                continue
+            # A route changes only if one of its ends is affected. Its other end stands for all its twins.
+            touched = scenario.touched
+            publishers, subscribers = near_senders, near_receivers
+            if near_receivers:
+                publishers = (senders & touched).union(self._samples(number, touched, publishing=True))
+            if near_senders:
+                subscribers = (receivers & touched).union(self._samples(number, touched, publishing=False))
+            yield requirement._replace(
+                publishers=tuple(sorted(publishers)),
+                subscribers=tuple(one for one in requirement.subscribers if one.broker in subscribers or one.queue),
+            )
+
+    def _samples(self, number: int, touched: set[int], *, publishing: bool) -> Iterator[int]:
+        """Yield two brokers outside `touched` from each group of twins, because one cannot be both ends of a route."""
+        if (number, publishing) not in self._twins:
+            requirement, language = self.requirements[number], self._relay.language
+            topic = requirement.topic
+            text = topic.name if publishing else topic.arrives_as or topic.name
+            prefix: Tokens = prefix_of(language.filter(text)) if self._relay.topology.syntax != "kafka" else ()
+            brokers = requirement.publishers if publishing else [one.broker for one in requirement.subscribers]
+            self._twins[number, publishing] = self._pruner.twins(brokers, prefix, publishing=publishing)
+        for twins in self._twins[number, publishing]:
+            yield from islice((broker for broker in twins if broker not in touched), 2)
+
+    def _routes(self, scenario: Scenario) -> Iterator[tuple[int, int]]:
+        """Yield the set of publishers that each subscriber requires, and its broker."""
+        down = scenario.down
+        for requirement, (senders, receivers) in zip(self.requirements, self._ends, strict=True):
+            is_moved = not (senders.isdisjoint(down) and receivers.isdisjoint(down))
+            moved = requirement.moved(scenario.moved) if is_moved else requirement
+            publishers = bit_set(moved.publishers)
+            yield from ((publishers, subscriber.broker) for subscriber in moved.subscribers)
+        for number, publishers in self._expected.items():
+            if (broker := scenario.relay.wanted[number].broker) not in down:
+                adopters = {scenario.moved[source] for source in down if publishers >> source & 1}
+                yield publishers & ~bit_set(down) | bit_set(one for one in adopters if one is not None), broker
+
+    @cached_property
+    def _subscriptions(self) -> list[int]:
+        """Return the declared subscriptions that are not `requirements`."""
+        return [number for number, need in enumerate(self._relay.wanted) if not (need.local or need.required)]
+
+    @cached_property
+    def _expected(self) -> dict[int, int]:
+        """Return the declared publishers that reach each of `_subscriptions` in normal operation."""
+        if not self._subscriptions or self._relay.publishes_anything:
+            return {}
+        sources = delivered(self._outcomes)
+        return {number: sources.get(number, 0) for number in self._subscriptions}
+
+    @cached_property
+    def _missed_normally(self) -> dict[tuple[Place, int], int]:
+        missed: dict[tuple[Place, int], int] = {}
+        for message in undelivered.missing(self._outcomes):
+            key = message.need.place, message.need.broker
+            missed[key] = missed.get(key, 0) | (1 << message.source | message.others if message.is_known else -1)
+        return missed
+
+    def _missed_subscriptions(self, scenario: Scenario, after: Outcomes, sources: Sequence[int]) -> Iterator[Missing]:
+        """Yield the messages that miss a subscription in a colour, although links lead there from their publisher."""
+        originals = dict(zip(scenario.relay.wanted, self._relay.wanted, strict=True))
+        for message in undelivered.missing(after):
+            need = message.need
+            if need.local or need.broker in scenario.down:
+                continue
+            required = sources[need.broker] & ~self._missed_normally.get((need.place, need.broker), 0)
+            if message.is_known:
+                if publishers := required & (1 << message.source | message.others):
+                    source = next(members_of(publishers))
+                    changes = message.changes if source == message.source else None
+                    yield replace(message, source=source, changes=changes, others=publishers ^ 1 << source)
+            elif serving := self._serving(originals[need], scenario):
+                if serving & required:
+                    yield message
+                elif self._relay.publishes_anything:
+                    self.disconnected += 1
+
+    def _serving(self, need: Need, scenario: Scenario) -> int:
+        """Return the brokers that serve a subscription in normal operation, or the brokers that take them over."""
+        outcomes = self._outcomes.unreduced
+        origins = {one.found.origin for one in outcomes.analysed if outcomes.arrives(one, need)} - {need.broker}
+        return bit_set({broker for origin in origins if (broker := scenario.moved.get(origin, origin)) is not None})
+
+
+def _brokers(requirement: Requirement) -> list[int]:
+    """Return the brokers that a requirement names."""
+    queues = (one.queue for one in requirement.subscribers if one.queue is not None)
+    return [
+        *requirement.publishers,
+        *requirement.never,
+        *(subscriber.broker for subscriber in requirement.subscribers),
+        *(broker for queue in queues for broker in (queue.broker, *(other.node for other in queue.standbys))),
+    ]
+
+
+def _cause(draft: Draft) -> tuple[object, ...]:
+    """Identify the cause of a finding. A pattern gives many subscribers one location."""
+    return draft.code, draft.place, draft.data.get("filter")
+
+
+def _without(verdict: Verdict, normal: Verdict) -> Verdict:
+    """Remove the violations of `normal` from a verdict."""
+
+    def new(routes: Mapping[Key, int], known: Mapping[Key, int]) -> dict[Key, int]:
+        return {key: rest for key, publishers in routes.items() if (rest := publishers & ~known.get(key, 0))}
+
+    missed, leaked = new(verdict.undelivered, normal.undelivered), new(verdict.leaked, normal.leaked)
+    lost = (
+        loss._replace(publishers=loss.publishers & missed.get((loss.requirement.topic.name, loss.subscriber), 0))
+        for loss in verdict.lost
+    )
+    too_far = new(verdict.too_far, normal.too_far)
+    return replace(
+        verdict,
+        undelivered=missed,
+        too_far=too_far,
+        leaked=leaked,
+        lost=[loss for loss in lost if loss.publishers],
+        late=verdict.late if too_far else [],
+        forbidden=[
+            trip
+            for trip in verdict.forbidden
+            if leaked.get((trip.requirement.topic.name, trip.broker), 0) >> trip.source & 1
+        ],
+    )
+
+
+def _sources(relay: Relay) -> list[int]:
+    """Return, for each broker, the set of brokers from which a chain of working links leads to it."""
+    heads = {broker: [relay.arcs[number].head for number in outs] for broker, outs in enumerate(relay.outs)}
+    sources = [0] * len(heads)
+    for component in reversed(strong_components(heads, range(len(heads)))):
+        reaching = 0
+        for broker in component:
+            reaching |= sources[broker] | 1 << broker
+        for broker in component:
+            sources[broker] = reaching
+        for head in {head for broker in component for head in heads[broker]}.difference(component):
+            sources[head] |= reaching
+    return sources

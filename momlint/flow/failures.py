@@ -1,0 +1,77 @@
+"""Compares two versions of a bridged topology in their failure scenarios."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from itertools import islice
+
+from momlint.analysers.bridged.form import Relay
+from momlint.analysers.bridged.patterns import TooLarge
+from momlint.analysers.bridged.resilience import MAX_FAILURES
+from momlint.analysers.bridged.scenarios import Scenario, colours_of, scenario_in, scenario_of, tolerated
+from momlint.flow.difference import Difference
+from momlint.report.change_records import FailureScenario, FlowChange
+
+
+class FailureDifference:
+    """Applies the failures that the new version declares to both versions. `renamed` is as in `Difference`."""
+
+    def __init__(self, old: Relay, new: Relay, renamed: Mapping[str, str]) -> None:
+        self._old, self._new, self._renamed = old, new, renamed
+
+    def in_colour(self, name: str) -> Iterator[FlowChange]:
+        """Yield all changes in the colour of this name, if the new version has one. Raise `TooLarge`."""
+        for scenario in colours_of(self._new):
+            if scenario.colour is not None and scenario.colour.name == name:
+                yield from self._changes(scenario)
+
+    def breaking(self, normal: Sequence[FlowChange], *, has_same_filters: bool) -> Iterator[FlowChange]:
+        """Yield each breaking change that `normal` lacks, with the first scenario that has it. Raise `TooLarge`."""
+        if has_same_filters and _failover(self._old) == _failover(self._new):
+            return
+        known = {_key(change, broker) for change in normal for broker in change.destinations}
+        promised = [*islice(tolerated(self._new), MAX_FAILURES + 1)]
+        scenarios = [*colours_of(self._new), *(promised if len(promised) <= MAX_FAILURES else ())]
+        while scenarios:
+            scenario = scenarios.pop(0)
+            for change in self._changes(scenario) if scenario.failed else ():
+                brokers = tuple(broker for broker in change.destinations if _key(change, broker) not in known)
+                if change.breaking and brokers:
+                    known.update(_key(change, broker) for broker in brokers)
+                    yield change._replace(destinations=brokers)
+        if len(promised) > MAX_FAILURES:
+            raise TooLarge
+
+    def _changes(self, scenario: Scenario) -> Iterator[FlowChange]:
+        difference = Difference(self._in_old(scenario).working, scenario.working, self._renamed)
+        failure = FailureScenario(tuple(one.name for one in scenario.failed), scenario.colour and scenario.colour.name)
+        for origin in self._renamed.values():
+            yield from (change._replace(failure=failure) for change in difference.changes(origin))
+
+    def _in_old(self, scenario: Scenario) -> Scenario:
+        """Return the same failures in the old version. If it lacks one of them, prefer its colour of the same name."""
+        old, new = self._old, self._new
+        brokers = {new.names[broker] for broker in scenario.down}
+        connections = {name for element in scenario.failed for name in element.connections}
+        links = _link_names(new, (arc.link for arc in new.arcs if arc.connection in connections))
+        found = scenario_of(
+            old,
+            [number for number in range(len(old.topology.links) * bool(links)) if links & _link_names(old, [number])],
+            [number for number, name in enumerate(old.names) if self._renamed.get(name) in brokers],
+        )
+        name = scenario.colour and scenario.colour.name
+        own = [colour for colour in old.topology.colours if colour.name == name]
+        return scenario_in(old, own[0]) if own and len(found.failed) < len(scenario.failed) else found
+
+
+def _link_names(relay: Relay, links: Iterable[int]) -> set[str]:
+    return {relay.topology.links[number].connection or relay.topology.links[number].id for number in links}
+
+
+def _key(change: FlowChange, broker: str) -> tuple[object, ...]:
+    return change.kind, change.topics.filters or change.topics.example, change.topics.excluded, change.sources, broker
+
+
+def _failover(relay: Relay) -> object:
+    """Return a value that is equal for topologies with the same standby addresses and takeover targets."""
+    return relay.names, [(link.id, link.alternatives) for link in relay.topology.links], relay.topology.takeover
