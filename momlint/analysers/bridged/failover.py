@@ -20,14 +20,14 @@ from momlint.analysers.bridged.pruning import Pruner
 from momlint.analysers.bridged.reduction import Reduction
 from momlint.analysers.bridged.scenarios import Scenario, named, rewired
 from momlint.base.phrasing import phrase
-from momlint.findings import Draft, RelatedDraft, Repair
+from momlint.findings import Draft, Repair
 
 #: The search of single moves ends once the topologies that it has searched have this many filters in total.
 _MAX_FILTERS = 100_000
 
 
 class _Advice(NamedTuple):
-    """Leads a finding to the link that moved. An edit that suits one scenario may break another, so it offers no fix."""
+    """Names the link that moved. It offers no fix, because an edit that suits one scenario may break another."""
 
     normal: Relay
     changed: Mapping[int, Arc | None]
@@ -39,11 +39,8 @@ class _Advice(NamedTuple):
         for number in (step.arc for path in fault.paths for step in path):
             if (arc := self.changed.get(number)) is not None:
                 link, standby = _describe_move(self.normal, number, arc)
-                return replace(
-                    draft,
-                    help=f"remove the standby `{standby}` from `{link}`, or narrow a filter on the path",
-                    related=(*draft.related, RelatedDraft(arc.place, f"`{link}` moves to `{standby}`")),
-                )
+                help_ = f"remove the standby `{standby}` from `{link}`, or narrow a filter on the path"
+                return replace(draft, help=help_)
         return draft
 
 

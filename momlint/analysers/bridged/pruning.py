@@ -102,7 +102,7 @@ class Pruner:
         return not any(_may_pass_on(relay, first, second) for first in arriving for second in leaving)
 
     def twins(self, brokers: Iterable[int], prefix: Tokens, *, publishing: bool) -> list[list[int]]:
-        """Group the leaves that send, or receive, the topics with a prefix in the same way. Other brokers stay alone."""
+        """Group the leaves that send, or receive, the topics with a prefix alike. Other brokers stay alone."""
         groups: dict[Hashable, list[int]] = defaultdict(list)
         for broker in brokers:
             is_leaf = broker in self.leaves

@@ -32,7 +32,7 @@ PRUNE_FROM = 10_000
 class Survival:
     """Finds the deliveries that only a failure breaks, once for each cause.
 
-    `verdict` and `reported` hold the results for normal operation. `disconnected` counts the routes that colours exempt.
+    `verdict` and `reported` hold the results for normal operation. `disconnected` counts the exempt routes.
     """
 
     def __init__(self, outcomes: Outcomes, pruner: Pruner, verdict: Verdict | None, reported: Iterable[Draft]) -> None:

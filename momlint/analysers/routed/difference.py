@@ -37,7 +37,7 @@ _STOP = -1
 def compare(
     old: Topology, new: Topology, progress: Callable[[str], None] = lambda _: None, colour: str | None = None
 ) -> Comparison:
-    """Return the delivery changes from `old` to `new`, in one colour if given. Failures are matched by element names."""
+    """Return the delivery changes, in one colour if given. Failures are matched by element names."""
     before, after = _Side(old), _Side(new)
     too_many = max(before.too_many, after.too_many)
     wanted: dict[_Names, None] = {frozenset(): None}
