@@ -2,9 +2,9 @@
 
     python -m bench.bench_edges [ROW ...] [--before EXECUTABLE] [--edges 1000] [--runs 3]
 
-The rows are `speed`, `growth`, `rabbitmq`, `commands` and `discovery`. `--before` names the momlint executable of an
-earlier version, which `speed` and `rabbitmq` compare with. Times are the median CPU seconds of interleaved processes.
-The benchmark fails if a command gives the wrong verdict or leaves a query undecided.
+The rows are `speed`, `growth`, `colours`, `rabbitmq`, `commands` and `discovery`. `--before` names the momlint
+executable of an earlier version, which `speed` and `rabbitmq` compare with. Times are the median CPU seconds of
+interleaved processes. The benchmark fails if a command gives the wrong verdict or leaves a query undecided.
 """
 
 from __future__ import annotations
@@ -21,7 +21,7 @@ from pathlib import Path
 from typing import NamedTuple
 
 from bench.bench_relayed import CLUSTERS, definitions
-from bench.edge_fleets import SHAPES, write_fleet
+from bench.edge_fleets import SHAPES, write_fleet, write_requirements
 from bench.unrelated_files import write_unrelated
 
 MOMLINT = (sys.executable, "-m", "momlint")
@@ -119,6 +119,18 @@ def growth(folder: Path, options: argparse.Namespace) -> None:
         show(f"check, {many:,} edges, {shape}", second, (f"{few:,} edges", first), ("inspect", reading))
 
 
+def colours(folder: Path, options: argparse.Namespace) -> None:
+    """Compare a fleet without standby hubs, with them, and with requirements and a colour for each hub."""
+    edges = options.edges
+    clean, standby = (write_fleet(folder / shape, edges, shape) for shape in ("clean", "standby"))
+    file = write_requirements(folder / "fleet.mom.yaml", standby.name, edges)
+    required = Command([*MOMLINT, "check", file.name, "--format", "json"], folder, 0, [])
+    without, plain, proved = measure([check(clean), check(standby), required], options.runs)
+    show(f"check, {edges:,} edges without standby hubs", without)
+    show("  with standby hubs", plain, ("without", without))
+    show("  with standby hubs, requirements and colours", proved, ("the plain check", plain))
+
+
 def rabbitmq(folder: Path, options: argparse.Namespace) -> None:
     """Time a chain and a mesh of federated clusters."""
     for shape in ("chain", "mesh"):
@@ -159,7 +171,7 @@ def discovery(folder: Path, options: argparse.Namespace) -> None:
 
 def main() -> None:
     """Run the selected rows and print their table."""
-    rows = {row.__name__: row for row in (speed, growth, rabbitmq, commands, discovery)}
+    rows = {row.__name__: row for row in (speed, growth, colours, rabbitmq, commands, discovery)}
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("rows", nargs="*", metavar="ROW")
     parser.add_argument("--before", metavar="EXECUTABLE")

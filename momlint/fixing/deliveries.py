@@ -16,6 +16,7 @@ from momlint.analysers.bridged.form import Arc, Need, Relay, relay_of
 from momlint.analysers.bridged.graph import compute_outcome
 from momlint.analysers.bridged.outcomes import Outcomes
 from momlint.analysers.bridged.patterns import Tokens, TooLarge
+from momlint.analysers.bridged.scenarios import colours_of
 from momlint.flow.affected import affected_topics
 from momlint.flow.network import Network, comparable_relays
 from momlint.flow.spread import classes_with
@@ -25,11 +26,16 @@ if TYPE_CHECKING:
 
 
 def loses(before: Topology, after: Topology) -> bool:
-    """Return whether the change loses a delivery. Return True if the comparison is too large to finish."""
+    """Return whether the change loses a delivery, in normal operation or in a colour. It may if that is undecided."""
     if before.syntax != after.syntax:
         return True
-    old, later = comparable_relays(before, after)
-    new = _numbered(later, before)
+    old, new = comparable_relays(before, after)
+    colours = zip(colours_of(old), colours_of(new), strict=False)
+    return _relay_loses(old, new) or any(_relay_loses(was.working, now.working) for was, now in colours if was.failed)
+
+
+def _relay_loses(old: Relay, later: Relay) -> bool:
+    new = _numbered(later, old.topology)
     if new is None:
         return True
     # Without renumbering, the brokers correspond by position, even if one was renamed.

@@ -73,8 +73,9 @@ def json_text(review: Review) -> str:
 
 
 def _as_json(change: FlowChange) -> dict[str, object]:
-    data = change._asdict() | {"topics": change.topics._asdict()}
-    if (failure := data.pop("failure")) is not None:
+    data: dict[str, object] = change._asdict() | {"topics": change.topics._asdict()}
+    del data["failure"]
+    if (failure := change.failure) is not None:
         data["failure"] = {"failed": failure.failed, **({} if failure.colour is None else {"colour": failure.colour})}
     return data
 

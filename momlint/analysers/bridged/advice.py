@@ -133,6 +133,8 @@ class Adviser:
         promise = "every topic still reaches the same brokers"
         if relay.declared and self._safety.trusts_declarations:
             promise = "all declared traffic is still delivered"
+        if relay.topology.colours_declared or relay.topology.tolerate is not None:
+            promise += " in normal operation"
         unless = ", unless you need the redundancy" if draft.code == "MOM802" else ""
         draft = replace(
             draft, help=f"{self._instructions(ordered)}{unless}; {promise}", repair=Repair(self._loaded.index, edits)
