@@ -18,7 +18,12 @@ from momlint.topology.resolve_context import Context
 from momlint.topology.resolve_fields import reject_bridged_fields, reject_routed_fields
 from momlint.topology.resolve_links import Links
 from momlint.topology.resolve_recovery import Recovery
-from momlint.topology.resolve_requirements import report_unchecked_requirements, resolve_specs, resolve_tolerate
+from momlint.topology.resolve_requirements import (
+    reject_idle_takeover,
+    report_unchecked_requirements,
+    resolve_specs,
+    resolve_tolerate,
+)
 from momlint.topology.resolve_routing import resolve_reaction, resolve_routing, resolve_takeover
 from momlint.topology.resolve_scenarios import Scenarios
 from momlint.topology.resolve_topics import Topics
@@ -110,6 +115,7 @@ class Resolver:
             reject_routed_fields(context)
             topics.complete_bridged(topology)
             report_unchecked_requirements(context, topology)
+            reject_idle_takeover(context, topology)
         elif not context.is_routing_unread():
             reject_bridged_fields(context, has_routers=has_routers)
         _report_imported_findings(context)

@@ -60,6 +60,23 @@ def report_unchecked_requirements(context: Context, topology: Topology) -> None:
     if tolerate not in (None, Tolerate()) and "sites" not in context.section_places:
         is_published = topology.publications or any(topic.publishers for topic in topology.topics)
         is_subscribed = any(not entry.local for entry in topology.subscriptions or ())
-        if not is_published and (is_subscribed or any(topic.subscribers for topic in topology.topics)):
+        is_subscribed = is_subscribed or any(topic.subscribers or topic.queues for topic in topology.topics)
+        # Without required deliveries, a failure matters only if it moves a link or a client.
+        may_move = topology.takeover or any(link.alternatives for link in topology.links)
+        is_forbidden = any(topic.never for topic in topology.topics)
+        if not (is_published if is_subscribed else may_move or is_forbidden):
             message = phrase("tolerate-not-checked")
             report("failures.tolerate", message, "declare `publications` and `subscriptions`, or `topics`")
+
+
+def reject_idle_takeover(context: Context, topology: Topology) -> None:
+    """Report MOM102 for a ``takeover`` in a bridged topology that can move no client."""
+    tolerate = topology.tolerate or Tolerate()
+    if topology.takeover and not (topology.colours_declared or tolerate.brokers or tolerate.groups):
+        help_ = "add `failures.colours` or `failures.tolerate: {brokers: 1}`, or remove `takeover`"
+        place = context.section_places["failures.takeover"]
+        context.drafts.append(Draft("MOM102", place, phrase("takeover-without-failure"), help_))
+    for broker, targets in topology.takeover.items():
+        if broker in targets:
+            message = phrase("takeover-by-itself", broker=topology.brokers[broker].id)
+            context.drafts.append(Draft("MOM102", topology.takeover_places[broker], message, "name another broker"))

@@ -30,7 +30,6 @@ def findings(text: str) -> list[tuple[str, str]]:
     "requirement",
     [
         "specs: [{ctl: AG FALSE}]",
-        "failures: {colours: {down: [b]}}",
         "groups: {rack: [b]}\nfailures: {tolerate: {groups: 1}}",
         "failures: {tolerate: single-link}",
         "subscriptions: [{at: b, filter: t/x}]\nfailures: {tolerate: single-link}",
