@@ -19,6 +19,7 @@ import pytest
 import momlint
 from momlint.base.phrasing import fields_of, phrase, reason_of, templates
 from momlint.compat.wording import released, rewritten, table
+from momlint.report.masking import mask
 
 PACKAGE = Path(momlint.__file__).parent
 #: The packages that create no findings.
@@ -101,7 +102,7 @@ def test_each_reason_is_defined_once() -> None:
     assert [name for name, count in counts.items() if count > 1 or not re.fullmatch(r"[a-z0-9-]+", name)] == []
 
 
-@pytest.mark.parametrize(("release", "digest"), [("0.1.0", "f06c2cf2d134fd05"), ("0.2.0", "5035eebc8690736f")])
+@pytest.mark.parametrize(("release", "digest"), [("0.1.0", "7f39dbc2fbe88458"), ("0.2.0", "c76504dd9f87ac2f")])
 def test_the_released_wordings_are_frozen(release: str, digest: str) -> None:
     assert hashlib.sha256(json.dumps(table(release)).encode()).hexdigest()[:16] == digest
 
@@ -125,7 +126,7 @@ def test_a_later_reason_is_identified_by_its_name_and_fields(monkeypatch: pytest
     for template in ("`{name}` on line {line}: {why}", "{why}, says `{name}`"):
         monkeypatch.setitem(templates(), "later", template)
         message = phrase("later", why=phrase("invalid-path"), name="a", line=len(template))
-        assert released("MOM816", message) == ("MOM816", "later(name: a, why: the path is not valid)")
+        assert released("MOM816", message) == ("MOM816", "later(name: `a`, why: `the path is not valid`)")
 
 
 @pytest.mark.parametrize("template", ["`{path}` is not read: {why}", "a file is not read"])
@@ -135,6 +136,12 @@ def test_masking_removes_a_secret_from_the_fields(template: str, monkeypatch: py
     masked = rewritten(message, lambda text: text.replace("hunter2", "***"))
     assert b"hunter2" not in pickle.dumps(masked)
     assert released("MOM816", masked) == ("MOM814", "`***` is not read: it is no path")
+
+
+def test_the_identity_of_a_later_reason_omits_a_secret(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setitem(templates(), "later", "`{user}:{word}@{host}` is refused")
+    masked = rewritten(phrase("later", user="amqp://guest", word="hunter2", host="hub"), mask)
+    assert "hunter2" not in masked + released("MOM816", masked).message
 
 
 @pytest.mark.parametrize(

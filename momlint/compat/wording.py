@@ -22,7 +22,7 @@ from momlint.base.phrasing import Phrase
 #: A rule that took over the findings that 0.1.0 reported under another rule -> that other rule.
 _FORMER_CODES = {"MOM816": "MOM814"}
 #: A finding in an imported topology starts with its location in the original config file.
-_LOCATION = re.compile(r"(?:[^`\n]{1,1000}?:[0-9]{1,9}:[0-9]{1,9}: )?")
+_LOCATION = re.compile(r"[^`\n]{1,1000}?:[0-9]{1,9}:[0-9]{1,9}: ")
 #: The deepest nesting of phrases in a recorded text.
 _MAX_DEPTH = 3
 
@@ -45,7 +45,7 @@ def wordings(code: str, message: str) -> list[Wording]:
     own, nested = _first_templates(code)
     location, found = "", message if isinstance(message, Phrase) and message.recorded is None else None
     if found is None:
-        location = _LOCATION.findall(latest.message[:1100])[0]
+        location = match[0] if (match := _LOCATION.match(latest.message)) else ""
         found = _recognise(latest.message[len(location) :], own, nested, _MAX_DEPTH)
     if found is None:
         return [latest]
@@ -65,6 +65,10 @@ def rewritten(message: str, change: Callable[[str], str]) -> str:
         return message
     latest = _render(message, {})
     changed = change(latest)
+    # Masking depends on the words around a value, so hide here too what it hid in the message.
+    for value in values:
+        if value in message and value not in text:
+            changed = changed.replace(value, "***")
     return message if (text, changed) == (message, latest) else Phrase(text, message.reason, {}, changed)
 
 
@@ -104,7 +108,7 @@ def _render(message: str, earlier: Mapping[str, Any]) -> str:
     template, fields = _select(message, earlier) or (table("0.2.0").get(message.reason), message.fields)
     values = {name: _render(value, earlier) if isinstance(value, str) else value for name, value in fields.items()}
     if template is None:
-        named = ", ".join(f"{name}: {values[name]}" for name in sorted(values) if name != "line")
+        named = ", ".join(f"{name}: `{values[name]}`" for name in sorted(values) if name != "line")
         return f"{message.reason}({named})"
     return _Formatter().vformat(template, (), values)
 

@@ -6,6 +6,7 @@ import posixpath
 from collections.abc import Callable, Iterator
 from urllib.parse import quote
 
+from momlint.base.phrasing import phrase
 from momlint.formats.filesystem import Mount, below, container_path
 from momlint.formats.kubernetes.cluster import Cluster, Pod
 from momlint.formats.kubernetes.objects import KubernetesObject, tables
@@ -45,11 +46,11 @@ class Volumes:
         why, is_empty = "", True
         if not stores:
             self.writable[target] = (name + part).rstrip("/")
-            why = f"the content of the volume `{name}` is not in the repository"
+            why = phrase("volume-missing", name=name)
         for kind, reference in stores:
             store_name = reference.string("secretName") or reference.string("name")
             store = self._cluster.find(kind, store_name, self._pod.owner.namespace)
-            missing = f"the {kind} `{store_name}` is not in the repository"
+            missing = phrase("store-missing", kind=kind, name=store_name)
             items = [(one.string("key"), one.string("path")) for one in tables(reference, "items")]
             if store is None and not items:
                 why = missing
@@ -60,7 +61,11 @@ class Volumes:
                 if store and key in store.data:
                     yield self._file(file, at, store, key, store.data[key])
                 elif not store or reference.string("optional") != "true":
-                    yield Mount(file, at, unknown=f"the {kind} `{store_name}` has no key `{key}`" if store else missing)
+                    yield Mount(
+                        file,
+                        at,
+                        unknown=phrase("store-without-key", kind=kind, name=store_name, key=key) if store else missing,
+                    )
         if is_empty and part != "/":
             why = why or f"the volume `{name}` has no `{part[1:]}`"
         yield Mount(target, at, unknown=why)
@@ -69,7 +74,7 @@ class Volumes:
         origins = self._cluster.project.origins
         source = content.source
         if content.value == f"${{{content.unset}}}" or content.value.startswith("ENC["):
-            return Mount(target, at, unknown=f"the value of `{key}` is encrypted or filled in later")
+            return Mount(target, at, unknown=phrase("value-encrypted", key=key))
         if content.value == source.text.text and source.file not in origins:
             self.sources[source.file] = content
             return Mount(target, at, source.file)  # Kustomize generates the value from this file.
