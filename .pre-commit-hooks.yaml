@@ -5,6 +5,8 @@
   entry: momlint check --force-exclude --changed
   language: python
   require_serial: true
+  # Without this, pre-commit hides the warnings of a run that passes.
+  verbose: true
 - id: momlint-all
   name: momlint (whole repository)
   description: Check every deployment and topology in the repository.
@@ -14,3 +16,4 @@
   args: [.]
   pass_filenames: false
   require_serial: true
+  verbose: true

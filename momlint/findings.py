@@ -344,6 +344,15 @@ class Proof:
     #: The number of bridged topologies with links, and of those that declare subscriptions.
     bridged: int = 0
     with_subscriptions: int = 0
+    #: The number of bridged topologies with links in which any delivery was checked.
+    with_delivery: int = 0
+    #: For bridged topologies: the routes that `topics` requires, the failure scenarios in which delivery was checked,
+    #: and the required routes that each colour disconnects.
+    required_routes: int = 0
+    scenarios: int = 0
+    disconnected: int = 0
+    #: Whether a warning makes the run fail.
+    fails_on_warnings: bool = False
     #: The codes that the checks found, even if the findings are ignored or suppressed.
     codes: frozenset[str] = frozenset()
     #: The names of the external brokers.

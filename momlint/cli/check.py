@@ -104,6 +104,7 @@ def _check(arguments: Arguments) -> tuple[int, Report]:
         require_certifiable(arguments.certificate, run.files, arguments.output)
     with Progress(not arguments.quiet) as progress:
         report = run.check(lambda: read_stdin(options.max_bytes), progress)
+        report.proof.fails_on_warnings = fail_on in ("warning", "note")
 
         progress("writing the report")
         own = options.policies

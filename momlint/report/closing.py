@@ -15,6 +15,7 @@ from momlint.findings import OWN_FAULT, Proof, Report, Severity, Summary
 _FAULTS: Final = {
     "MOM1": "input error",
     "MOM2": "topology error",
+    "MOM201": "publication without a subscriber",
     "MOM3": "routing error",
     "MOM301": "unreachable subscriber",
     "MOM302": "forwarding loop",
@@ -30,11 +31,21 @@ _FAULTS: Final = {
     "MOM803": "undelivered subscription",
     "MOM804": "duplicate delivery path",
     "MOM807": "message loop",
+    "MOM819": "forbidden delivery",
     "MOM82": "ordering or failover error",
+    "MOM820": "message loss",
     "MOM85": "client property violation",
 }
 #: The codes that refute a property of a bridged topology, whatever their severity is.
-_REFUTING: Final = frozenset({"MOM502", "MOM801", "MOM803", "MOM804", "MOM807"})
+_REFUTING: Final = frozenset(
+    {"MOM201", "MOM502", "MOM602", "MOM701", "MOM801", "MOM803", "MOM804", "MOM807", "MOM819", "MOM820"}
+)
+#: The plurals of faults that do not just add an s.
+_PLURALS: Final = {
+    "forbidden delivery": "forbidden deliveries",
+    "message loss": "message losses",
+    "publication without a subscriber": "publications without a subscriber",
+}
 _IP_ADDRESS: Final = r"(?:\S+://)?(?:\d+(?:\.\d+){3}|\[[\da-fA-F:]+\])(?:[:/]|$)"
 
 
@@ -78,7 +89,8 @@ def _verdict(report: Report) -> str:
         return "Not proved: momlint stopped with an internal error."
     if faults := _faults(report):
         has_gaps = any(gap.code in ("MOM815", "MOM816") for gap in proof.gaps)
-        return f"Failed: {faults}{_assumption(proof)}." + (
+        outcome = "Failed" if summary.errors or (summary.warnings and proof.fails_on_warnings) else "Not proved"
+        return f"{outcome}: {faults}{_assumption(proof)}." + (
             " The input is also incomplete; see `momlint inspect`." if has_gaps else ""
         )
     if summary.undecided:
@@ -106,11 +118,19 @@ def _fault(code: str) -> str:
     return next((_FAULTS[code[:end]] for end in (6, 5, 4) if code[:end] in _FAULTS), "custom rule violation")
 
 
+def _plural(fault: str) -> str:
+    return _PLURALS.get(fault, f"{fault}s")
+
+
 def _faults(report: Report) -> str:
     """Count the reported faults by the property that they violate."""
-    codes = [one.code for one in report.findings if one.severity is Severity.ERROR or one.code in _REFUTING]
+    # In a routed topology, a topic without subscribers refutes nothing.
+    refuting = _REFUTING if "MOM201" in report.proof.codes else _REFUTING - {"MOM201"}
+    codes = [
+        finding.code for finding in report.findings if finding.severity is Severity.ERROR or finding.code in refuting
+    ]
     counts = Counter(_fault(code) for code in sorted(codes) if code != "MOM901")
-    return joined([counted(number, fault) for fault, number in counts.items()])
+    return joined([counted(number, fault, _plural(fault)) for fault, number in counts.items()])
 
 
 def _hidden(proof: Proof) -> str:
@@ -120,7 +140,7 @@ def _hidden(proof: Proof) -> str:
         "violated specification": proof.false_specifications,
         "property violation": proof.false_claims,
     }
-    bridged = sorted({f"{_fault(code)}s" for code in proof.codes & _REFUTING})
+    bridged = sorted({_plural(_fault(code)) for code in proof.codes & _REFUTING})
     return joined([*(counted(number, noun) for noun, number in counts.items() if number), *bridged])
 
 
@@ -136,10 +156,16 @@ def _incomplete(report: Report) -> str:
 
 
 def _claims(summary: Summary, proof: Proof) -> Iterator[str]:
-    if proof.bridged:
+    if proof.required_routes:
+        routes = counted(proof.required_routes, "required route delivers", "required routes deliver")
+        failures = f" and in {counted(proof.scenarios, 'failure scenario')}" if proof.scenarios else ""
+        yield f"{routes} in normal operation{failures}"
+    elif proof.bridged:
         yield "no message loops and no duplicates"
     if proof.with_subscriptions:
-        yield "every declared subscription receives its messages"
+        failures = proof.scenarios and not proof.required_routes
+        where = f" in normal operation and in {counted(proof.scenarios, 'failure scenario')}" if failures else ""
+        yield f"every declared subscription receives its messages{where}"
     if proof.engines and proof.estates and summary.pairs:
         routes = counted(summary.pairs, "publisher-to-subscriber route" if summary.topics else "broker-to-broker route")
         topics = f" ({counted(summary.topics, 'topic')})" if summary.topics else ""
@@ -169,6 +195,10 @@ def _assumption(proof: Proof) -> str:
 
 def _remarks(summary: Summary, proof: Proof) -> Iterator[str]:
     """Yield the limits of a proof, and how much of it a second engine confirmed."""
+    if proof.disconnected:
+        yield f"This excludes {counted(proof.disconnected, 'route')} that a colour disconnects."
+    if proof.required_routes and proof.bridged:
+        yield "There are no message loops and no duplicates."
     if "MOM802" in proof.codes:
         yield "This relies on the brokers' loop prevention (MOM802)."
     if "MOM808" in proof.codes:
@@ -176,11 +206,10 @@ def _remarks(summary: Summary, proof: Proof) -> Iterator[str]:
     # A configuration file rarely states its machine's IP address, so such a peer may be one of the other brokers.
     if summary.brokers - len(proof.external) > 1 and any(re.match(_IP_ADDRESS, name) for name in proof.external):
         yield "This assumes that no external IP address belongs to a checked broker (see `hosts` in a manifest)."
-    if unchecked := proof.bridged - proof.with_subscriptions:
-        where = (
-            f" in {counted(unchecked, 'topology', 'topologies')}" if proof.with_subscriptions or proof.estates else ""
-        )
-        yield f"Delivery was not checked{where}: no subscriptions are declared."
+    if unchecked := proof.bridged - proof.with_delivery:
+        is_partly = proof.with_delivery or proof.required_routes or proof.estates
+        where = f" in {counted(unchecked, 'topology', 'topologies')}" if is_partly else ""
+        yield f"Delivery was not checked{where}: declare it with `momlint init --requirements`."
     if proof.decided_twice and proof.decided_twice == proof.questions:
         yield f"The {joined(proof.engines)} engines agree."
     elif proof.decided_twice:

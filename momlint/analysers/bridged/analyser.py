@@ -10,7 +10,7 @@ from momlint.analysers.interface import Analysis, FleetServices, Outcome, Reques
 from momlint.base.clock import limited
 from momlint.base.errors import ReplayError
 from momlint.base.phrasing import phrase
-from momlint.findings import Draft, Proof, Summary
+from momlint.findings import Claim, Draft, Proof, Summary
 
 if TYPE_CHECKING:
     from momlint.analysers.bridged.delivery import Verdict
@@ -208,6 +208,10 @@ class _BridgedAnalysis:
         topology = self.topology
         classes = self.outcomes.queries.asked if self.outcomes is not None else 0
         twice = self.outcomes.queries.confirmed if self.outcomes is not None else 0
+        # The bindings in a broker's configuration are not requirements.
+        has_subscriptions = bool(topology.links) and any(
+            not interest.local for interest in topology.subscriptions or ()
+        )
         return Outcome(
             Summary(
                 brokers=len(topology.brokers),
@@ -221,7 +225,10 @@ class _BridgedAnalysis:
                 questions=classes,
                 decided_twice=twice,
                 bridged=int(bool(topology.links)),
-                with_subscriptions=int(bool(topology.links and _declares_subscribers(topology))),
+                with_subscriptions=int(has_subscriptions),
+                with_delivery=int(has_subscriptions or bool(topology.links and self.required_routes)),
+                required_routes=self.required_routes,
+                claims=_requirement_claims(topology),
                 codes=frozenset(self.codes),
             ),
             [
@@ -240,10 +247,14 @@ class _BridgedAnalysis:
         )
 
 
-def _declares_subscribers(topology: Topology) -> bool:
-    """Return whether the user declares a subscriber. The bindings in a broker's configuration do not count."""
-    is_declared = any(not interest.local for interest in topology.subscriptions or ())
-    return is_declared or any(topic.subscribers or topic.queues for topic in topology.topics)
+def _requirement_claims(topology: Topology) -> dict[Claim, int]:
+    """Count the routes that ``never`` forbids, for the verdict."""
+    forbidden = sum(
+        len(topic.publishers) * len(topic.never) - len({*topic.publishers} & {*topic.never})
+        for topic in topology.topics
+    )
+    claim = Claim("forbidden route carries no message", "forbidden routes carry no message")
+    return {claim: forbidden} if forbidden else {}
 
 
 def _with_examples(draft: Draft) -> Draft:

@@ -60,7 +60,7 @@ def can_check(topology: Topology) -> bool:
 def unreadable(topology: Topology) -> Iterator[Draft]:
     """Yield one finding per specification with a syntax error or an unknown name, located at the error."""
     # If a section is unreadable, names may be missing, so check only the syntax.
-    names = names_of(topology) if topology.incomplete.isdisjoint(*_NAMES) else None
+    names = names_of(topology) if topology.incomplete.isdisjoint(_NAMES) else None
     for spec in topology.specs:
         error = spec_error(names, spec.text, spec.logic)
         if error is not None:
