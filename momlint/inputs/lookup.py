@@ -76,7 +76,7 @@ def _find(loaded: LoadedTopology, workspace: Workspace) -> Deployment:
 
 
 def _search(written: str, loaded: LoadedTopology, workspace: Workspace) -> list[Deployment]:
-    """Return the deployments at a path. No manifest claims their files."""
+    """Return the deployments at a path that a topology file names."""
     path = join(directory(loaded.source.file), written) or os.curdir
     if is_address(path):
         raise _NotFound(phrase("deployment-is-url", path=written), _RELATIVE)
@@ -93,9 +93,17 @@ def _search(written: str, loaded: LoadedTopology, workspace: Workspace) -> list[
         raise _NotFound(phrase("not-a-path", path=written), _RELATIVE) from error
     # A file named `-` is not standard input.
     path = os.path.join(os.curdir, path) if (path := os.path.normpath(path)) == "-" else path
+    try:
+        return deployments_at(path, workspace)
+    except OSError as error:
+        raise _NotFound(phrase("unreadable-file", file=written, why=error), "exclude what cannot be read") from error
+
+
+def deployments_at(path: str, workspace: Workspace) -> list[Deployment]:
+    """Return the deployments in a folder or file, as if it had no manifests. Raise `OSError` if the search fails."""
     found = discover([path], workspace.excludes, most=workspace.max_bytes, gitignore=workspace.gitignore)
     if found.failures and found.kinds:
-        raise _NotFound(phrase("unreadable-file", file=written, why=found.failures[0]), "exclude what cannot be read")
+        raise OSError(found.failures[0])
     return deployments_of(dict(sorted(found.kinds.items())), (), workspace)
 
 

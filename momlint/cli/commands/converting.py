@@ -30,7 +30,8 @@ def init(
         list[str] | None,
         typer.Argument(
             metavar="PATH...",
-            help="The file to write (default: topology.yaml). With --from, the files or folders to list.",
+            help="The file to write (default: topology.yaml). With --from, the files or folders to list. "
+            "With --requirements, the deployment's folder or file (default: the current folder).",
         ),
     ] = None,
     force: Annotated[bool, typer.Option("--force", help="Overwrite an existing file.")] = False,
@@ -38,6 +39,9 @@ def init(
         str | None,
         typer.Option("--from", metavar="KIND", help="Print a manifest for configuration files of this broker product."),
     ] = None,
+    requirements: Annotated[
+        bool, typer.Option("--requirements", help="Print a topology file that requires the flows that work today.")
+    ] = False,
     topology: TopologyName = None,
     root: Root = None,
     var: Var = None,
@@ -45,7 +49,7 @@ def init(
     render: Render = False,
     values: Values = None,
 ) -> None:
-    """Create a starter topology file or a manifest.
+    """Create a starter topology file, a manifest or the requirements of a deployment.
 
     To print a manifest for existing files, use --from, as in `momlint init --from mosquitto *.conf`.
     """
@@ -53,18 +57,21 @@ def init(
     from momlint.cli.init import init as run_init
     from momlint.cli.init import manifest
 
+    reading = Reading(root, var=var or (), var_file=var_file or (), render=render, values=values or ())
+    if requirements:
+        from momlint.cli.requirements import requirements as print_requirements
+
+        if kind is not None or force or len(paths or ()) > 1:
+            raise UsageError("--requirements takes one folder or file, and neither --from nor --force")
+        print_requirements(paths[0] if paths else ".", topology, reading)
+        return
     if kind is not None:
-        manifest(
-            kind,
-            paths or [],
-            topology,
-            Reading(root, var=var or (), var_file=var_file or (), render=render, values=values or ()),
-        )
+        manifest(kind, paths or [], topology, reading)
         return
     if topology or root or var or var_file:
-        raise UsageError("--estate, --root, --var and --var-file apply only with --from")
+        raise UsageError("--estate, --root, --var and --var-file apply only with --from or --requirements")
     if render or values:
-        raise UsageError("--render and --values apply only with --from")
+        raise UsageError("--render and --values apply only with --from or --requirements")
     if paths is not None and len(paths) > 1:
         raise UsageError("init writes one file; use --from to list several files in a manifest")
     run_init(paths[0] if paths else "topology.yaml", force)

@@ -1,0 +1,227 @@
+"""Finds requirements that a bridged topology meets today, as a starting point for ``topics``.
+
+The link filters suggest the keys, and following each key suggests its names on arrival. The delivery check then decides
+which publishers reach which subscribers, so every result holds.
+"""
+
+from __future__ import annotations
+
+from collections import Counter, defaultdict
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from dataclasses import replace
+from typing import NamedTuple
+
+from momlint.analysers.bridged.arrivals import bit_set, members_of
+from momlint.analysers.bridged.classes import Rewritten
+from momlint.analysers.bridged.delivery import check_requirements
+from momlint.analysers.bridged.following import Followed, Follower
+from momlint.analysers.bridged.form import Relay, relay_of
+from momlint.analysers.bridged.patterns import Constrained, Sets, whole
+from momlint.analysers.bridged.requirements import Requirement, Subscriber
+from momlint.base.regex import expression_in
+from momlint.network.protocols import translated
+from momlint.topology.resolved import Topic, Topology
+from momlint.topology.syntaxes import SEPARATORS, WILDCARDS, Syntax, has_wildcards
+
+#: The wildcards for one level and for any number of levels.
+_ONE_LEVEL: Mapping[Syntax, str] = {"mqtt": "+", "amqp": "*", "nats": "*", "jms": "*", "kafka": "*"}
+_EVERYTHING: Mapping[Syntax, str] = {"mqtt": "#", "amqp": "#", "nats": ">", "jms": ">", "kafka": "*"}
+#: Filters are traced back through rewrites only if there are at most this many pairs of the two.
+_MAX_TRACED = 100_000
+
+
+class Flow(NamedTuple):
+    """The topics that match `key` get from each publisher to each subscriber."""
+
+    key: str
+    publishers: tuple[int, ...]
+    subscribers: tuple[int, ...]
+    arrives_as: str | None = None
+
+
+def current_flows(topology: Topology, taken: Iterable[str] = ()) -> tuple[list[Flow], list[Flow]]:
+    """Return the flows with distinct keys that are not `taken`, and the flows that need a key twice. Raises `TooLarge`.
+
+    Each pair of brokers that exchanges any message is in a flow.
+    """
+    relay = relay_of(replace(topology, topics=[], partial_topics=True))
+    finder = _Finder(relay)
+    for key in _keys(relay):
+        finder.add(key)
+    for topic in finder.other_topics():
+        finder.add(topic)
+    used, reserved = set(taken), {flow.key for flow in finder.flows}
+    flows, omitted = [], []
+    for flow in finder.flows:
+        narrower = (key for key in _narrower(flow.key, topology.syntax) if key not in reserved)
+        key = flow.key if flow.key not in used else next((key for key in narrower if key not in used), None)
+        if key is None:
+            omitted.append(flow)
+        else:
+            used.add(key)
+            flows.append(flow._replace(key=key))
+    # On a link that forwards on demand, a flow may rely on a subscriber that no other flow has.
+    while relay.has_demand_links and (lost := _undelivered_keys(relay, flows)):
+        flows = [flow for flow in flows if flow.key not in lost]
+    return flows, omitted
+
+
+class _Finder:
+    """Collects flows. A key adds no flow that a wider key already has."""
+
+    def __init__(self, relay: Relay) -> None:
+        self.flows: list[Flow] = []
+        self._relay = relay
+        self._brokers = tuple(broker for broker, owner in enumerate(relay.owners) if broker == owner)
+        self._everyone = bit_set(self._brokers)
+        self._sets = Sets(relay.language)
+        self._follower = Follower(replace(relay, wanted=()), [_requirement(relay, Flow("", (), self._brokers))])
+        #: For each subscriber, its flows and their publishers.
+        self._flows_to: dict[int, list[tuple[str, int]]] = defaultdict(list)
+
+    def add(self, key: str) -> None:
+        """Add the flows of the topics that match `key`."""
+        reached: dict[str | None, set[int]] = defaultdict(set)
+        for followed, broker, name, _ in self._arrivals(key):
+            reached[self._arrival(key, followed, broker, name)].add(broker)
+        for arrives_as, subscribers in _folded(reached, self._relay.topology.syntax).items():
+            flow = Flow(key, self._brokers, tuple(sorted(subscribers)), arrives_as)
+            verdict = check_requirements(self._relay, requirements=[_requirement(self._relay, flow)])
+            lost = {subscriber.broker: publishers for (_, subscriber), publishers in verdict.undelivered.items()}
+            delivering = {broker: self._everyone & ~lost.get(broker, 0) for broker in flow.subscribers}
+            for publishers, receivers in _rectangles(delivering):
+                if any(publishers & ~self._covered(key, receiver) for receiver in receivers):
+                    self.flows.append(Flow(key, tuple(members_of(publishers)), receivers, arrives_as))
+                    for receiver in receivers:
+                        self._flows_to[receiver].append((key, publishers))
+
+    def other_topics(self) -> Iterator[str]:
+        """Yield an example topic for the pairs of brokers that no flow connects yet, although a message can."""
+        relay, seen = self._relay, set[str]()
+        for followed, broker, _, origins in self._arrivals(_EVERYTHING[relay.topology.syntax]):
+            for _, publishers in self._flows_to[broker]:
+                origins &= ~publishers
+            if origins:
+                topic = relay.language.text(followed.found.example[len(relay.prefixes[next(members_of(origins))]) :])
+                if topic and topic not in seen:
+                    seen.add(topic)
+                    yield topic
+
+    def _arrivals(self, key: str) -> Iterator[tuple[Followed, int, Rewritten, int]]:
+        """Yield each class of a key with a broker that it reaches, its name there and its other senders."""
+        for followed in self._follower.follow(_requirement(self._relay, Flow(key, self._brokers, ()))):
+            for (broker, name), origins in followed.arrivals.spots.items():
+                if self._relay.owners[broker] == broker and (others := origins & ~(1 << broker)):
+                    yield followed, broker, name, others
+
+    def _arrival(self, key: str, followed: Followed, broker: int, name: Rewritten) -> str | None:
+        """Return the filter that the topics of `key` probably match at a broker, or None if they are unchanged."""
+        relay, language = self._relay, self._relay.language
+        sender = followed.arrivals.senders[0]
+        published, called = followed.found.example, followed.found.called(name)
+        own, other = relay.prefixes[sender], relay.prefixes[broker]
+        if called == (*other, *published[len(own) :]):
+            return None
+        if name.is_fixed or not has_wildcards(key, language.syntax):
+            return language.text(called[len(other) :]) or None
+        pattern = _EVERYTHING["kafka"] if expression_in(key) and language.syntax == "kafka" else key
+        tokens = (*own, *language.tokens(pattern))
+        kept = tokens[name.cut :] or language.tokens(_EVERYTHING[language.syntax])
+        return language.text((*name.add, *kept)[len(other) :]) or None
+
+    def _covered(self, key: str, subscriber: int) -> int:
+        """Return the publishers whose topics of `key` already have a flow to a subscriber."""
+        covered, read = 1 << subscriber, self._relay.language.filter
+        for other, publishers in self._flows_to[subscriber]:
+            if publishers & ~covered and not self._sets.example(
+                Constrained((whole(read(key)),), (whole(read(other)),))
+            ):
+                covered |= publishers
+        return covered
+
+
+def _requirement(relay: Relay, flow: Flow) -> Requirement:
+    place, is_filter = relay.topology.place, has_wildcards(flow.key, relay.topology.syntax)
+    topic = Topic(flow.key, place, flow.publishers, flow.subscribers, is_filter=is_filter, arrives_as=flow.arrives_as)
+    return Requirement(topic, flow.publishers, tuple(Subscriber(broker, place) for broker in flow.subscribers), ())
+
+
+def _undelivered_keys(relay: Relay, flows: Sequence[Flow]) -> set[str]:
+    topics = [replace(_requirement(relay, flow).topic, subscriber_index=range(len(flow.subscribers))) for flow in flows]
+    verdict = check_requirements(relay_of(replace(relay.topology, topics=topics)))
+    return {key for key, _ in verdict.undelivered}
+
+
+def _keys(relay: Relay) -> list[str]:
+    """Return the link filters as a publisher writes them, probably the widest first."""
+    topology, language = relay.topology, relay.language
+    filters: set[str] = set()
+    rewrites: set[tuple[tuple[str, ...], tuple[str, ...]]] = set()
+    for entry in (entry for arc in relay.arcs for entry in arc.entries if not entry.deny):
+        given = entry.given
+        text = _EVERYTHING[topology.syntax] if given is None else given.filter
+        filters.add(translated(text, (given and given.syntax) or topology.syntax, topology.syntax))
+        if (entry.strip or entry.add) and not entry.whole:
+            rewrites.add((entry.strip, entry.add))
+    if len(filters) * len(rewrites) <= _MAX_TRACED:
+        for tokens in [language.tokens(text) for text in filters]:
+            for strip, add in rewrites:
+                pairs = zip(tokens, add, strict=False)
+                if len(tokens) > len(add) and all(
+                    token in (added, _ONE_LEVEL[topology.syntax]) for token, added in pairs
+                ):
+                    filters.add(language.text((*strip, *tokens[len(add) :])))
+    prefixes = {broker.prefix for broker in topology.brokers}
+    keys = {text.removeprefix(prefix) for text in filters for prefix in prefixes if text.startswith(prefix)}
+    # A leading wildcard also matches the topics under a broker's prefix.
+    keys |= filters & {_EVERYTHING[topology.syntax]}
+    return sorted(keys - {""}, key=lambda key: (not has_wildcards(key, topology.syntax), len(key), key))
+
+
+def _folded(reached: Mapping[str | None, set[int]], syntax: Syntax) -> dict[str | None, set[int]]:
+    """Replace the names on arrival that differ in one level, such as a site's name, by a filter."""
+    separator = SEPARATORS[syntax]
+
+    def generalised(name: str) -> list[str]:
+        levels = name.split(separator)
+        literal = [n for n, level in enumerate(levels) if level not in WILDCARDS[syntax]]
+        positions = literal if len(levels) > 1 else ()
+        return [separator.join((*levels[:n], _ONE_LEVEL[syntax], *levels[n + 1 :])) for n in positions]
+
+    uses = Counter(wider for name in reached if name is not None for wider in generalised(name))
+    folded: dict[str | None, set[int]] = defaultdict(set)
+    for name in sorted(reached, key=lambda name: name or ""):
+        shared = [wider for wider in generalised(name) if uses[wider] > 1] if name else []
+        folded[max(shared, key=uses.__getitem__, default=name)] |= reached[name]
+    return folded
+
+
+def _rectangles(delivering: Mapping[int, int]) -> Iterator[tuple[int, tuple[int, ...]]]:
+    """Group the subscribers that have the same set of publishers, largest group of routes first."""
+    groups: dict[int, list[int]] = defaultdict(list)
+    for subscriber, publishers in delivering.items():
+        if publishers & ~(1 << subscriber):
+            groups[publishers].append(subscriber)
+    # A broker has its own messages, so the members of a mesh share a group. Any other broker need not list itself.
+    merged: dict[int, list[int]] = defaultdict(list)
+    for publishers, subscribers in groups.items():
+        merged[publishers & ~(1 << subscribers[0]) if len(subscribers) == 1 else publishers] += subscribers
+    for publishers, subscribers in sorted(merged.items(), key=lambda item: -item[0].bit_count() * len(item[1])):
+        yield publishers, tuple(sorted(subscribers))
+
+
+def _narrower(key: str, syntax: Syntax) -> Iterator[str]:
+    """Yield filters that match only topics of `key`, because ``topics`` can hold each key only once."""
+    if not has_wildcards(key, syntax) or (syntax == "kafka" and expression_in(key) is not None):
+        return
+    levels = [*key] if syntax == "kafka" else key.split(SEPARATORS[syntax])
+    glue = "" if syntax == "kafka" else SEPARATORS[syntax]
+    position = max(n for n, level in enumerate(levels) if level in WILDCARDS[syntax])
+    before, wildcard, after = levels[:position], levels[position], levels[position + 1 :]
+    if wildcard == "?":
+        return
+    rest = [wildcard] if wildcard == _EVERYTHING[syntax] else []
+    if rest:
+        yield glue.join((*before, "?" if syntax == "kafka" else _ONE_LEVEL[syntax], *rest, *after))
+    for number in range(1, 1000):
+        yield glue.join((*before, f"example{number}", *rest, *after))

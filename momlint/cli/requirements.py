@@ -1,0 +1,136 @@
+"""Implements ``momlint init --requirements``: prints a topology file with the flows that work today."""
+
+from __future__ import annotations
+
+import os
+import re
+from collections import defaultdict
+from collections.abc import Collection, Iterator, Sequence
+
+from momlint.analysers.bridged.current_flows import Flow, current_flows
+from momlint.analysers.bridged.patterns import TooLarge
+from momlint.analysers.routed.recovery.quoting import yaml_name
+from momlint.base.access import Access, reason
+from momlint.base.errors import UsageError
+from momlint.base.globs import matching_names
+from momlint.base.phrasing import listed
+from momlint.cli import topologies
+from momlint.cli.console import complain, write
+from momlint.flow.topology import topologies_of, unread_input
+from momlint.inputs.grouping import called
+from momlint.inputs.lookup import deployments_at
+from momlint.inputs.model import Deployment
+from momlint.inputs.opened import Opened
+from momlint.inputs.opening import open_unit
+from momlint.report.masking import mask
+from momlint.run.reading import Reading
+from momlint.topology import Topology
+
+#: The key for a router network, which delivers every address in the same way.
+_ANY_ADDRESS = "any-address"
+_MAX_INLINE = 120
+
+
+def requirements(path: str, name: str | None, reading: Reading) -> None:
+    """Print a document for each deployment at `path`, or the ``topics`` for a topology file. Raises `UsageError`."""
+    run = topologies.run_of([path], reading)
+    if run.failures or path == "-":
+        raise UsageError(*(run.failures or ["--requirements needs a folder or file"]))
+    workspace = run.options.workspace()
+    try:
+        with run.reading():
+            found = deployments_at(path, workspace)
+            chosen = found if name is None else called(name, found)
+            units = [open_unit(deployment, workspace) for deployment in chosen]
+    except OSError as error:
+        raise UsageError(f"{error.filename or path}: {reason(error)}") from error
+    if found and not chosen:
+        raise UsageError(f"{path}: there is no deployment `{name}`; it has {listed([unit.name for unit in found], 30)}")
+    documents = []
+    for opened in units or topologies.open_all([path], reading):
+        complain(*(f"momlint: note: {gap}" for gap in unread_input([opened], topologies_of([opened]))))
+        if topics := "".join(_topics(opened)):
+            documents.append(f"{_header(path, opened, found)}topics:\n{topics}")
+    if not documents:
+        raise UsageError(f"{path}: no message gets from one broker to another; `momlint inspect` shows the links")
+    folder = "the current folder" if _relative(path) is not None else _folder(path)
+    advice = f"# Save this file in {folder}, for example as topology.yaml.\n" if units else ""
+    write(f"# These flows work today. Remove those that you do not need.\n{advice}" + "---\n".join(documents))
+
+
+def _folder(path: str) -> str:
+    return path if os.path.isdir(path) else os.path.dirname(path)
+
+
+def _relative(path: str) -> str | None:
+    """Return a path as a file in the current folder names it, or None if such a file may not read it."""
+    return os.path.relpath(os.path.realpath(path), os.path.realpath(os.curdir)) if Access(os.curdir).has(path) else None
+
+
+def _header(path: str, opened: Opened, found: Sequence[Deployment]) -> str:
+    deployment = opened.deployment
+    if deployment is None or deployment.described_by is not None:
+        return f"# Add them to {opened.source.file}.\n"
+    written = yaml_name((_relative(path) or os.path.relpath(path, _folder(path))).replace(os.sep, "/"))
+    if len(found) > 1:
+        # The name of a variant does not depend on the name of the checkout.
+        variant = deployment.name.partition(":")[2]
+        name = variant if variant and called(variant, found) == [deployment] else deployment.name
+        written = f"{{path: {written}, name: {yaml_name(name)}}}"
+    return f"momlint: 1\ndeployment: {written}\n"
+
+
+def _topics(opened: Opened) -> Iterator[str]:
+    """Yield the entries of ``topics`` for all topologies of an input."""
+    parts = [part.topology for part in topologies_of([opened])]
+    everyone = {broker.id: None for part in parts for broker in part.brokers if broker.part_of is None}
+    taken = {topic.name for part in parts for topic in part.topics}
+    for part in parts:
+        flows, omitted = _flows(part, taken)
+        taken.update(flow.key for flow in flows)
+        names = [broker.id for broker in part.brokers]
+        for flow in (*flows, *omitted):
+            entry = _entry(flow, names, everyone)
+            if mask(entry) != entry:
+                complain("momlint: note: skipped a flow whose topic or broker name may hold a secret")
+            elif flow in omitted:
+                yield "  # This flow works too, but `topics` takes each key only once:\n"
+                yield from (f"  # {line.removeprefix('  ')}\n" for line in entry.splitlines())
+            else:
+                yield entry
+
+
+def _flows(topology: Topology, taken: Collection[str]) -> tuple[list[Flow], list[Flow]]:
+    if topology.protocol != "relay":
+        routers = tuple(sorted({end for link in topology.links for end in (link.tail, link.head)}))
+        key = f"{_ANY_ADDRESS}-{len(taken) + 1}" if _ANY_ADDRESS in taken else _ANY_ADDRESS
+        return [Flow(key, routers, routers)] if routers else [], []
+    try:
+        return current_flows(topology, taken)
+    except TooLarge as error:
+        raise UsageError(f"{topology.name}: there are too many flows to list; fix its message loops first") from error
+
+
+def _entry(flow: Flow, names: Sequence[str], everyone: Collection[str]) -> str:
+    fields = {
+        role: f"[{', '.join(map(yaml_name, _patterns([names[broker] for broker in brokers], everyone)))}]"
+        for role, brokers in (("publishers", flow.publishers), ("subscribers", flow.subscribers))
+    }
+    if flow.arrives_as is not None:
+        fields["arrives_as"] = yaml_name(flow.arrives_as)
+    pairs = [f"{key}: {value}" for key, value in fields.items()]
+    inline = f"  {yaml_name(flow.key)}: {{{', '.join(pairs)}}}"
+    lines = (
+        [inline] if len(inline) <= _MAX_INLINE else [f"  {yaml_name(flow.key)}:", *(f"    {pair}" for pair in pairs)]
+    )
+    return "".join(f"{line}\n" for line in lines)
+
+
+def _patterns(names: Sequence[str], everyone: Collection[str]) -> Iterator[str]:
+    """Yield the names, with a pattern in place of each complete series such as ``line1`` and ``line2``."""
+    series: dict[str, list[str]] = defaultdict(list)
+    for name in sorted(names):
+        series[re.sub(r"\d+", "*", name)].append(name)
+    for pattern, members in series.items():
+        is_complete = len(members) > 1 and len(matching_names(pattern, everyone)) == len(members)
+        yield from [pattern] if is_complete else members
