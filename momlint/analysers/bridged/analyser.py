@@ -228,6 +228,8 @@ class _BridgedAnalysis:
                 with_subscriptions=int(has_subscriptions),
                 with_delivery=int(has_subscriptions or bool(topology.links and self.required_routes)),
                 required_routes=self.required_routes,
+                scenarios=self.scenarios,
+                disconnected=self.disconnected,
                 claims=_requirement_claims(topology),
                 codes=frozenset(self.codes),
             ),

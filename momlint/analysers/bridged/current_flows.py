@@ -98,7 +98,8 @@ class _Finder:
     def other_topics(self) -> Iterator[str]:
         """Yield an example topic for the pairs of brokers that no flow connects yet, although a message can."""
         relay, seen = self._relay, set[str]()
-        for followed, broker, _, origins in self._arrivals(_EVERYTHING[relay.topology.syntax]):
+        for followed, broker, _, senders in self._arrivals(_EVERYTHING[relay.topology.syntax]):
+            origins = senders
             for _, publishers in self._flows_to[broker]:
                 origins &= ~publishers
             if origins:
