@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from momlint.base.errors import UsageError
 from momlint.cli import exits, topologies
-from momlint.cli.console import refuse_input, write
+from momlint.cli.console import complain, refuse_input, write
 from momlint.run import config
 from momlint.run.reading import Reading
 
@@ -40,16 +40,14 @@ def render(arguments: Arguments) -> int:
         config.choice("--model", arguments.model, MODELS)
     _reject_unused_options(arguments)
     section = "pubsub" if arguments.to == "cub" else "brokers"
-    if arguments.to in ("smv", "smt2"):
-        loaded = topologies.load_routed(
-            f"render --to {arguments.to}", arguments.path, arguments.topology, arguments.reading
-        )
-    else:
-        loaded = topologies.load(arguments.path, arguments.topology, arguments.reading, section=section)
+    loaded = topologies.load(arguments.path, arguments.topology, arguments.reading, section=section)
     assert loaded.topology is not None
     refuse_input("--output", arguments.output, [source.file for source in loaded.sources])
     if arguments.to == "cub":
         write(_cub(loaded), arguments.output)
+        return exits.OK
+    if arguments.to != "graphml" and loaded.topology.protocol == "relay":
+        write(_bridged(loaded, arguments), arguments.output)
         return exits.OK
     make = {"smv": _smv, "smt2": _smt2, "graphml": _graphml}[arguments.to]
     write(make(loaded.topology, arguments), arguments.output)
@@ -81,6 +79,32 @@ def _cub(loaded: LoadedTopology) -> str:
         file = loaded.source.file
         raise UsageError(f"{file}: its clients cannot be read; run `momlint check` for details")
     return render_cub(clients, loaded.topology.name)
+
+
+def _bridged(loaded: LoadedTopology, arguments: Arguments) -> str:
+    from momlint.analysers.bridged.encodings import render_smt2, render_smv
+    from momlint.analysers.bridged.export import Export
+    from momlint.analysers.bridged.form import relay_of
+    from momlint.analysers.bridged.paths import PathModel
+    from momlint.analysers.bridged.patterns import TooLarge
+
+    assert loaded.topology is not None
+    path = topologies.shown(arguments.path)
+    routed_options = {
+        "--dest": arguments.dest is not None,
+        f"--model {arguments.model}": arguments.model not in (None, MODELS[0]),
+        "--all-pairs": arguments.all_pairs,
+        "--literal": arguments.literal,
+    }
+    for option in (option for option, is_given in routed_options.items() if is_given):
+        raise UsageError(f"{path}: {option} does not apply to a bridged topology")
+    if loaded.problems or loaded.source.problems:
+        complain(f"momlint: note: {path}: the model may be incomplete; `momlint check` shows the findings")
+    try:
+        export = Export(PathModel(relay_of(loaded.topology)))
+        return render_smv(export) if arguments.to == "smv" else render_smt2(export)
+    except TooLarge:
+        raise UsageError(f"{path}: this topology has too many topic classes or paths to render") from None
 
 
 def _smv(topology: Topology, arguments: Arguments) -> str:

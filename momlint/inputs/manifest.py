@@ -148,7 +148,7 @@ def settings_of(documents: Sequence[Checked], others: tuple[str, ...], prefixes:
         others=others,
         closed=any(model.closed for model in models),
         subscriptions=subscriptions,
-        declares_interest=any(model.subscriptions is not None or model.topics for model in models),
+        declares_interest=any(model.subscriptions is not None or model.topics or model.specs for model in models),
         prefixes=prefixes,
         topics=tuple(name for model in models for name in model.topics or ()),
         required_queues=_required_queues(models),

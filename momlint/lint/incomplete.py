@@ -35,6 +35,9 @@ _LOOPS = frozenset({"MOM801", "MOM807"})
 #: Findings that a blocked link could make untrue.
 _EXTRA_COPIES = _LOOPS | {"MOM804", "MOM819"}
 
+#: The reasons of MOM701: a copy goes where it must not, no copy goes where one must, or neither alone explains it.
+_COPY_VIOLATES, _COPY_MISSING, _COPIES_VIOLATE = "copy-violates-spec", "no-copy-satisfies-spec", "copies-violate-spec"
+
 
 def account_for_gaps(result: FileResult, opened: Opened, options: Options, services: FleetServices) -> None:
     """Record the input that could not be read, and withdraw the findings that depend on it."""
@@ -61,8 +64,10 @@ def account_for_gaps(result: FileResult, opened: Opened, options: Options, servi
         _warn_of_hidden_finding(result, joined)
         withdraw_missing_paths(result, joined)
     is_blockable = any(route.certain is not None for _, broker in brokers for route in broker.routes)
-    if is_blockable and result.proof.codes & _EXTRA_COPIES:
-        possible = _keep_certain_copies(result, _check_assuming("blocked-links", opened, options, services))
+    if is_blockable and result.proof.codes & (_EXTRA_COPIES | {"MOM701"}):
+        blocked = _check_assuming("blocked-links", opened, options, services)
+        _withdraw_violations(result, {_COPY_VIOLATES, _COPIES_VIOLATE}, blocked)
+        possible = _keep_certain_copies(result, blocked)
         _raise_to_warnings(result, _notes_of(result, filters - topics), possible, phrase("would-cause"))
         _raise_to_warnings(result, _notes_of(result, topics - filters), possible, phrase("typical-value-would-cause"))
     if topics:
@@ -73,6 +78,7 @@ def account_for_gaps(result: FileResult, opened: Opened, options: Options, servi
     if filters:
         widest = _check_assuming("open-filters", opened, options, services)
         _withdraw(result, _NARROW_FILTER, widest)
+        _withdraw_violations(result, {_COPY_MISSING, _COPIES_VIOLATE}, widest)
         is_decided = not widest.summary.undecided and all(one.code != OWN_FAULT for one in widest.findings)
         if (
             is_decided
@@ -137,8 +143,22 @@ def _withdraw(result: FileResult, codes: frozenset[str], alternative: FileResult
 def withdraw_missing_paths(result: FileResult, alternative: FileResult) -> None:
     """Remove the findings that another link could make untrue, unless the `alternative` result has them too."""
     _withdraw(result, _MISSING_PATH, alternative)
+    _withdraw_violations(result, {_COPY_MISSING, _COPIES_VIOLATE}, alternative)
     confirmed = set(map(_key, alternative.findings))
     result.findings = [one for one in result.findings if not _is_unmatched_filter(one) or _key(one) in confirmed]
+
+
+def _withdraw_violations(result: FileResult, reasons: set[str], alternative: FileResult) -> None:
+    """Remove the violated specifications with these reasons, unless the `alternative` result has them too.
+
+    The alternative is one extreme of the unknown input. That settles nothing about a formula that is not monotone.
+    """
+    monotone = reasons - {_COPIES_VIOLATE}
+    confirmed = {_key(finding) for finding in alternative.findings if finding.reason in monotone}
+    kept = [finding for finding in result.findings if finding.reason not in reasons or _key(finding) in confirmed]
+    if len(kept) < len(result.findings) and all(finding.code != "MOM701" for finding in kept):
+        result.proof.codes -= {"MOM701"}
+    result.findings = kept
 
 
 def _is_unmatched_filter(finding: Finding) -> bool:

@@ -61,7 +61,7 @@ class Manifest(NamedTuple):
 
     `routing` holds the keys that its ``routing`` section sets. `others` are its brokers without files. `closed`
     forbids external brokers. `subscriptions` holds (filter, syntax) by broker name, and `prefixes` holds topic prefixes
-    by broker id. If `declares_interest`, it has topics or subscriptions, whose delivery is checked.
+    by broker id. If `declares_interest`, topics, subscriptions or specifications depend on delivery.
     """
 
     routing: frozenset[str] = frozenset()

@@ -47,9 +47,6 @@ def report_unchecked_requirements(context: Context, topology: Topology) -> None:
     def report(section: str, message: str, help_: str) -> None:
         context.drafts.append(Draft("MOM816", context.section_places[section], message, help_))
 
-    if topology.specs:
-        help_ = "state the deliveries under `publications` and `subscriptions`, and remove `specs`"
-        report("specs", phrase("specs-not-checked"), help_)
     for topic in topology.topics:
         if topic.durable:
             context.drafts.append(

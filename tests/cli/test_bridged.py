@@ -55,8 +55,6 @@ def test_placeholder_values_reach_the_reader(run: Run, command: str) -> None:
     [
         "plan {}",
         "plan {} --in-place",
-        "render {} --to smv",
-        "render {} --to smt2",
     ],
 )
 def test_routing_table_commands_refuse_bridged_topologies(run: Run, command: str, path: str) -> None:
@@ -86,3 +84,12 @@ def test_inspect_matches_its_schema(run: Run) -> None:
     (partial,) = [one for item in document["deployments"] for one in item["inputs"] if one["status"] == "partial"]
     del partial["reason"]
     assert not validator.is_valid(document)
+
+
+def test_render_writes_bridged_topologies(run: Run) -> None:
+    text = b"momlint: 1\nbrokers: {a: , b: }\nrouting: {protocol: relay}\nlinks: [{from: a, to: b}]\n"
+    assert "MODULE main" in run("render", "-", "--to", "smv", stdin=text).out
+    assert "(check-sat)" in run("render", "-", "--to", "smt2", stdin=text).out
+    ran = run("render", "-", "--to", "smv", "--literal", stdin=text)
+    assert (ran.code, ran.out) == (2, "")
+    assert "--literal does not apply to a bridged topology" in ran.err

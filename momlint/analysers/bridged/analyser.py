@@ -4,16 +4,18 @@ from __future__ import annotations
 
 from collections.abc import Callable, Collection, Iterator
 from dataclasses import replace
+from functools import partial
 from typing import TYPE_CHECKING, Literal, TypeVar
 
 from momlint.analysers.interface import Analysis, FleetServices, Outcome, Request
 from momlint.base.clock import limited
 from momlint.base.errors import ReplayError
-from momlint.base.phrasing import phrase
+from momlint.base.phrasing import phrase, reason_of
 from momlint.findings import Claim, Draft, Proof, Summary
 
 if TYPE_CHECKING:
     from momlint.analysers.bridged.delivery import Verdict
+    from momlint.analysers.bridged.form import Relay
     from momlint.analysers.bridged.outcomes import Outcomes
     from momlint.analysers.custom_rules.form import Policy
     from momlint.findings import Place
@@ -62,6 +64,8 @@ class _BridgedAnalysis:
         #: The number of failure scenarios, and of the required routes that colours disconnect.
         self.scenarios = self.disconnected = 0
         self._delivery_drafts: list[Draft] = []
+        #: The number of specifications that were decided, and of those that NuSMV confirmed.
+        self._specifications = self._confirmed_specifications = 0
 
     def drafts(self) -> Iterator[Draft]:
         """Yield the findings of the selected rules."""
@@ -109,6 +113,8 @@ class _BridgedAnalysis:
             yield from self.selected(self.ask(subject, part) or [])
         if outcomes.whole:
             yield from self.selected(self._failures(outcomes, looping, several))
+        if self.topology.specs:
+            yield from self.selected([*self._check_specifications(outcomes.relay)])
         for policy in self.request.policies:
             if self.request.selects(policy.code) and policy.speaks_of(self.topology.topics):
                 yield from self._broken(policy, outcomes)
@@ -151,6 +157,33 @@ class _BridgedAnalysis:
         self.undecided[:] = dict.fromkeys(self.undecided)
         self.scenarios, self.disconnected = failures.scenarios, failures.disconnected
         return failures.drafts
+
+    def _check_specifications(self, relay: Relay) -> Iterator[Draft]:
+        """Yield the findings about invalid and violated specifications."""
+        from momlint.analysers.bridged import specs
+        from momlint.analysers.bridged.paths import PathModel
+        from momlint.analysers.temporal.reading import can_check, title, unreadable
+        from momlint.analysers.temporal.result import SpecTrue, SpecUndecided
+
+        request = self.request
+        yield from unreadable(self.topology)
+        if not request.selects("MOM701") or not can_check(self.topology):
+            return
+        model = PathModel(relay)
+        for number, (spec, formula) in enumerate(model.formulas):
+            subject = phrase("whether-holds", title=title(spec))
+            result = self.ask(subject, partial(specs.decide, model, spec, formula))
+            if request.engine == "nusmv" and isinstance(result, SpecTrue | specs.Violation):
+                seconds, holds = request.timeout or SECONDS, isinstance(result, SpecTrue)
+                second = self.ask(subject, partial(specs.confirm, model, number, request.nusmv, seconds, holds=holds))
+                self._confirmed_specifications += isinstance(second, SpecTrue)
+                result = result if isinstance(second, SpecTrue) else second
+            if isinstance(result, SpecUndecided):
+                self.undecided.append((subject, result.reason))
+            elif result is not None:
+                self._specifications += 1
+                if isinstance(result, specs.Violation):
+                    yield specs.finding(model, spec, result)
 
     def _broken(self, policy: Policy, outcomes: Outcomes) -> list[Draft]:
         """Return the violations of a custom rule. Record the rule as undecided if it cannot be checked."""
@@ -212,6 +245,7 @@ class _BridgedAnalysis:
         has_subscriptions = bool(topology.links) and any(
             not interest.local for interest in topology.subscriptions or ()
         )
+        engines = {"graph": True, "smt": twice, "ctl": self._specifications, "nusmv": self._confirmed_specifications}
         return Outcome(
             Summary(
                 brokers=len(topology.brokers),
@@ -221,9 +255,10 @@ class _BridgedAnalysis:
                 undecided=len(self.undecided),
             ),
             Proof(
-                engines=("graph", "smt") if twice else ("graph",),
-                questions=classes,
-                decided_twice=twice,
+                engines=tuple(engine for engine, is_used in engines.items() if is_used),
+                questions=classes + self._specifications,
+                decided_twice=twice + self._confirmed_specifications,
+                specifications=self._specifications,
                 bridged=int(bool(topology.links)),
                 with_subscriptions=int(has_subscriptions),
                 with_delivery=int(has_subscriptions or bool(topology.links and self.required_routes)),
@@ -271,6 +306,8 @@ def _help(why: str) -> str:
 
     if why == TOO_MANY:
         return "topic rewrites in a cycle create too many topics; narrow the filters of those links"
+    if reason_of(why) == "spec-topic-grows":
+        return "remove the loop that rewrites the topic (MOM807), or restrict the specification to other topics"
     return "raise the time limit with `--timeout`"
 
 

@@ -91,9 +91,9 @@ class Classes:
 
     def of(self, origin: int) -> Iterator[TopicClass]:
         """Yield the topic classes of the topics published at `origin`. Raises `TooLarge`."""
-        return self.split(origin, self._published(origin))
+        return self.split(origin, self.published(origin))
 
-    def _published(self, origin: int) -> Iterator[Constrained]:
+    def published(self, origin: int) -> Iterator[Constrained]:
         """Yield the topics of each publication, without those of earlier ones."""
         left = Shape(())
         for need in self.relay.published_at.get(origin, ()):

@@ -36,6 +36,13 @@ class Same:
 
 
 @dataclass(frozen=True, slots=True)
+class TopicMatches:
+    """The condition ``topic = "FILTER"`` in a bridged topology: the published topic matches the filter."""
+
+    filter: str
+
+
+@dataclass(frozen=True, slots=True)
 class BrokerUp:
     """The condition ``brokerN.state``: the broker is up."""
 
@@ -66,7 +73,7 @@ class SameTopic:
     right: int
 
 
-Atom: TypeAlias = Fixed | VariableIn | Same | BrokerUp | Attached | TopicOf | SameTopic
+Atom: TypeAlias = Fixed | VariableIn | Same | TopicMatches | BrokerUp | Attached | TopicOf | SameTopic
 
 
 @dataclass(frozen=True, slots=True)

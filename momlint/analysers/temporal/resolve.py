@@ -20,6 +20,7 @@ from momlint.analysers.temporal.formula import (
     Path,
     Same,
     SameTopic,
+    TopicMatches,
     TopicOf,
     Variable,
     VariableIn,
@@ -75,7 +76,7 @@ def resolve(tree: Node, names: Names) -> Resolved:
 class _Resolver:
     def __init__(self, names: Names) -> None:
         self.names = names
-        self.brokers = {name: i for i, name in enumerate(names.brokers)}
+        self.brokers = {name: i for i, name in enumerate(names.brokers) if i not in names.internal}
         self.colours = {name: i for i, name in enumerate(names.colours)}
         self.topics = {topic.name: i for i, topic in enumerate(names.topics)}
         #: The first name that requires the path model, and the first that requires the failover model.
@@ -92,6 +93,10 @@ class _Resolver:
 
     def resolve(self, tree: Node) -> Resolved:
         formula = self.condition(tree)
+        if self.names.bridged:
+            if (client := self.attaches) is not None:
+                raise FormulaError(phrase("routed-only-variable", name=client.text), client.start, client.end)
+            return Resolved(formula, "overlay")
         if self.walks is not None and self.attaches is not None:
             later = max(self.walks, self.attaches, key=lambda name: name.start)
             raise FormulaError(
@@ -261,13 +266,15 @@ class _Resolver:
         raise FormulaError(phrase("variable-expected"), node.start, node.end)
 
     def variable(self, node: Name) -> _Variable | _EndTopic | None:
+        if node.text == "dest" and self.names.bridged:
+            raise FormulaError(phrase("bridged-destination"), node.start, node.end)
         if node.text in BROKER_VARIABLES:
             self.walks = self.walks or node
             return _Variable("broker", node.text)
         if node.text in ("colour", "topic"):
             if node.text == "colour" and not self.colours:
                 raise FormulaError(phrase("spec-without-colours"), node.start, node.end)
-            if node.text == "topic" and not self.topics:
+            if node.text == "topic" and "topic" not in self.variables():
                 raise FormulaError(phrase("spec-without-topics"), node.start, node.end)
             self.walks = self.walks or node
             return _Variable(cast(Kind, node.text), cast(Variable, node.text))
@@ -291,7 +298,11 @@ class _Resolver:
         if isinstance(right, _Value):
             if isinstance(left, _EndTopic):
                 return TopicOf(left.end, frozenset({self.value("topic", right.node, self.ends.topics)}))
-            table = {"broker": self.names.brokers, "colour": self.names.colours}.get(left.kind) or tuple(self.topics)
+            if left.kind == "topic" and self.names.bridged:
+                if not right.node.text:
+                    raise FormulaError(phrase("empty-spec-filter"), right.node.start, right.node.end)
+                return TopicMatches(right.node.text)
+            table = tuple({"broker": self.brokers, "colour": self.colours}.get(left.kind) or self.topics)
             return VariableIn(left.name, frozenset({self.value(left.kind, right.node, table)}))
         if left.kind != right.kind:
             raise FormulaError(phrase("kinds-compared", kind=left.kind, other_kind=right.kind), node.start, node.end)
@@ -321,10 +332,10 @@ class _Resolver:
     # Error text
 
     def variables(self) -> list[str]:
-        every: list[str] = list(BROKER_VARIABLES)
+        every: list[str] = ["src", "loc"] if self.names.bridged else list(BROKER_VARIABLES)
         if self.colours:
             every.append("colour")
-        if self.topics:
+        if self.topics or self.names.bridged:
             every.append("topic")
         return every
 

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING
 
 from momlint.analysers.temporal.formula import (
@@ -15,6 +15,7 @@ from momlint.analysers.temporal.formula import (
     Path,
     Same,
     SameTopic,
+    TopicMatches,
     TopicOf,
     VariableIn,
 )
@@ -39,7 +40,7 @@ def end_instances(ends: Ends, symbols: Constants, topics: Sequence[str]) -> tupl
 
 
 class Writer:
-    """A formula printer that uses the identifiers of one model."""
+    """A formula printer that uses the identifiers of one model. `filters` names the condition of each topic filter."""
 
     def __init__(
         self,
@@ -48,7 +49,9 @@ class Writer:
         ends: Ends | None = None,
         end_names: Sequence[str] = (),
         topics: Sequence[str] = (),
+        filters: Mapping[str, str] | None = None,
     ) -> None:
+        self.filters = filters or {}
         self.symbols = symbols
         self.brokers = brokers
         self.ends = ends
@@ -67,6 +70,8 @@ class Writer:
                 return one_of(variable, [names[i] for i in sorted(values)]) if values else "FALSE"
             case Same(left, right):
                 return f"{left} = {right}"
+            case TopicMatches(text):
+                return self.filters[text]
             case BrokerUp(broker):
                 return f"{self.brokers[broker]}.state"
             case Attached(end, broker):
@@ -93,7 +98,8 @@ class Writer:
 
     def _inside(self, formula: Formula, chain: str | None = None) -> str:
         text = self.write(formula)
-        if isinstance(formula, Fixed | BrokerUp | Attached) or (isinstance(formula, Not) and text.startswith("!")):
+        is_name = isinstance(formula, Fixed | BrokerUp | Attached | TopicMatches)
+        if is_name or (isinstance(formula, Not) and text.startswith("!")):
             return text
         return text if isinstance(formula, Junction) and formula.operator == chain else f"({text})"
 

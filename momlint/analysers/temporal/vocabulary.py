@@ -26,7 +26,9 @@ class Names:
     """The names in one topology, indexed by id.
 
     `colours` is empty if none are declared, and formulas then cannot use `colour`. `takeover` maps a broker to its
-    failover targets in order of preference. `addresses` holds each broker's address or None.
+    failover targets in order of preference. `addresses` holds each broker's address or None. In a `bridged` topology,
+    formulas compare `topic` with filters, and have neither `dest` nor a failover model. They cannot name the brokers in
+    `internal`, which only model a step inside another broker.
     """
 
     brokers: tuple[str, ...]
@@ -35,6 +37,8 @@ class Names:
     takeover: Mapping[int, tuple[int, ...]] = field(default_factory=dict)
     addresses: tuple[str | None, ...] = ()
     title: str = ""
+    bridged: bool = False
+    internal: frozenset[int] = frozenset()
 
     def adopter(self, broker: int) -> int:
         """Return a broker's first failover target other than itself, or the broker itself if it has none."""
@@ -50,4 +54,6 @@ def names_of(topology: Topology) -> Names:
         takeover=dict(topology.takeover),
         addresses=tuple(broker.address for broker in topology.brokers),
         title=topology.name,
+        bridged=topology.protocol == "relay",
+        internal=frozenset(number for number, broker in enumerate(topology.brokers) if broker.part_of is not None),
     )

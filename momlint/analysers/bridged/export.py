@@ -1,0 +1,289 @@
+"""Describes the forwarding rules and properties of a bridged topology for the SMV and SMT-LIB templates.
+
+One example topic stands for each topic class, so filters and rewrites become finite tables. So does the demand for a
+link that forwards only on demand. Failures, transit, hop counters, split horizon and visited sets remain rules, which
+the model checker or solver applies itself.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Iterable, Iterator, Sequence
+from dataclasses import dataclass, field
+from functools import cached_property, reduce
+from typing import NamedTuple, TypeAlias
+
+from momlint.analysers.bridged.classes import Classes
+from momlint.analysers.bridged.following import Follower, with_demand
+from momlint.analysers.bridged.form import Arc, Need, Relay
+from momlint.analysers.bridged.paths import Message, PathModel, filters_in
+from momlint.analysers.bridged.patterns import Constrained, Tokens, TooLarge, exactly, whole
+from momlint.analysers.bridged.requirements import Requirement, requirements_of
+from momlint.analysers.bridged.scenarios import Scenario
+from momlint.analysers.bridged.scope import Scope
+from momlint.analysers.temporal.formula import Formula, Junction, Same, TopicMatches
+from momlint.base.phrasing import counted
+
+#: The maximum number of forwarding steps of all example topics.
+MAX_STEPS = 1_000_000
+#: Whose subscriptions create demand: those of the plain check, of the entries of ``topics``, or of ``specs``.
+DEMANDS = ("subscriptions", "requirements", "specifications")
+SUBSCRIPTIONS, REQUIREMENTS, SPECIFICATIONS = range(3)
+#: The number of the name that a topic gets once it has grown without limit.
+TOO_LONG = 0
+
+#: A condition: some row holds, and a row holds if each of its variables has one of the listed values.
+Table: TypeAlias = list[dict[str, list[int]]]
+
+
+class Start(NamedTuple):
+    """A published message. `topic` is a number in `Export.names`."""
+
+    colour: int
+    demand: int
+    src: int
+    topic: int
+
+
+@dataclass
+class Link:
+    """One direction of a link, as a rule. Link numbers start at 1, because `via` is 0 where a message is published.
+
+    `nth` numbers the copies of a link that sends one per subscription. `renames` holds the names that it forwards, each
+    with its new name. `demanded` holds the (colour, demand, name) triples for which an on-demand link has demand.
+    """
+
+    number: int
+    index: int
+    arc: Arc
+    nth: int
+    colours: set[int] = field(default_factory=set)
+    renames: dict[int, int] = field(default_factory=dict)
+    demanded: set[tuple[int, int, int]] = field(default_factory=set)
+
+
+class Claim(NamedTuple):
+    """A required or forbidden delivery. Each case is a message and the (broker, name) pairs that count as arrival."""
+
+    title: str
+    arrives: bool
+    hops: int | None
+    cases: list[tuple[Start, frozenset[tuple[int, int]]]]
+
+
+class Export:
+    """The messages, links and properties of a topology. Raises `TooLarge`.
+
+    Without `built_in`, it holds only what the specifications need.
+    """
+
+    def __init__(self, model: PathModel, *, built_in: bool = True) -> None:
+        self.model, self.relay = model, model.relay
+        self.scenarios = [*model.scenarios]
+        if built_in and all(scenario.failed for scenario in self.scenarios):
+            self.scenarios.append(Scenario(self.relay, ()))
+        self.has_demand = any(arc.demand_hops is not None for arc in self.relay.arcs)
+        self.names: dict[Tokens, int] = {(): TOO_LONG}
+        self.messages: dict[Start, Message] = {}
+        self._classes: dict[tuple[int, int], Classes] = {}
+        self._steps = 0
+        self._claims: dict[tuple[str, bool, int | None], Claim] = {}
+        #: For each specification, whether it is about the declared publications only.
+        self.is_declared = [model.applies_to_publications(formula) for _, formula in model.formulas]
+        self._add_specifications()
+        for colour, scenario in enumerate(self.scenarios) if built_in else ():
+            self._add_publications(colour, scenario)
+            self._add_requirements(colour, scenario)
+        self.claims = [*self._claims.values()]
+        self.tokens = [*self.names]
+        self.links = self._links()
+
+    def table(self, columns: Sequence[str], rows: Iterable[Sequence[int]]) -> Table:
+        """Return the condition that some variables have the values of a row. Variables with one value are omitted."""
+        unused = {"colour": len(self.scenarios) == 1, "demand": not self.has_demand}
+        kept = [number for number, column in enumerate(columns) if not unused.get(column)]
+        groups = {tuple(frozenset({row[number]}) for number in kept) for row in rows}
+        for axis in reversed(range(len(kept))):
+            merged: dict[tuple[frozenset[int], ...], set[int]] = defaultdict(set)
+            for group in groups:
+                merged[group[:axis] + group[axis + 1 :]] |= group[axis]
+            groups = {(*rest[:axis], frozenset(values), *rest[axis:]) for rest, values in merged.items()}
+        ordered = sorted([sorted(values) for values in group] for group in groups)
+        return [{columns[number]: values for number, values in zip(kept, row, strict=True)} for row in ordered]
+
+    def demand(self, wanted: int) -> int:
+        """Return the value of `demand` for a kind of property. It does not vary if every link always forwards."""
+        return wanted if self.has_demand else SUBSCRIPTIONS
+
+    @cached_property
+    def declared(self) -> list[Start]:
+        """Return the messages that match a publication."""
+        published = [scenario.relay.published_at for scenario in self.scenarios]
+        return [
+            start
+            for start in self.messages
+            if self._matches_any(published[start.colour].get(start.src, ()), self.tokens[start.topic])
+        ]
+
+    @cached_property
+    def checked(self) -> list[Start]:
+        """Return the messages that must not loop or arrive twice."""
+        brokers = self.relay.topology.brokers
+        return [start for start in self.declared if start.demand == SUBSCRIPTIONS and not brokers[start.src].external]
+
+    def subscribed(self) -> Table:
+        """Return the condition that a copy is at a broker where a second one would be a duplicate."""
+        rows = set()
+        for colour, broker, name in {(start.colour, *place) for start in self.checked for place in self._places(start)}:
+            relay = self.scenarios[colour].relay
+            is_subscribed = relay.subscriptions_unknown(broker) or self._matches_any(
+                relay.wanted_at.get(broker, ()), self.tokens[name]
+            )
+            if is_subscribed and not relay.topology.brokers[broker].external:
+                rows.add((colour, broker, name))
+        return self.table(("colour", "node", "name"), rows)
+
+    def _matches_any(self, needs: Iterable[Need], topic: Tokens) -> bool:
+        return any(need.pattern is None or self.model.sets.matches(whole(need.pattern), topic) for need in needs)
+
+    def _name(self, topic: Tokens) -> int:
+        return self.names.setdefault(topic, len(self.names))
+
+    def _places(self, start: Start) -> Iterator[tuple[int, int]]:
+        """Yield the brokers and names to which the filters lead a message, whatever the loop prevention."""
+        found = self.messages[start].found
+        return ((broker, self._name(found.called(topic))) for broker, topic in found.steps)
+
+    def _add(self, colour: int, demand: int, relay: Relay, source: int, topic: Tokens) -> Start:
+        """Add a message, and follow its topic through the filters."""
+        start = Start(colour, self.demand(demand), source, self._name(topic))
+        if start not in self.messages:
+            if start[:2] not in self._classes:
+                self._classes[start[:2]] = Classes(relay, sets=self.model.sets)
+            (found,) = self._classes[start[:2]].split(source, [Constrained((whole(exactly(topic)),), ())])
+            self.messages[start] = Message(colour, source, relay, found)
+            self._steps += sum(1 + len(relay.outs[broker]) for broker, _ in self._places(start))
+            if self._steps > MAX_STEPS:
+                raise TooLarge
+        return start
+
+    def _add_specifications(self) -> None:
+        filters = map(TopicMatches, filters_in(formula for _, formula in self.model.formulas))
+        # This formula is never trivial, so its cases are all the topic sets that the filters distinguish.
+        every: Formula = Same("src", "loc")
+        every = reduce(lambda left, right: Junction("xor", left, right), filters, every)
+        for declared in sorted(set(self.is_declared)):
+            for case in self.model.cases(every, declared=declared):
+                for message in self.model.messages(case):
+                    self._add(case.colour, SPECIFICATIONS, message.relay, case.source, message.found.example)
+
+    def _add_publications(self, colour: int, scenario: Scenario) -> None:
+        relay = scenario.relay
+        classes = Classes(relay, sets=self.model.sets)
+        needs = [] if relay.publishes_anything else [need for need in relay.wanted if not need.required]
+        for source in relay.published_at:
+            if relay.topology.brokers[source].external:
+                continue
+            connected = _connected(scenario, source)
+            for found in classes.of(source):
+                start = self._add(colour, SUBSCRIPTIONS, relay, source, found.example)
+                for need in needs:
+                    is_required = need.broker != source and need.broker in connected
+                    if is_required and self._matches_any([relay.as_called(need, source)], found.example):
+                        names = (found.called(topic) for broker, topic in found.steps if broker == need.broker)
+                        places = [(need.broker, name) for name in names if self._matches_any([need], name)]
+                        self._claim(f"{need.name} reaches {relay.names[need.broker]}", start, places)
+
+    def _add_requirements(self, colour: int, scenario: Scenario) -> None:
+        requirements = [requirement.moved(scenario.moved) for requirement in requirements_of(self.relay)]
+        demanding = with_demand(scenario.relay, requirements)
+        follower = Follower(demanding, requirements)
+        # The templates count every step, but a step inside a broker is not a hop.
+        counts_hops = all(map(demanding.is_hop, demanding.arcs))
+        for requirement in requirements:
+            for followed in follower.follow(requirement) if requirement.subscribers else ():
+                found = followed.found
+                for source in (broker for broker in requirement.publishers if followed.publishers >> broker & 1):
+                    start = self._add(colour, REQUIREMENTS, demanding, source, found.example)
+                    connected = _connected(scenario, source)
+                    for number, (broker, _, queue) in enumerate(requirement.subscribers):
+                        if broker in connected and (queue or broker != source):
+                            places = [(at, found.called(name)) for at, name in followed.accepted.get(number, ())]
+                            where = f"queue {queue.name} at " if queue else ""
+                            title = f"{requirement.topic.name} reaches {where}{self.relay.names[broker]}"
+                            hops = requirement.topic.max_hops if counts_hops else None
+                            within = "" if hops is None else f" within {counted(hops, 'hop')}"
+                            self._claim(title + within, start, places, hops=hops)
+            if requirement.never:
+                self._add_forbidden(colour, requirement, demanding)
+
+    def _add_forbidden(self, colour: int, requirement: Requirement, demanding: Relay) -> None:
+        is_open = self.relay.topology.partial_topics
+        demand, relay = (SPECIFICATIONS, self.model.forwarding(demanding)) if is_open else (REQUIREMENTS, demanding)
+        classes = Classes(relay, sets=self.model.sets)
+        for source in requirement.publishers:
+            for found in classes.split(source, [Constrained((whole(requirement.published(relay, source)),), ())]):
+                start = self._add(colour, demand, relay, source, found.example)
+                for broker in (broker for broker in requirement.never if broker != source):
+                    places = [(at, found.called(name)) for at, name in found.steps if relay.owners[at] == broker]
+                    title = f"{requirement.topic.name} never reaches {relay.names[broker]}"
+                    self._claim(title, start, places, arrives=False)
+
+    def _claim(
+        self,
+        title: str,
+        start: Start,
+        places: Iterable[tuple[int, Tokens]],
+        *,
+        arrives: bool = True,
+        hops: int | None = None,
+    ) -> None:
+        claim = self._claims.setdefault((title, arrives, hops), Claim(title, arrives, hops, []))
+        claim.cases.append((start, frozenset((broker, self._name(name)) for broker, name in places)))
+
+    def _links(self) -> list[Link]:
+        """Tabulate the filters of each link, for the names that may arrive at its broker."""
+        links: dict[tuple[int, int, int, int], Link] = {}
+
+        def link_of(relay: Relay, index: int, nth: int, colour: int) -> Link:
+            arc = relay.arcs[index]
+            link = links.setdefault((index, arc.tail, arc.head, nth), Link(0, index, arc, nth))
+            link.colours.add(colour)
+            return link
+
+        for colour, scenario in enumerate(self.scenarios):
+            for index in (index for outs in scenario.relay.outs for index in outs):
+                link_of(scenario.relay, index, 0, colour)
+        names_at: dict[int, set[int]] = defaultdict(set)
+        grown = set()
+        for start, (colour, _, relay, found) in self.messages.items():
+            grown |= {(broker, found.called(topic)) for broker, topic in found.deep}
+            for (broker, topic), steps in found.steps.items():
+                names_at[broker].add(name := self._name(found.called(topic)))
+                for step in steps:
+                    link_of(relay, step.arc, step.nth, colour).demanded.add((colour, start.demand, name))
+        scope, ordered = Scope(self.relay), [links[key] for key in sorted(links)]
+        for number, link in enumerate(ordered, 1):
+            link.number = number
+            for name in sorted(names_at[link.arc.tail]):
+                entry = scope.first_match(link.index, self.tokens[name], self.model.sets)
+                if entry is not None and not link.arc.entries[entry].deny:
+                    after = link.arc.entries[entry].renamed(self.tokens[name], glued=self.relay.language.glued)
+                    is_cut = (link.arc.head, after) in grown and self.names.get(after) not in names_at[link.arc.head]
+                    link.renames[name] = TOO_LONG if is_cut else self._name(after)
+        self.tokens = [*self.names]
+        return ordered
+
+
+def _connected(scenario: Scenario, source: int) -> set[int] | range:
+    """Return the brokers that a message must reach: after a failure, those to which working links lead."""
+    relay = scenario.relay
+    if not scenario.failed:
+        return range(len(relay.outs))
+    reached = set() if source in scenario.down else {source}
+    waiting = [*reached]
+    while waiting:
+        heads = {relay.arcs[index].head for index in relay.outs[waiting.pop()]} - reached
+        reached |= heads
+        waiting += heads
+    return reached

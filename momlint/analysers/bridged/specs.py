@@ -1,0 +1,140 @@
+"""Checks CTL and LTL specifications on the path model of a bridged topology (MOM701)."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from typing import TYPE_CHECKING, NamedTuple
+
+from momlint.analysers.bridged.classes import Rewritten
+from momlint.analysers.bridged.paths import Copies, Message, PathModel
+from momlint.analysers.bridged.patterns import TooLarge
+from momlint.analysers.bridged.scenarios import named
+from momlint.analysers.bridged.smt_flow import unroll
+from momlint.analysers.temporal.ctl import refute_ctl
+from momlint.analysers.temporal.formula import Formula, Junction, Not, Path, operators
+from momlint.analysers.temporal.ltl import TooManyStates, refute_ltl
+from momlint.analysers.temporal.reading import title
+from momlint.analysers.temporal.result import SpecTrue, SpecUndecided, Trace
+from momlint.analysers.temporal.system import Run, shortened
+from momlint.base.errors import ReplayError
+from momlint.base.phrasing import phrase
+from momlint.findings import Draft, Witness
+from momlint.solving.limits import GaveUp
+
+if TYPE_CHECKING:
+    from momlint.topology.resolved import Spec
+
+#: The operators that another link can only make true, and those that it can only make false.
+_EVENTUALLY, _ALWAYS = frozenset({"EF", "EU", "F", "U"}), frozenset({"AG", "G"})
+
+
+class Violation(NamedTuple):
+    """A message for which a specification is false. `formula` is what the specification says about that message."""
+
+    message: Message
+    formula: Formula
+    copies: Copies
+    run: Run
+
+
+def decide(model: PathModel, spec: Spec, formula: Formula) -> SpecTrue | SpecUndecided | Violation:
+    """Return the first violation of a specification, by colour and source. Raises `TooLarge` and `ReplayError`.
+
+    A message that cannot be decided leaves the specification undecided, unless another message violates it.
+    """
+    refute = refute_ctl if spec.logic == "ctl" else refute_ltl
+    result: SpecTrue | SpecUndecided = SpecTrue()
+    for case in model.cases(formula, declared=model.applies_to_publications(formula)):
+        try:
+            for message in model.messages(case):
+                copies = Copies(message, model.owners)
+                if copies.grows and operators(case.formula):
+                    source = model.relay.names[case.source]
+                    result = SpecUndecided(phrase("spec-topic-grows", topic=message.topic, source=source))
+                elif (run := refute(copies, case.formula)) is not None:
+                    _replay(message, copies)
+                    return Violation(message, case.formula, copies, run)
+        except (TooLarge, TooManyStates):
+            result = SpecUndecided(phrase("search-too-large"))
+    return result
+
+
+def _replay(message: Message, copies: Copies) -> None:
+    """Follow a message with the forwarding rules of the SMT engine. Raise `ReplayError` if it goes elsewhere."""
+    _, places, _ = unroll(message.relay, message.found, [(message.source, Rewritten())])
+    if set(places) != {copy[:2] for copy in copies.states[1:]}:
+        raise ReplayError(phrase("spec-not-replayed", topic=message.topic, source=message.relay.names[message.source]))
+
+
+def confirm(
+    model: PathModel, number: int, program: str | None, seconds: float, *, holds: bool
+) -> SpecTrue | SpecUndecided:
+    """Repeat one of `PathModel.formulas` with NuSMV. Raises `TooLarge`, or `ReplayError` if the results differ."""
+    from momlint.analysers.bridged.encodings import render_smv
+    from momlint.analysers.bridged.export import Export
+    from momlint.solving import nusmv
+
+    text = render_smv(Export(model, built_in=False), [number])
+    try:
+        (answer,) = nusmv.run(nusmv.find_nusmv(program), text, traces=False, timeout=seconds)
+    except GaveUp as reason:
+        return SpecUndecided(str(reason))
+    if answer.holds != holds:
+        raise ReplayError(phrase("nusmv-differs", verdict="true" if answer.holds else "false"))
+    return SpecTrue()
+
+
+def finding(model: PathModel, spec: Spec, violation: Violation) -> Draft:
+    """Return the finding for a violated specification, with the path of one copy."""
+    message, formula, copies, run = violation
+    names, topic = model.relay.names, message.topic
+    source, scenario = names[message.source], model.scenarios[message.colour]
+    walk, loop = [int(copies.locations[state]) for state in run.states], run.loop
+    if loop is not None:
+        walk, loop = shortened(walk, loop)
+    fixed = {"src": source, "topic": topic} | ({"colour": scenario.colour.name} if scenario.colour else {})
+    trace = Trace(tuple({**fixed, "loc": names[broker]} for broker in walk), loop)
+    closing = [walk[loop]] if loop is not None and loop < len(walk) - 1 else []
+    where = phrase("in-spec-colour", colour=scenario.colour.name) if scenario.colour and scenario.failed else ""
+    # `momlint.lint.incomplete` reads the reason, to tell which unread input could undo the violation.
+    if _is_monotone(formula, rising=False):
+        text = phrase("copy-violates-spec", title=title(spec), topic=topic, source=source, where=where)
+    elif spec.logic == "ctl" and _is_monotone(formula, rising=True):
+        text = phrase("no-copy-satisfies-spec", title=title(spec), topic=topic, source=source, where=where)
+    else:
+        text = phrase("copies-violate-spec", title=title(spec), topic=topic, source=source, where=where)
+    draft = Draft(
+        "MOM701",
+        spec.formula_place(),
+        text,
+        label="false",
+        help="correct the links or filters (`momlint trace` shows every copy of the message), or the specification",
+        data={"specification": spec.name or ""},
+        witness=Witness(
+            source=source,
+            walk=tuple(names[broker] for broker in (*walk, *closing)),
+            trace=tuple(trace.lines()),
+            topic=topic,
+        ),
+    )
+    return replace(named(draft, scenario), message=text) if scenario.colour else draft
+
+
+def _is_monotone(formula: Formula, *, rising: bool) -> bool:
+    """Return whether more forwarding can only make a formula true (`rising`), or can only make it false.
+
+    The other operators depend on where a copy stays, which another link changes in either direction. For LTL, the
+    result is about one path that more forwarding makes longer.
+    """
+    match formula:
+        case Not(operand):
+            return _is_monotone(operand, rising=not rising)
+        case Junction("&" | "|" | "->" as operator, left, right):
+            first = _is_monotone(left, rising=rising != (operator == "->"))
+            return first and _is_monotone(right, rising=rising)
+        case Path(operator, operand, left):
+            parts = (operand,) if left is None else (left, operand)
+            return operator in (_EVENTUALLY if rising else _ALWAYS) and all(
+                _is_monotone(part, rising=rising) for part in parts
+            )
+    return not operators(formula)

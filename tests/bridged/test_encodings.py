@@ -1,0 +1,152 @@
+"""Compares `check` with NuSMV and z3, which read what ``render`` writes, on random bridged topologies."""
+
+from __future__ import annotations
+
+import random
+from collections import Counter
+from pathlib import Path
+from typing import Any
+
+import pytest
+import yaml
+import z3
+
+from momlint.analysers.bridged.encodings import render_smt2, render_smv
+from momlint.analysers.bridged.export import Export
+from momlint.analysers.bridged.form import relay_of
+from momlint.analysers.bridged.paths import PathModel
+from momlint.analysers.bridged.patterns import TooLarge
+from momlint.cli import topologies
+from momlint.findings import Report
+from momlint.lint import Options, lint_files
+from momlint.run.reading import Reading
+from momlint.solving.nusmv import run
+from tests.bridged.brute import GENERATORS, SEPARATORS, random_filter
+from tests.budget import ALL
+from tests.routed.engines.nusmv import nusmv
+
+A_BLOCK, SPECS = 10, 8
+#: The number of blocks of topologies in a full run and in a slow run.
+BLOCKS = (20, 1)
+_UNARY = {"ctl": ["EX", "AX", "EF", "AF", "EG", "AG", "!"], "ltl": ["X", "F", "G", "!"]}
+_BINARY = {"ctl": ["E [{} U {}]", "A [{} U {}]"], "ltl": ["{} U {}", "{} V {}"]}
+_JUNCTIONS = ["{} & {}", "{} | {}", "{} -> {}", "{} xor {}"]
+
+
+class Formulas:
+    """Generates random specifications about some brokers, colours and topic filters."""
+
+    def __init__(self, rng: random.Random, brokers: list[str], colours: list[str], filters: list[str]) -> None:
+        self.rng, self.brokers, self.colours, self.filters = rng, brokers, colours, filters
+
+    def specs(self) -> list[dict[str, str]]:
+        """Return CTL and then LTL specifications, in the order in which NuSMV answers."""
+        logics = sorted(self.rng.choices(["ctl", "ltl"], k=SPECS))
+        return [{"name": f"s{number}", logic: self._spec(logic)} for number, logic in enumerate(logics)]
+
+    def _spec(self, logic: str) -> str:
+        # Few formulas hold for every message, so most specifications select some.
+        premises = [premise for premise in self._premises() if self.rng.random() < 0.75]
+        return f"{' & '.join(premises) or 'TRUE'} -> {self._formula(logic, self.rng.randint(1, 3))}"
+
+    def _premises(self) -> list[str]:
+        rng = self.rng
+        premises = [f'src = "{rng.choice(self.brokers)}"', f'topic = "{rng.choice(self.filters)}"']
+        return premises + [f'colour = "{rng.choice(self.colours)}"' for _ in self.colours[:1]]
+
+    def _formula(self, logic: str, depth: int) -> str:
+        rng = self.rng
+        if not depth:
+            first, second = rng.choices(self.brokers, k=2)
+            places = [f'loc = "{first}"', f'loc != "{first}"', f'loc in {{"{first}", "{second}"}}', "loc = src"]
+            return f"({rng.choice([*places, *places, *self._premises()])})"
+        if rng.random() < 0.6:
+            return f"({rng.choice(_UNARY[logic])} {self._formula(logic, depth - 1)})"
+        operands = self._formula(logic, depth - 1), self._formula(logic, depth - 1)
+        return f"({rng.choice([*_BINARY[logic], *_BINARY[logic], *_JUNCTIONS]).format(*operands)})"
+
+
+def random_topology(rng: random.Random) -> dict[str, Any]:
+    """Generate a topology with standby brokers, requirements, colours and specifications."""
+    topology: dict[str, Any] = yaml.safe_load(rng.choice(GENERATORS)(rng))
+    brokers, syntax = [*topology["brokers"]], topology["routing"]["syntax"]
+    filters = [random_filter(rng, syntax) for _ in range(2)] + [SEPARATORS[syntax].join(rng.choices("ab", k=2))]
+    for link in topology["links"]:
+        ends = link.get("between") or [link["from"], link["to"]]
+        others = [broker for broker in brokers if broker not in ends]
+        if others and rng.random() < 0.3:
+            link["alternatives"] = {rng.choice(ends): [rng.choice(others)]}
+    publisher, subscriber, *rest = rng.sample(brokers, len(brokers))
+    if rng.random() < 0.3:
+        topology["publications"] = [{"at": publisher, "filter": filters[0]}]
+        topology["subscriptions"] = [{"at": subscriber, "filter": filters[0]}]
+    else:
+        requirement: dict[str, Any] = {"publishers": [publisher], "subscribers": [subscriber]}
+        requirement |= {"never": rest[:1]} if rest and rng.random() < 0.5 else {}
+        requirement |= {"max_hops": 1} if rng.random() < 0.2 else {}
+        topology["topics"] = {rng.choice(filters): requirement}
+        if rng.random() < 0.7:
+            everything = "#" if syntax in ("mqtt", "amqp") else ">"
+            topology["publications"] = [{"at": broker, "filter": everything} for broker in brokers]
+    colours = {"normal": [], "cut": [rng.choice(topology["links"])["id"]], "down": [rng.choice(brokers)]}
+    topology["failures"] = {"colours": colours}
+    if rng.random() < 0.3:
+        standby = rng.choice([broker for broker in brokers if broker not in colours["down"]])
+        topology["failures"]["takeover"] = {colours["down"][0]: standby}
+    topology["specs"] = Formulas(rng, brokers, [*colours], filters).specs()
+    return topology
+
+
+def export_of(path: Path) -> Export:
+    topology = topologies.load(str(path), None, Reading()).topology
+    assert topology is not None
+    return Export(PathModel(relay_of(topology)))
+
+
+def z3_answers(script: str) -> list[bool]:
+    """Return for each query whether it is unsatisfiable, which means that its property holds."""
+    context = z3.Context()
+    lines = z3.Z3_eval_smtlib2_string(context.ref(), script).splitlines()
+    assert set(lines[1::2]) <= {"sat", "unsat"}, lines
+    return [line == "unsat" for line in lines[1::2]]
+
+
+def compare(path: Path, seen: Counter[str]) -> None:
+    """Assert that NuSMV and z3 agree with `check` on a topology file, and count the results in `seen`."""
+    report: Report = lint_files([str(path)], Options(engine="graph"))
+    codes = {finding.code for finding in report.findings}
+    assert not codes & {"MOM101", "MOM102", "MOM104", "MOM902"}, [finding.message for finding in report.findings]
+    if report.summary.undecided or "MOM807" in codes:
+        seen["undecided or growing"] += 1
+        return
+    try:
+        export = export_of(path)
+    except TooLarge:
+        seen["too large"] += 1
+        return
+    answers = [answer.holds for answer in run(nusmv(), render_smv(export), traces=False, timeout=120)]
+    built_in, specs = answers[:-SPECS], answers[-SPECS:]
+    violated = {finding.data["specification"] for finding in report.findings if finding.code == "MOM701"}
+    assert specs == [f"s{number}" not in violated for number in range(SPECS)]
+    assert z3_answers(render_smt2(export)) == built_in
+    is_loop_free, is_single, *claims = built_in
+    assert is_loop_free == ("MOM801" not in codes)
+    assert not is_loop_free or is_single == ("MOM804" not in codes)
+    failed = {claim.arrives for claim, holds in zip(export.claims, claims, strict=True) if not holds}
+    assert (False in failed) == ("MOM819" in codes)
+    assert (True in failed) == bool(codes & {"MOM803", "MOM602"})
+    seen["compared"] += 1
+    seen.update(f"specification {holds}" for holds in specs)
+    seen.update(codes & {"MOM801", "MOM803", "MOM804", "MOM819"})
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("block", range(BLOCKS[0] if ALL else BLOCKS[1]))
+def test_nusmv_and_z3_agree_with_check(block: int, tmp_path: Path) -> None:
+    seen: Counter[str] = Counter()
+    for number in range(block * A_BLOCK, (block + 1) * A_BLOCK):
+        path = tmp_path / f"topology{number}.yaml"
+        path.write_text(yaml.safe_dump(random_topology(random.Random(f"encodings {number}")), sort_keys=False))
+        compare(path, seen)
+    assert seen["compared"] >= A_BLOCK // 2
+    assert min(seen["specification True"], seen["specification False"]) >= seen["compared"]
