@@ -12,6 +12,7 @@ from momlint.analysers.bridged.encodings import render_smt2, render_smv
 from momlint.analysers.temporal.result import SpecTrue
 from momlint.findings import Report
 from momlint.lint import Options, lint_bytes, lint_files
+from momlint.lint.merging import merge
 from momlint.report.closing import proof_line
 from momlint.solving.nusmv import run
 from tests.bridged.test_encodings import export_of, z3_answers
@@ -41,7 +42,8 @@ def with_spec(topology: str, formula: str, logic: str = "ctl") -> str:
 
 
 def checked(text: str, options: Options | None = None) -> Report:
-    return lint_bytes(text.encode(), "topology.yaml", options or Options(engine="graph"))
+    options = options or Options(engine="graph")
+    return merge([lint_bytes(text.encode(), "topology.yaml", options)], options)
 
 
 def codes(report: Report) -> Counter[str]:

@@ -13,6 +13,7 @@ from dataclasses import fields, is_dataclass
 from typing import TYPE_CHECKING, Any
 
 from momlint.analysers.routed.recovery.quoting import yaml_name
+from momlint.analysers.temporal.formula import Atom, TopicMatches, VariableIn, fold
 from momlint.analysers.temporal.resolve import resolve
 from momlint.analysers.temporal.syntax import FormulaError
 from momlint.analysers.temporal.vocabulary import names_of
@@ -222,10 +223,17 @@ def _formulas(topology: Topology) -> list[Any]:
     from momlint.analysers.temporal.parse import parse
 
     names = names_of(topology)
+    numbers = {topic.name: number for number, topic in enumerate(topology.topics)}
+
+    def by_number(atom: Atom) -> Atom:
+        if isinstance(atom, TopicMatches) and atom.filter in numbers:
+            return VariableIn("topic", frozenset({numbers[atom.filter]}))
+        return atom
+
     found: list[Any] = []
     for spec in topology.specs:
         try:
-            found.append(resolve(parse(spec.text, spec.logic), names))
+            found.append(fold(resolve(parse(spec.text, spec.logic), names).formula, by_number))
         except FormulaError:
             found.append(None)
     return found
