@@ -17,7 +17,7 @@ from momlint.analysers.bridged.form import relay_of
 from momlint.analysers.bridged.paths import PathModel
 from momlint.analysers.bridged.patterns import TooLarge
 from momlint.cli import topologies
-from momlint.findings import Report
+from momlint.findings import Severity
 from momlint.lint import Options, lint_files
 from momlint.run.reading import Reading
 from momlint.solving.nusmv import run
@@ -113,7 +113,7 @@ def z3_answers(script: str) -> list[bool]:
 
 def compare(path: Path, seen: Counter[str]) -> None:
     """Assert that NuSMV and z3 agree with `check` on a topology file, and count the results in `seen`."""
-    report: Report = lint_files([str(path)], Options(engine="graph"))
+    report = lint_files([str(path)], Options(engine="graph"))
     codes = {finding.code for finding in report.findings}
     assert not codes & {"MOM101", "MOM102", "MOM104", "MOM902"}, [finding.message for finding in report.findings]
     if report.summary.undecided or "MOM807" in codes:
@@ -130,7 +130,9 @@ def compare(path: Path, seen: Counter[str]) -> None:
     assert specs == [f"s{number}" not in violated for number in range(SPECS)]
     assert z3_answers(render_smt2(export)) == built_in
     is_loop_free, is_single, *claims = built_in
-    assert is_loop_free == ("MOM801" not in codes)
+    # A warning is about a move to a standby address that no colour causes.
+    errors = {finding.code for finding in report.findings if finding.severity is Severity.ERROR}
+    assert is_loop_free == ("MOM801" not in errors)
     assert not is_loop_free or is_single == ("MOM804" not in codes)
     failed = {claim.arrives for claim, holds in zip(export.claims, claims, strict=True) if not holds}
     assert (False in failed) == ("MOM819" in codes)

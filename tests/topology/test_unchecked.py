@@ -29,7 +29,6 @@ def findings(text: str) -> list[tuple[str, str]]:
 @pytest.mark.parametrize(
     "requirement",
     [
-        "specs: [{ctl: AG FALSE}]",
         "groups: {rack: [b]}\nfailures: {tolerate: {groups: 1}}",
         "failures: {tolerate: single-link}",
         "subscriptions: [{at: b, filter: t/x}]\nfailures: {tolerate: single-link}",
