@@ -111,9 +111,7 @@ ACTIVEMQ = """\
 
 @pytest.mark.parametrize(("key", "expected"), [("VirtualTopic.Orders", []), ("Orders", ["MOM803"])])
 def test_an_activemq_virtual_topic_feeds_its_consumer_queue(key, expected):
-    topics = (
-        f"{key}: {{publishers: [activemq], subscribers: [{{broker: '*', queue: Consumer.A.VirtualTopic.Orders}}]}}"
-    )
+    topics = f"{key}: {{publishers: [activemq], subscribers: [{{broker: '*', queue: Consumer.A.VirtualTopic.Orders}}]}}"
     assert [finding.code for finding in checked({"activemq.xml": ACTIVEMQ}, topics).findings] == expected
 
 

@@ -71,7 +71,7 @@ class Failovers:
 
     def faults(self, scenario: Scenario) -> list[Draft]:
         """Return the MOM801, MOM804 and MOM807 findings of a scenario. Raises `TooLarge` or `ReplayError`."""
-        if not self._may_add_faults(scenario):
+        if not self.may_add_faults(scenario):
             return []
         after, advice = self._search(scenario.relay), _Advice(self._relay, scenario.changed, self._topology)
         loops, looping = diagnosis.loops(after, advice, self._looping)
@@ -85,7 +85,8 @@ class Failovers:
         after.find_faults()
         return after
 
-    def _may_add_faults(self, scenario: Scenario) -> bool:
+    def may_add_faults(self, scenario: Scenario) -> bool:
+        """Return False if a scenario certainly has no loop or duplicate that normal operation lacks."""
         normal, after = self._relay, scenario.relay
         if (after.published, after.wanted) != (normal.published, normal.wanted):
             return True
@@ -109,7 +110,7 @@ class Failovers:
     def single_moves(self) -> list[Draft]:
         """Return a warning for each loop that arises when one connection moves to a standby address."""
         relay, drafts = self._relay, []
-        moves = (move for move in _suspect_moves(relay) if next(iter(move.values())).connection not in self._looping)
+        moves = (move for move in suspect_moves(relay) if next(iter(move.values())).connection not in self._looping)
         for move in islice(moves, 1 + _MAX_FILTERS // max(1, sum(len(arc.entries) for arc in relay.arcs))):
             after = self._search(rewired(relay, move))
             loops, looping = diagnosis.loops(after, _Advice(relay, move, self._topology), self._looping)
@@ -127,7 +128,7 @@ class Failovers:
         return drafts
 
 
-def _moves(relay: Relay) -> list[dict[int, Arc]]:
+def moves_of(relay: Relay) -> list[dict[int, Arc]]:
     """Return each way to move one connection to one standby broker, as the arcs that change."""
     moves: dict[tuple[str, int, int], dict[int, Arc]] = defaultdict(dict)
     for number, arc in enumerate(relay.arcs):
@@ -139,9 +140,9 @@ def _moves(relay: Relay) -> list[dict[int, Arc]]:
     return [*moves.values()]
 
 
-def _suspect_moves(relay: Relay) -> Iterator[dict[int, Arc]]:
+def suspect_moves(relay: Relay) -> Iterator[dict[int, Arc]]:
     """Yield the moves that could close a cycle, judged on one topology that has the arcs of all moves at once."""
-    moves = _moves(relay)
+    moves = moves_of(relay)
     arcs: Sequence[Arc] = [*relay.arcs, *(arc for move in moves for arc in move.values())] if moves else ()
     # Broker-level channels are cheap, and usually leave nothing for the topic-level ones.
     for channels_of in (broker_channels, topic_channels):

@@ -1,0 +1,129 @@
+"""Compares the shortcuts of the failure checks with a full analysis of every scenario, on random fleets."""
+
+from __future__ import annotations
+
+import random
+from collections import Counter
+
+import pytest
+
+from momlint.analysers.bridged import failover
+from momlint.analysers.bridged.causes import duplicates_of
+from momlint.analysers.bridged.delivery import check_requirements
+from momlint.analysers.bridged.form import Relay, relay_of
+from momlint.analysers.bridged.outcomes import Outcomes
+from momlint.analysers.bridged.pruning import Pruner
+from momlint.analysers.bridged.scenarios import colours_of, rewired
+from momlint.analysers.bridged.survival import Survival
+from tests.bridged.test_brute import topology_of
+from tests.budget import ALL
+
+pytestmark = pytest.mark.slow
+
+UP = ('{filter: "a/#"}', '{filter: "b/#"}', '{filter: "t/#", add: s/N/}')
+DOWN = ('{filter: "a/#"}', '{filter: "c/#"}', '{filter: "s/#"}', '{filter: "b/#", strip: b/, add: c/}')
+TOPICS = ('"a/#": {', '"b/#": {', "c/x: {", '"t/#": {arrives_as: "s/+/t/#", ', '"b/x": {arrives_as: c/x, ')
+
+
+def random_fleet(rng: random.Random) -> Relay:
+    """Return edges around hubs and a core, with standbys, shortcuts, requirements and colours."""
+    hubs, edges = [f"h{n}" for n in range(rng.randint(2, 3))], [f"e{n}" for n in range(rng.randint(4, 9))]
+    inner = ["core", *hubs]
+    lines = ["momlint: 1", "brokers:", *(f"  {name}:" for name in (*inner, *edges))]
+    lines += ["routing: {protocol: relay, guard: {split_horizon: connection}}", "links:"]
+    connections: list[str] = []
+
+    def connect(near: str, far: str, up: list[str], down: list[str]) -> None:
+        connections.append(f"c{len(connections)}")
+        standby = rng.choice([name for name in inner if name not in (near, far)] or [far])
+        extra = f", alternatives: {{{far}: [{standby}]}}" if standby != far and rng.random() < 0.7 else ""
+        for ends, filters in ((f"from: {near}, to: {far}", up), (f"from: {far}, to: {near}", down)):
+            topics, name = ", ".join(filters).replace("N", near), f"l{len(lines)}"
+            lines.append(f"  - {{id: {name}, {ends}, connection: {connections[-1]}, topics: [{topics}]{extra}}}")
+
+    def some(options: tuple[str, ...], share: float) -> list[str]:
+        return [option for option in options if rng.random() < share]
+
+    for hub in hubs:
+        connect(hub, "core", some((*UP[:2], DOWN[2]), 0.9), some((*DOWN[:2], UP[1]), 0.9))
+    template = some(UP, 0.9), some(DOWN, 0.6)
+    for edge in edges:
+        connect(edge, rng.choice(hubs), *(template if rng.random() < 0.8 else (some(UP, 0.7), some(DOWN, 0.7))))
+    for _ in range(rng.randrange(3)):
+        near, far = rng.sample([*inner, edges[0]], 2)
+        connect(near, far, some(UP, 0.3), some(DOWN, 0.3))
+    lines.append("topics:")
+    for start in rng.sample(TOPICS, 3):
+        publishers, subscribers, never = (rng.choice(['"e*"', '"e*"', "core", '"h*"', edges[1]]) for _ in range(3))
+        extra = rng.choice(
+            ["max_hops: 3", "max_hops: 9", f"never: [{never}]" if never != subscribers else "max_hops: 4"]
+        )
+        lines.append(f"  {start}publishers: [{publishers}], subscribers: [{subscribers}], {extra}}}")
+    failing = [rng.sample([*inner, *inner, *connections, edges[1]], rng.choice([1, 1, 2])) for _ in range(4)]
+    lines += ["failures:", "  colours:", *(f"    k{n}: [{', '.join(names)}]" for n, names in enumerate(failing))]
+    lines += [f"  takeover: {{{hubs[0]}: {hubs[1]}, {edges[1]}: {edges[2]}}}"] if rng.random() < 0.3 else []
+    topology = topology_of("\n".join(lines) + "\n")
+    topology.partial_topics = rng.random() < 0.7
+    return relay_of(topology)
+
+
+def findings(relay: Relay) -> tuple[list[object], Outcomes]:
+    """Return what each colour adds to normal operation."""
+    outcomes = Outcomes(relay, "graph")
+    outcomes.find_faults()
+    pruner, verdict = Pruner(relay), check_requirements(relay)
+    found: list[object] = []
+    for scenario in colours_of(relay):
+        found.append(Survival(outcomes, pruner, verdict, []).in_colour(scenario))
+        found.append(Survival(outcomes, pruner, verdict, []).tolerating(scenario))
+    return found, outcomes
+
+
+def test_pruning_changes_no_finding_about_requirements(monkeypatch: pytest.MonkeyPatch) -> None:
+    rng, count, failing = random.Random(1), 1_000 if ALL else 60, 0
+    for number in range(count):
+        relay = random_fleet(rng)
+        monkeypatch.setattr("momlint.analysers.bridged.survival.PRUNE_FROM", 1 << 30)
+        full, _ = findings(relay)
+        monkeypatch.setattr("momlint.analysers.bridged.survival.PRUNE_FROM", 0)
+        pruned, outcomes = findings(relay)
+        assert pruned == full, number
+        assert outcomes.applied["pruned scenarios"]
+        failing += any(full)
+    assert failing > count / 2
+
+
+def faulty_connections(relay: Relay) -> set[str]:
+    """Return the connections on a loop, or in which the paths of a duplicate differ."""
+    outcomes = Outcomes(relay, "graph")
+    outcomes.compute()
+    found = {name for one in outcomes.analysed for _, _, names in duplicates_of(outcomes, one) for name in names}
+    return found | looping_connections(outcomes)
+
+
+def looping_connections(outcomes: Outcomes) -> set[str]:
+    results = [one.class_outcome for one in outcomes.analysed]
+    arcs = {arc for result in results for arc in (*result.looping, *(step.arc for step in result.growth))}
+    return {outcomes.relay.arcs[arc].connection for arc in arcs}
+
+
+def test_a_skipped_scenario_or_move_has_no_new_fault(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("momlint.analysers.bridged.outcomes.REDUCE_FROM", 0)
+    rng, skipped = random.Random(2), Counter[str]()
+    for number in range(400 if ALL else 25):
+        relay = random_fleet(rng)
+        outcomes = Outcomes(relay, "graph")
+        outcomes.find_faults()
+        faults = faulty_connections(relay)
+        failovers = failover.Failovers(outcomes, Pruner(relay), set(), set(), 0)
+        for scenario in colours_of(relay):
+            if not failovers.may_add_faults(scenario):
+                skipped["scenarios"] += any(scenario.changed.values())
+                assert faulty_connections(scenario.relay) <= faults, number
+        suspects = [*failover.suspect_moves(relay)]
+        for move in (move for move in failover.moves_of(relay) if move not in suspects):
+            after = Outcomes(rewired(relay, move), "graph")
+            after.compute()
+            skipped["moves"] += 1
+            assert looping_connections(after) <= faults, number
+    assert min(skipped["scenarios"], skipped["moves"]) > 5
