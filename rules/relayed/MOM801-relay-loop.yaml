@@ -6,13 +6,14 @@ since: "0.2.0"
 why: >-
   A single message floods every broker in the loop and all their subscribers. A bridge only avoids sending a message
   back over the connection on which it arrived. That does not stop a loop over two connections, or through three or more
-  brokers.
+  brokers. A loop that arises only when a link moves to its standby address is a warning, unless a colour or `tolerate`
+  covers that failure.
 remedy: >-
   Remove one connection or direction from the loop, or narrow a filter so that returning messages no longer match.
 mend: >-
   Merges two connections in one file into a connection with two addresses, or removes a connection, one direction of it,
   or a filter, as the help line says. No delivery, QoS level, TLS, persistence or standby address is lost. If no fix is
-  safe, the help line lists the choices.
+  safe, the help line lists the choices. A loop that exists only after a failover has no automatic fix.
 bad: |
   momlint: 1
   brokers: {north: , south: }
