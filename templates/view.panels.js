@@ -104,7 +104,7 @@ function updateWalk() {
   if (missing) {
     missing.replaceChildren(...view.ways.flatMap((way) => way.cables.map((cable, hop) => {
       const [one, other] = [estate.brokers[way.stops[hop]], estate.brokers[way.stops[hop + 1]]];
-      return cable < 0 ? s("path", { class: "none", d: `M${one.x} ${one.y}L${other.x} ${other.y}` }) : null;
+      return cable < 0 ? s("path", { class: estate.kind === "relayed" ? "none standby" : "none", d: `M${one.x} ${one.y}L${other.x} ${other.y}` }) : null;
     }).filter(Boolean)));
   }
   updateHops(all, current);
@@ -148,7 +148,7 @@ function hopNodes() {
       const text = spot ? line(...spot) : undefined;
       return h("li", {}, h("button", { type: "button", onclick: () => { stop(); goTo(at); } },
         `${brokerName(way.stops[hop])} → ${brokerName(way.stops[hop + 1])} `,
-        h("span", { class: "at" }, cable < 0 ? "no link" : `link ${estate.links[cable].id}`),
+        h("span", { class: "at" }, cable < 0 ? (estate.kind === "relayed" ? "standby address" : "no link") : `link ${estate.links[cable].id}`),
         way.refused && hop === way.cables.length - 1 ? h("span", { class: "lost" }, " not taken") : "",
         spot ? h("div", { class: "at" }, `${short(spot[0])}:${spot[1]} `, text === undefined ? "" : h("code", {}, text.trim())) : ""));
     })),

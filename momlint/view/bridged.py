@@ -53,6 +53,7 @@ def draw(
     picture.flows = flows_of(outcomes) if sight.before is None else sight.before.flows
     if done is None:
         picture.notes.append("Message paths are not shown: the search space is too large.")
+        picture.states += [_state(loaded, places, scenario) for scenario in colours_of(outcomes.relay)]
         return picture
     copies = _Copies(loaded, picture, outcomes, places)
     copies.run(findings)
@@ -63,6 +64,14 @@ def draw(
     if sight.failure is not None and any(sight.failure):
         copies.fail(scenario_of(outcomes.relay, *sight.failure), seconds, sight.failure)
     return picture
+
+
+def _state(loaded: LoadedTopology, places: Places, scenario: Scenario) -> State:
+    """Return the scenario of a colour, without its deliveries."""
+    colour, units = scenario.colour, scenario.units
+    assert colour is not None
+    links = tuple(dict.fromkeys(arc.link for arc in scenario.normal.arcs if arc.connection in units))
+    return State(colour.name, "colour", links, tuple(sorted(scenario.down)), places.of(loaded, colour.place))
 
 
 def _work_out(outcomes: Outcomes) -> bool:
@@ -95,6 +104,7 @@ class _Copies:
             if (
                 finding.code != "MOM803"
                 or witness is None
+                or witness.colour is not None
                 or witness.source not in index
                 or witness.destination not in index
             ):
@@ -158,7 +168,10 @@ class _Copies:
         lines = tuple(
             self.places.of(self.loaded, arc.entries[step.entry].place) for arc, step in zip(arcs, steps, strict=True)
         )
-        return Way(stops, tuple(arc.link for arc in arcs), lines, says, True)
+        # A link that has moved to a standby broker is not in the diagram.
+        normal = self.outcomes.relay.arcs
+        links = tuple(arc.link if arc == normal[step.arc] else -1 for arc, step in zip(arcs, steps, strict=True))
+        return Way(stops, links, lines, says, True)
 
     # -- failures ------------------------------------------------------------------------------------------------------
 
@@ -176,14 +189,10 @@ class _Copies:
         lost, deliveries = found
         # Without declared subscriptions, the page shows losses per broker pair.
         analysed = tuple((source, relay.wanted[number].broker, relay.wanted[number].name) for source, number in lost)
-        if (colour := scenario.colour) is None:
-            assert chosen is not None
-            state = State(" + ".join(one.name for one in scenario.failed), "supposed", *chosen)
+        if chosen is None:
+            state = _state(self.loaded, self.places, scenario)
         else:
-            connections = {name for element in scenario.failed for name in element.connections}
-            links = tuple(dict.fromkeys(arc.link for arc in relay.arcs if arc.connection in connections))
-            at = self.places.of(self.loaded, colour.place)
-            state = State(colour.name, "colour", links, tuple(sorted(scenario.down)), at)
+            state = State(" + ".join(one.name for one in scenario.failed), "supposed", *chosen)
         for pair, delivery in zip(self.picture.pairs, deliveries, strict=False):
             if delivery != pair.usual:
                 pair.others[len(self.picture.states)] = delivery

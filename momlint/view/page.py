@@ -12,6 +12,7 @@ import json
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from functools import cache
+from itertools import pairwise
 from typing import TYPE_CHECKING, Any
 
 from momlint.base import resources
@@ -73,7 +74,10 @@ def _script() -> str:
 def svg(picture: Picture, state: int = 0, way: Way | None = None) -> str:
     """Render one scenario and one message path as SVG. The image follows the viewer's light or dark theme."""
     failed = picture.states[state] if picture.states else None
+    boxes = {broker: box for box in picture.boxes for broker in box.members}
+    hops = zip(pairwise(way.stops), way.cables, strict=False) if way and picture.kind == "relayed" else ()
     return template("view.svg.j2").render(
+        standbys=[(boxes[tail], boxes[head]) for (tail, head), link in hops if link < 0],
         picture=_masked(picture),
         failed_links=set(failed.links) if failed else set(),
         failed_brokers=set(failed.brokers) if failed else set(),

@@ -25,7 +25,7 @@ class Pruner:
 
     @cached_property
     def leaves(self) -> set[int]:
-        """Return the leaves. Standby brokers and takeover targets are never leaves."""
+        """Return the leaves. Standby brokers, takeover targets and internal steps are never leaves."""
         relay = self._relay
         if any(arc.demand_hops is not None for arc in relay.arcs):
             return set()  # a subscription at a leaf creates demand on other links
@@ -36,6 +36,7 @@ class Pruner:
         inner = {broker for (broker, port), channels in ports.items() if not self._is_leaf_port(port, channels)}
         for end, standbys in (pair for link in relay.topology.links for pair in link.alternatives):
             inner.update((end, *standbys))
+        inner.update(number for number, owner in enumerate(relay.owners) if owner != number)
         inner.update(target for targets in relay.topology.takeover.values() for target in targets)
         return set(range(len(relay.outs))) - inner
 
@@ -135,6 +136,20 @@ class Pruner:
         for arc in self._relay.arcs:
             ends[arc.connection].update((arc.tail, arc.head))
         return {connection: len(brokers) for connection, brokers in ends.items()}
+
+
+def without_dead_ends(relay: Relay, ends: Collection[int]) -> Relay:
+    """Remove the arcs to brokers that are not in `ends` and cannot forward what arrives over them."""
+    arcs, brokers = relay.arcs, relay.topology.brokers
+    return relay.with_arcs(
+        [
+            arc
+            for arc in arcs
+            if arc.head in ends
+            or brokers[arc.head].part_of is not None
+            or any(may_follow(relay, arc, arcs[number]) for number in relay.outs[arc.head])
+        ]
+    )
 
 
 def _may_merge_topics(entries: Sequence[Entry]) -> bool:

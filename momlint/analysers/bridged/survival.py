@@ -16,7 +16,7 @@ from momlint.analysers.bridged.form import Need, Relay
 from momlint.analysers.bridged.outcomes import Outcomes
 from momlint.analysers.bridged.patterns import Tokens
 from momlint.analysers.bridged.prefixes import prefix_of
-from momlint.analysers.bridged.pruning import Pruner
+from momlint.analysers.bridged.pruning import Pruner, without_dead_ends
 from momlint.analysers.bridged.requirement_findings import requirement_drafts
 from momlint.analysers.bridged.requirements import Requirement, requirements_of
 from momlint.analysers.bridged.resilience import delivered, interruption
@@ -90,12 +90,10 @@ class Survival:
 
         requirements = self.requirements
         if requirements and self._outcomes.size > PRUNE_FROM and not self._relay.has_demand_links:
-            narrowed = [*self._narrowed(scenario)]
-            brokers = {broker for requirement in narrowed for broker in _brokers(requirement)}
-            sample = check(self._pruner.keeping(scenario, brokers)[0], narrowed)
             self._outcomes.applied["pruned scenarios"] += 1
-            # The sample decides which requirements hold. The findings and counts need the whole topology.
-            violated = {name for name, _ in (*sample.undelivered, *sample.too_far, *sample.leaked)}
+            # A sample decides which requirements hold. The findings and counts need the whole topology.
+            samples = [check(*batch) for batch in self._batches(scenario)]
+            violated = {name for one in samples for name, _ in (*one.undelivered, *one.too_far, *one.leaked)}
             requirements = [requirement for requirement in requirements if requirement.topic.name in violated]
         return check(scenario.working, requirements) if requirements else Verdict(self._relay)
 
@@ -105,6 +103,19 @@ class Survival:
         return [
             (frozenset(one.publishers), frozenset(_brokers(one._replace(publishers=())))) for one in self.requirements
         ]
+
+    def _batches(self, scenario: Scenario) -> Iterator[tuple[Relay, list[Requirement]]]:
+        """Yield the narrowed requirements with the topology that they need.
+
+        Those that name untouched leaves form their own batch, so that the others do not visit the hubs of these leaves.
+        """
+        untouched = self._pruner.leaves - scenario.touched
+        batches: dict[bool, list[Requirement]] = {}
+        for requirement in self._narrowed(scenario):
+            batches.setdefault(untouched.isdisjoint(_brokers(requirement)), []).append(requirement)
+        for requirements in batches.values():
+            brokers = {broker for requirement in requirements for broker in _brokers(requirement)}
+            yield without_dead_ends(self._pruner.keeping(scenario, brokers)[0], brokers), requirements
 
     def _narrowed(self, scenario: Scenario) -> Iterator[Requirement]:
         """Yield the requirements that a scenario may violate, with enough clients to show each violation."""
