@@ -125,7 +125,9 @@ def colours(folder: Path, options: argparse.Namespace) -> None:
     clean, standby = (write_fleet(folder / shape, edges, shape) for shape in ("clean", "standby"))
     file = write_requirements(folder / "fleet.mom.yaml", standby.name, edges)
     required = Command([*MOMLINT, "check", file.name, "--format", "json"], folder, 0, [])
-    without, plain, proved = measure([check(clean), check(standby), required], options.runs)
+    # The time limit counts elapsed time, which a busy machine inflates.
+    patient = [one._replace(words=[*one.words, "--timeout", "600"]) for one in (check(clean), check(standby), required)]
+    without, plain, proved = measure(patient, options.runs)
     show(f"check, {edges:,} edges without standby hubs", without)
     show("  with standby hubs", plain, ("without", without))
     show("  with standby hubs, requirements and colours", proved, ("the plain check", plain))
