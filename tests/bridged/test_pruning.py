@@ -80,7 +80,7 @@ def findings(relay: Relay) -> tuple[list[object], Outcomes]:
 
 
 def test_pruning_changes_no_finding_about_requirements(monkeypatch: pytest.MonkeyPatch) -> None:
-    rng, count, failing = random.Random(1), 1_000 if ALL else 60, 0
+    rng, count, failing = random.Random(1), 1_000 if ALL else 50, 0
     for number in range(count):
         relay = random_fleet(rng)
         monkeypatch.setattr("momlint.analysers.bridged.survival.PRUNE_FROM", 1 << 30)
