@@ -62,11 +62,23 @@ def _of_bridges(record: Mapping[str, Any], folder: str) -> str:
     from momlint.analysers.routed.certificate.form import Refused
 
     try:
-        file, topology = check_record(record, folder)
+        file, topology, routes, required = check_record(record, folder)
     except Unproved as error:
         raise Refused(str(error)) from error
     size = f"{counted(len(topology.brokers), 'broker')} and {counted(len(topology.links), 'link')}"
-    return f"{file}: `{topology.name}`: no message loops among {size}"
+    clauses = [f"{file}: `{topology.name}`: no message loops among {size}"]
+    if routes:
+        clauses.append(f"{counted(routes, 'required route delivers', 'required routes deliver')} in normal operation")
+    uncovered = {
+        counted(required - routes, "required route"): required > routes,
+        "`never`": any(topic.never for topic in topology.topics),
+        "`durable`": any(topic.durable for topic in topology.topics),
+        "`failures`": topology.colours_declared or topology.tolerate is not None,
+        "`specs`": bool(topology.specs),
+    }
+    if names := [name for name, is_present in uncovered.items() if is_present]:
+        clauses.append(f"not covered: {joined(names)}")
+    return "; ".join(clauses)
 
 
 def _of_clients(record: Mapping[str, Any], folder: str) -> list[str]:

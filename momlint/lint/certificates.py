@@ -5,9 +5,15 @@ from __future__ import annotations
 from momlint.analysers.bridged.analyser import BRIDGED
 from momlint.analysers.bridged.certificate.checking import Unproved
 from momlint.analysers.bridged.certificate.records import write_record
+from momlint.analysers.bridged.delivery import delivering_paths
+from momlint.analysers.bridged.form import Relay
+from momlint.analysers.bridged.patterns import TooLarge
 from momlint.inputs.model import Workspace, first_file
 from momlint.inputs.opened import Opened
 from momlint.lint.results import FileResult
+
+#: A record covers at most this many required routes.
+MAX_ROUTES = 200_000
 
 
 def certify_bridges(result: FileResult, opened: Opened, workspace: Workspace, folder: str) -> None:
@@ -19,6 +25,13 @@ def certify_bridges(result: FileResult, opened: Opened, workspace: Workspace, fo
     try:
         if bridged and result.proof.codes & {"MOM801", "MOM807"}:
             raise Unproved("messages loop")
-        result.certificates += [write_record(opened, loaded, workspace, folder) for loaded in bridged]
+        result.certificates += [write_record(opened, loaded, workspace, folder, _paths) for loaded in bridged]
     except Unproved as error:
         result.uncertified.append(f"{file}: this topology cannot be certified: {error}")
+
+
+def _paths(relay: Relay) -> dict[str, list[list[int]]]:
+    try:
+        return delivering_paths(relay, MAX_ROUTES)
+    except TooLarge as error:
+        raise Unproved("its requirements have too many paths") from error

@@ -1,1 +1,1 @@
-"""Writes and checks certificates of loop freedom. It shares no topic classes or reductions with the search."""
+"""Writes and checks certificates of bridged topologies. It shares no topic classes or reductions with the search."""

@@ -1,15 +1,17 @@
-"""Ties a proof of loop freedom to the files of a topology or deployment."""
+"""Ties the proofs of loop freedom and required delivery to the files of a topology or deployment."""
 
 from __future__ import annotations
 
 import json
 import os
-from collections.abc import Iterator, Mapping, Sequence
-from typing import Any
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from typing import Any, NamedTuple, TypeAlias
 
 from momlint.analysers.bridged.certificate.checking import Unproved, check_proof
+from momlint.analysers.bridged.certificate.paths import PathChecker, check_deliveries
 from momlint.analysers.bridged.certificate.proving import prove
 from momlint.analysers.bridged.form import Relay, relay_of
+from momlint.analysers.bridged.requirements import requirements_of
 from momlint.analysers.digests import digest, seen_from
 from momlint.inputs.discover import discover
 from momlint.inputs.model import Workspace
@@ -21,8 +23,22 @@ from momlint.source.values import join
 from momlint.topology.load import LoadedTopology
 from momlint.topology.resolved import Topology
 
+#: Suggests the paths of each requirement. They are checked before they are written.
+FindPaths: TypeAlias = Callable[[Relay], Mapping[str, object]]
 
-def write_record(opened: Opened, loaded: LoadedTopology, workspace: Workspace, folder: str) -> str:
+
+class Certified(NamedTuple):
+    """What a record proves: no message loops in a topology, and `routes` of its `required` routes deliver."""
+
+    file: str
+    topology: Topology
+    routes: int
+    required: int
+
+
+def write_record(
+    opened: Opened, loaded: LoadedTopology, workspace: Workspace, folder: str, find_paths: FindPaths
+) -> str:
     """Return the record of a bridged topology, for a certificate in `folder`. Raise `Unproved` if there is none."""
     assert loaded.topology is not None
     if any(gaps(opened, opened.topologies)):
@@ -46,16 +62,34 @@ def write_record(opened: Opened, loaded: LoadedTopology, workspace: Workspace, f
         if topology is not None and (opened.deployment or document == loaded.index):
             relay = relay_of(topology)
             if _forwarding(relay) == checked:
-                return json.dumps({**record, "document": document, **prove(relay)}, separators=(",", ":"))
+                record.update(document=document, **prove(relay))
+                if deliveries := dict(_proved_deliveries(relay, find_paths(relay))):
+                    record["deliveries"] = deliveries
+                return json.dumps(record, separators=(",", ":"))
     raise Unproved("its files alone do not define it; it depends on `--var`, `--render` or other deployments")
 
 
-def check_record(record: Mapping[str, Any], folder: str) -> tuple[str, Topology]:
-    """Check a record of a certificate in `folder`, and return its main file and topology. May raise `Unproved`."""
+def _proved_deliveries(relay: Relay, paths: Mapping[str, object]) -> Iterator[tuple[str, object]]:
+    """Yield the requirements whose paths the checker accepts. `verify` counts the others as not covered."""
+    checker = PathChecker(relay)
+    for requirement in requirements_of(relay):
+        if (name := requirement.topic.name) in paths:
+            try:
+                checker.check(requirement, paths[name])
+            except Unproved:
+                continue
+            yield name, paths[name]
+
+
+def check_record(record: Mapping[str, Any], folder: str) -> Certified:
+    """Check a record of a certificate in `folder`, and return what it proves. May raise `Unproved`."""
     for document, topology in enumerate(_topologies(record, folder)):
         if document == record.get("document") and topology is not None:
-            check_proof(relay_of(topology), record)
-            return join(join(folder, record["root"]), record["sources"][0][0]), topology
+            relay = relay_of(topology)
+            check_proof(relay, record)
+            routes = check_deliveries(relay, record.get("deliveries", {}))
+            file = join(join(folder, record["root"]), record["sources"][0][0])
+            return Certified(file, topology, routes, sum(requirement.routes for requirement in requirements_of(relay)))
     raise Unproved("the certified files no longer define the whole topology; a file may have been added")
 
 

@@ -51,21 +51,26 @@ class TopicAlgebra:
 
     def renamed(self, topics: Topics, entry: Entry) -> Iterator[Topics]:
         """Yield sets that together hold the names of `topics` after an entry's rewrite."""
-        parts: list[tuple[Topics | None, int]] = [(topics, 0)]
         if entry.whole:
-            parts = [(self.restrict(ALL_TOPICS, exactly(entry.add)), len(entry.add))]
-        elif strip := entry.strip:
-            bare = exactly(strip if self._language.glued else (*strip, ""))
-            others = self.restrict(topics, bare, matches=False)
-            parts = [
-                # A rewrite never leaves an empty name.
-                (self.restrict(topics, bare), len(strip) if entry.add else 0),
-                (self.restrict(others, begins(strip)), len(strip)),
-                (self.restrict(others, begins(strip), matches=False), 0),
-            ]
-        for part, removed in parts:
-            if part is not None:
-                yield Topics((*entry.add, *part.prefix[removed:]), part.conditions)
+            yield from filter(None, [self.restrict(ALL_TOPICS, exactly(entry.add))])
+            return
+        for part, removed in self.stripped(topics, entry):
+            yield Topics((*entry.add, *part.prefix[removed:]), part.conditions)
+
+    def stripped(self, topics: Topics, entry: Entry) -> list[tuple[Topics, int]]:
+        """Split `topics` by the number of tokens that an entry strips from them."""
+        strip = entry.strip
+        if not strip:
+            return [(topics, 0)]
+        bare = exactly(strip if self._language.glued else (*strip, ""))
+        others = self.restrict(topics, bare, matches=False)
+        parts = [
+            # A rewrite never leaves an empty name.
+            (self.restrict(topics, bare), len(strip) if entry.add else 0),
+            (self.restrict(others, begins(strip)), len(strip)),
+            (self.restrict(others, begins(strip), matches=False), 0),
+        ]
+        return [(part, removed) for part, removed in parts if part is not None]
 
     def _restrict(self, topics: Topics, condition: _Condition) -> Topics | None:
         added: frozenset[_Condition] | None = frozenset({condition})

@@ -41,6 +41,8 @@ LEGACY_CLAIMS = ("brokers", "colours", "pairs", "cut_calm", "cut_failing")
 _HEAD = '{"momlint-certificate": 1}'
 #: Format 2 adds records for bridged topologies.
 _BRIDGED_HEAD = '{"momlint-certificate": 2}'
+#: Format 3 adds ``deliveries`` to those records.
+_DELIVERY_HEAD = '{"momlint-certificate": 3}'
 #: The maximum bytes in one number. This fits the sum of a thousand link costs of any allowed size.
 _LONGEST = 256
 _INT64_BYTES = 9
@@ -253,14 +255,15 @@ def dump(record: Mapping[str, Any]) -> str:
 def write(records: Iterable[str]) -> str:
     """Return the ASCII text of a certificate that contains these records, in the oldest format that can."""
     records = [*records]
-    head = _BRIDGED_HEAD if any(one.startswith('{"discipline":"bridged"') for one in records) else _HEAD
+    bridged = [json.loads(record) for record in records if record.startswith('{"discipline":"bridged"')]
+    head = _DELIVERY_HEAD if any("deliveries" in record for record in bridged) else _BRIDGED_HEAD if bridged else _HEAD
     body = "".join(f"{line}\n" for line in (head, *records))
     return body + json.dumps({"sha256": hashlib.sha256(body.encode("ascii")).hexdigest()}) + "\n"
 
 
 def read(data: bytes) -> list[dict[str, Any]]:
     """Return the records of a certificate file. Raise `Refused` if the file is malformed or damaged."""
-    if data.partition(b"\n")[0].decode("ascii", "replace") not in (_HEAD, _BRIDGED_HEAD):
+    if data.partition(b"\n")[0].decode("ascii", "replace") not in (_HEAD, _BRIDGED_HEAD, _DELIVERY_HEAD):
         raise Refused(f"this is not a certificate: it does not begin with the line {_HEAD}")
     body, _, _ = data[:-1].rpartition(b"\n")
     body += b"\n"

@@ -1,0 +1,216 @@
+"""Checks a proof of required delivery: paths that together carry every topic from each publisher to each subscriber.
+
+A path is a list of arc numbers. The checker counts only the messages that a path certainly carries, so it may refuse a
+true claim but accepts no false one.
+"""
+
+from __future__ import annotations
+
+import math
+from collections import defaultdict
+from collections.abc import Iterator, Sequence
+from typing import NamedTuple
+
+from momlint.analysers.bridged.certificate.checking import Unproved
+from momlint.analysers.bridged.certificate.topics import ALL_TOPICS, TopicAlgebra, Topics
+from momlint.analysers.bridged.form import Arc, Relay
+from momlint.analysers.bridged.patterns import Pattern, Tokens, TooLarge, exactly
+from momlint.analysers.bridged.requirements import Requirement, Subscriber, queue_filters, requirements_of, unchanged
+
+
+class _Messages(NamedTuple):
+    """A set of published topics and their present name.
+
+    `prefix` replaces the prefix of `published` or, if `is_fixed`, the whole topic. The links behind the messages still
+    need a subscription within `slack` links, on a way that avoids the brokers in `askers`.
+    """
+
+    published: Topics
+    prefix: Tokens
+    is_fixed: bool = False
+    slack: float = math.inf
+    askers: frozenset[int] = frozenset()
+
+
+def check_deliveries(relay: Relay, deliveries: object) -> int:
+    """Check the paths of each topic in a record, and return the number of routes that they prove. Raises `Unproved`."""
+    requirements = {requirement.topic.name: requirement for requirement in requirements_of(relay)}
+    if not isinstance(deliveries, dict) or not deliveries.keys() <= requirements.keys():
+        raise Unproved("the record's `deliveries` do not name requirements of the topology")
+    checker = PathChecker(relay)
+    for name, paths in deliveries.items():
+        checker.check(requirements[name], paths)
+    return sum(requirements[name].routes for name in deliveries)
+
+
+class PathChecker:
+    """Checks the requirements of one topology in normal operation."""
+
+    def __init__(self, relay: Relay) -> None:
+        self._relay = relay
+        self._algebra = TopicAlgebra(relay.language)
+        self._parallel: dict[tuple[int, int], list[int]] = defaultdict(list)
+        for number, arc in enumerate(relay.arcs):
+            self._parallel[arc.tail, arc.head].append(number)
+
+    def check(self, requirement: Requirement, paths: object) -> None:
+        """Raise `Unproved` unless `paths` deliver all of a requirement's topics within its ``max_hops``."""
+        relay, name = self._relay, requirement.topic.name
+        if not isinstance(paths, list) or not all(map(self.is_path, paths)):
+            raise Unproved(f"a path of `{name}` does not follow the links and their loop prevention")
+        by_ends: dict[tuple[int, int], list[list[int]]] = defaultdict(list)
+        for path in paths:
+            limit = requirement.topic.max_hops
+            if limit is None or sum(relay.is_hop(relay.arcs[number]) for number in path) <= limit:
+                by_ends[relay.arcs[path[0]].tail, relay.arcs[path[-1]].head].append(path)
+        subscribers: dict[int, list[Subscriber]] = defaultdict(list)
+        for subscriber in requirement.subscribers:
+            subscribers[subscriber.broker].append(subscriber)
+        for publisher in requirement.publishers:
+            route = _Route(relay, self._algebra, self._parallel, requirement, publisher, subscribers)
+            for subscriber in requirement.subscribers:
+                local: list[list[int]] = [[]] if publisher == subscriber.broker else []
+                try:
+                    is_proved = route.delivers(subscriber, [*local, *by_ends.get((publisher, subscriber.broker), ())])
+                except TooLarge as error:
+                    raise Unproved(f"the filters on the paths of `{name}` are too complex") from error
+                if not is_proved:
+                    ends = f"from `{relay.names[publisher]}` to `{relay.names[subscriber.broker]}`"
+                    raise Unproved(f"the paths do not carry every topic of `{name}` {ends}")
+
+    def is_path(self, path: object) -> bool:
+        """Return whether transit, split horizon, hop limits and loop detection let a message follow a path."""
+        relay = self._relay
+        if not isinstance(path, list) or not path:
+            return False
+        if any(type(number) is not int or not 0 <= number < len(relay.arcs) for number in path):
+            return False
+        hops, visited = 0, set[str | None]()
+        before: Arc | None = None
+        for arc in (relay.arcs[number] for number in path):
+            if before is not None and not _may_follow(relay, before, arc):
+                return False
+            before = arc
+            if arc.forgets:
+                hops, visited = 0, set()
+            elif not arc.unguarded:
+                visited.add(relay.identity[arc.tail])
+                is_spent = arc.max_hops is not None and relay.counted(arc, hops) >= arc.max_hops
+                if is_spent or relay.identity[arc.head] in visited - {None}:
+                    return False
+                hops = relay.raised(arc, hops)
+        return True
+
+
+def _may_follow(relay: Relay, before: Arc, arc: Arc) -> bool:
+    guard = relay.guards[arc.tail]
+    connection, link = before.came
+    returns = {"connection": arc.connection == connection, "link": arc.link == link}.get(guard.split, False)
+    return before.head == arc.tail and guard.passes_on and not returns
+
+
+class _Route(NamedTuple):
+    """Follows a requirement's topics from one publisher. `subscribers` holds the requirement's, by broker."""
+
+    relay: Relay
+    algebra: TopicAlgebra
+    parallel: dict[tuple[int, int], list[int]]
+    requirement: Requirement
+    publisher: int
+    subscribers: dict[int, list[Subscriber]]
+
+    def delivers(self, subscriber: Subscriber, paths: Sequence[Sequence[int]]) -> bool:
+        """Return whether each topic reaches a subscriber over one of the paths."""
+        topics = self.algebra.restrict(ALL_TOPICS, self.requirement.published(self.relay, self.publisher))
+        remaining = [] if topics is None else [topics]
+        for path in paths:
+            carried = [_Messages(part, part.prefix) for part in remaining]
+            remaining = []
+            for number in path:
+                carried = [after for messages in carried for after in self._cross(messages, number, remaining)]
+            for messages in carried:
+                remaining += self._refused(messages, subscriber)
+        return not remaining
+
+    def _cross(self, messages: _Messages, number: int, dropped: list[Topics]) -> Iterator[_Messages]:
+        """Yield the messages after an arc. Add the topics that may not cross it to `dropped`."""
+        arc = self.relay.arcs[number]
+        if arc.demand_hops is None:
+            messages = messages._replace(slack=math.inf, askers=frozenset())
+        else:
+            if any(not any(self._refused(messages, nearby)) for nearby in self.subscribers.get(arc.tail, ())):
+                messages = messages._replace(slack=math.inf, askers=frozenset())
+            slack = min(messages.slack, arc.demand_hops) - 1
+            messages = messages._replace(slack=slack, askers=messages.askers | {arc.tail})
+            if slack < 0 or arc.head in messages.askers:
+                dropped.append(messages.published)
+                return
+        unmatched: _Messages | None = messages
+        if self.relay.guards[arc.tail].once and not arc.forgets:
+            # An earlier link to the same broker may take the place of this one.
+            earlier = (self.relay.arcs[other] for other in self.parallel[arc.tail, arc.head] if other < number)
+            for entry in (entry for other in earlier for entry in other.entries if not entry.deny):
+                taken, unmatched = self._split(unmatched, entry.pattern)
+                dropped += [taken.published] if taken else []
+        for entry in arc.entries:
+            matched, unmatched = self._split(unmatched, entry.pattern)
+            if matched is None:
+                continue
+            if entry.deny:
+                dropped.append(matched.published)
+            elif entry.whole or matched.is_fixed:
+                name = entry.renamed(matched.prefix, glued=self.relay.language.glued)
+                yield matched._replace(prefix=name, is_fixed=True)
+            else:
+                for part, removed in self.algebra.stripped(self._named(matched), entry):
+                    yield _narrowed(matched, part)._replace(prefix=(*entry.add, *part.prefix[removed:]))
+        dropped += [unmatched.published] if unmatched else []
+
+    def _refused(self, messages: _Messages, subscriber: Subscriber) -> Iterator[Topics]:
+        """Yield the published topics whose name does not satisfy a subscriber."""
+        relay, broker = self.relay, subscriber.broker
+        arriving = self.requirement.arriving(relay, broker)
+        unmatched, misnamed = self._split(messages, arriving)
+        if misnamed is not None:
+            yield misnamed.published
+        if subscriber.queue is not None:
+            for pattern, denies in queue_filters(relay, subscriber.queue):
+                matched, unmatched = self._split(unmatched, pattern)
+                if matched is not None and denies:
+                    yield matched.published
+            if unmatched is not None:
+                yield unmatched.published
+        elif arriving is None and messages.is_fixed:
+            original = unchanged(relay, messages.prefix, broker, self.publisher)
+            if unchanged(relay, original, self.publisher, broker) != messages.prefix:
+                yield messages.published
+            elif (others := self.algebra.restrict(messages.published, exactly(original), matches=False)) is not None:
+                yield others
+        elif arriving is None and messages.prefix != unchanged(
+            relay, messages.published.prefix, self.publisher, broker
+        ):
+            yield messages.published
+
+    def _named(self, messages: _Messages) -> Topics:
+        """Return the present names of some messages."""
+        if not messages.is_fixed:
+            return Topics(messages.prefix, messages.published.conditions)
+        name = self.algebra.restrict(ALL_TOPICS, exactly(messages.prefix))
+        assert name is not None
+        return name
+
+    def _split(self, messages: _Messages | None, pattern: Pattern | None) -> tuple[_Messages | None, _Messages | None]:
+        """Return the messages whose present name matches a filter, and the others."""
+        if messages is None:
+            return None, None
+        names = self._named(messages)
+        inside, outside = (self.algebra.restrict(names, pattern, matches=matches) for matches in (True, False))
+        if inside is None or outside is None:
+            return (None, messages) if inside is None else (messages, None)
+        return _narrowed(messages, inside), _narrowed(messages, outside)
+
+
+def _narrowed(messages: _Messages, names: Topics) -> _Messages:
+    """Return the messages that have some of the present names. Their prefixes grow by the same tokens."""
+    published = Topics(messages.published.prefix + names.prefix[len(messages.prefix) :], names.conditions)
+    return messages._replace(published=published, prefix=names.prefix)
