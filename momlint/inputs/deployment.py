@@ -65,7 +65,8 @@ def open_deployment(deployment: Deployment, workspace: Workspace, *, skip_option
     opened.assuming = assuming
     if not skip_optional and any(map(has_optional_fragments, read.projects)):
         opened.without_optional = partial(open_deployment, deployment, workspace, skip_optional=True)
-    if description is not None and description.may_hide_findings:
+    if description is not None:
+        opened.may_hide_findings = description.may_hide_findings
         opened.undescribed = partial(open_deployment, deployment._replace(is_supplement=True), workspace)
     return opened
 

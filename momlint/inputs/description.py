@@ -15,7 +15,7 @@ from momlint.inputs.joining import Part
 from momlint.inputs.manifest import settings_of
 from momlint.inputs.model import DocumentRef, Workspace
 from momlint.network.lowering import Lowered
-from momlint.network.peers import PeerKey, Resolution
+from momlint.network.peers import Manifest, PeerKey, Resolution
 from momlint.source.readers import read_any
 from momlint.topology.dividing import Candidate, changed, divide
 from momlint.topology.load import LoadedTopology, Loader, read_documents
@@ -81,7 +81,8 @@ class Description:
     def shares(self, parts: Sequence[Part]) -> list[Share]:
         """Join each part under the settings that concern it. Parts that one requirement spans become one."""
         if self._facts_only or not parts:
-            return [Share(part.joined, None) for part in parts]
+            settings = Manifest(external=frozenset(self._facts.others))
+            return [Share(part.joined_with(settings), None) for part in parts]
         documents = [self._without_facts(checked, parts[0]) for checked in self._documents]
         if len(parts) == 1:
             return [self._share(parts[0], documents)]

@@ -38,8 +38,9 @@ class Opened:
     without_optional: Callable[[], Opened] | None = None
     #: The document that describes the deployment, with its includes. Its names are not resolved.
     description: LoadedTopology | None = None
-    #: Opens the deployment as a supplement. It is None unless the description could hide a finding.
+    #: Opens a described deployment as a supplement, and says whether that may have findings that this one lacks.
     undescribed: Callable[[], Opened] | None = None
+    may_hide_findings: bool = False
 
 
 def without_included(units: Sequence[Opened]) -> list[Opened]:

@@ -131,7 +131,7 @@ def lint_opened(opened: Opened, options: Options, services: FleetServices = _ALO
         certify_bridges(result, opened, options.workspace(), options.certificate_folder)
     if opened.deployment is not None:
         finish_deployment(result, opened, opened.deployment)
-    if opened.undescribed is not None:
+    if opened.undescribed is not None and opened.may_hide_findings:
         supplement = lint_opened(opened.undescribed(), options, services)
         add_supplement(result, supplement, result.findings)
     return result

@@ -187,13 +187,18 @@ class Folder:
         return text is not None and classify(file, text.data) == TOPOLOGY
 
     def _units(self, file: str) -> list[Unit]:
-        owners: list[Unit] = list(self._owners(file))
-        if owners or self.is_topology(file):
-            return owners or [file]
-        kinds = self._inputs(file)
         workspace = self.options(file).workspace(self.given())
+        owners = [*self._owners(file)]
+        if owners or self.is_topology(file):
+            units = [unit for main in owners or [file] for unit in self._units_of_topology(main)]
+            return [unit for unit in units if isinstance(unit, str) or affected_by([file], [unit], workspace)]
+        kinds = self._inputs(file)
         deployments = [unit for unit in units_of([*kinds], workspace, kinds) if not isinstance(unit, str)]
         return affected_by([file], deployments, workspace)
+
+    def _units_of_topology(self, file: str) -> list[Unit]:
+        """Return a topology file, or the deployments that it names."""
+        return units_of([file], self.options(file).workspace(self.given()), {file: TOPOLOGY})
 
     def _inputs(self, file: str) -> dict[str, str]:
         """Return the kind of each input below the file's root. Open documents replace the files on disk."""
@@ -235,11 +240,15 @@ class Folder:
         """Return the real paths of a topology's other files, or an empty set if it is unreadable."""
         known = self._known
         if main not in known.parts:
+            files: set[str] = set()
             try:
-                opened = self.opened(main)
+                for unit in self._units_of_topology(main):
+                    if isinstance(unit, str):
+                        files |= {source.file for loaded in self.opened(unit).topologies for source in loaded.sources}
+                    else:
+                        files.update(unit.files)
             except (OSError, ValueError):
                 return frozenset()
-            files = {source.file for loaded in opened.topologies for source in loaded.sources}
             known.parts[main] = frozenset(os.path.realpath(name) for name in files) - {os.path.realpath(main)}
         return known.parts[main]
 

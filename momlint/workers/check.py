@@ -38,7 +38,7 @@ def check_files(
     seconds: Sequence[float] | None = None,
 ) -> Report:
     """Group the files at `paths` and check them with `check_units`. `seconds` has the expected time of each file."""
-    units = units_of(paths, options.workspace())
+    units = units_of(paths, options.workspace(), supplements=True)
     if seconds is not None:
         by_file = dict(zip(paths, seconds, strict=True))
         seconds = [by_file.get(first_file(unit), 0.0) for unit in units]
