@@ -86,7 +86,9 @@ def deployments(units: Sequence[Opened], paths: Sequence[str], name: str | None)
         if os.path.normpath(file) in named:
             raise UsageError(f"{file}: not a supported broker configuration file")
         complain(f"momlint: note: {file}: skipped: it is already a topology file or manifest")
-    units = [unit for unit in units if unit.deployment is not None]
+    for file in dict.fromkeys(unit.source.file for unit in units if unit.undescribed is not None):
+        complain(f"momlint: note: {file}: its requirements are not part of the output")
+    units = [unit.undescribed() if unit.undescribed else unit for unit in units if unit.deployment is not None]
     found = topologies_of(units)
     if not found:
         raise topologies.nothing_found(paths[0], "broker configuration to convert")

@@ -70,7 +70,8 @@ def _find(loaded: LoadedTopology, workspace: Workspace) -> Deployment:
         raise _NotFound(phrase("no-such-deployment", name=name, path=written, names=names), "correct `name`")
     if len(selected) > 1:
         message = phrase("several-deployments", path=written, count=len(found), names=names)
-        raise _NotFound(message, "select one with `deployment: {path: …, name: …}`")
+        help_ = "select one with `deployment: {path: …, name: …}`; if they should be linked, check their addresses"
+        raise _NotFound(message, help_)
     files = (*selected[0].files, *(source.file for source in loaded.sources))
     return selected[0]._replace(files=tuple(dict.fromkeys(files)), described_by=DocumentRef(file, loaded.index))
 

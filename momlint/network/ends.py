@@ -59,7 +59,8 @@ class EndNames:
         if name is not None:
             if name not in self._taken:
                 host = self._peers.name_at(broker, address) if end.key else None
-                self.implied[broker.id].append(Implied(reserve(name, self._taken), address.at, False, host))
+                is_external = self._are_external and name in self._peers.manifest.external
+                self.implied[broker.id].append(Implied(reserve(name, self._taken), address.at, is_external, host))
             return name
         if self._peers.manifest.closed and not address.unknown:
             return None

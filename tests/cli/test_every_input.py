@@ -19,6 +19,7 @@ ROOT = Path(__file__).parents[2]
 PAIR = {"edge.conf": PLAIN + bridge(), "hub.conf": PLAIN}
 TOPOLOGY = "momlint: 1\nbrokers: {edge: , hub: }\nlinks: [{between: [edge, hub]}]\nrouting: {protocol: %s}\n"
 MANIFEST = "momlint: 1\nbrokers: {edge: {config: edge.conf}, hub: {config: hub.conf}}\n"
+DESCRIBED = "momlint: 1\ndeployment: .\ntopics: {alarm/1: {publishers: [edge], subscribers: [hub]}}\n"
 SERVICE = "  {0}: {{image: eclipse-mosquitto, volumes: ['./{0}.conf:/mosquitto/config/mosquitto.conf']}}\n"
 NATS = {
     "edge.conf": 'port: 4222\nleafnodes { remotes: [{url: "nats-leaf://hub:7422"}] }\n',
@@ -60,6 +61,8 @@ INPUTS: dict[str, tuple[str, dict[str, str] | str, str, str, str]] = {
         "",
         ALARM,
     ),
+    "described": ("N", {**PAIR, "t.yaml": DESCRIBED}, "in/t.yaml", "", ALARM),
+    "described-folder": ("N", {**PAIR, "t.yaml": DESCRIBED}, "in", "", ALARM),
     "emqx": ("N", {"edge/emqx.conf": EMQX, "hub.conf": PLAIN}, "in", "emqx", ALARM),
     "vernemq": ("N", {"edge/vernemq.conf": VERNEMQ, "hub.conf": PLAIN}, "in", "vernemq", ALARM),
     "nanomq": ("N", {"edge/nanomq.conf": NANOMQ, "hub.conf": PLAIN}, "in", "nanomq", ALARM),

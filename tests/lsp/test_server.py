@@ -420,6 +420,25 @@ def test_a_changed_env_file_rechecks_the_compose_project(tmp_path: Path) -> None
 
 
 @pytest.mark.slow
+def test_requirements_follow_edits_of_the_deployment(tmp_path: Path) -> None:
+    shutil.copytree(Path(__file__).parents[2] / "examples" / "requirements", tmp_path, dirs_exist_ok=True)
+    bridge, topology = ((tmp_path / name).read_text() for name in ("line1.conf", "topology.yaml"))
+
+    async def scenario(editor: Editor) -> None:
+        def codes() -> set[str]:
+            return {str(one.code) for found in editor.diagnostics.values() for one in found}
+
+        editor.open("line1.conf", bridge.replace("telemetry/#", "telemtry/#"))
+        await editor.until(lambda: "MOM803" in codes() or None)
+        editor.change("line1.conf", bridge)
+        await editor.until(lambda: not codes() or None)
+        editor.open("topology.yaml", topology.replace("[hub,", "[hib,"))
+        await editor.until(lambda: "MOM104" in codes() or None)
+
+    run(tmp_path, scenario)
+
+
+@pytest.mark.slow
 def test_unsaved_config_map_is_checked(tmp_path: Path) -> None:
     shutil.copytree(Path(__file__).parents[2] / "examples" / "kubernetes", tmp_path, dirs_exist_ok=True)
     text = (tmp_path / "edge.yaml").read_text()

@@ -28,6 +28,8 @@ _ONE_LEVEL: Mapping[Syntax, str] = {"mqtt": "+", "amqp": "*", "nats": "*", "jms"
 _EVERYTHING: Mapping[Syntax, str] = {"mqtt": "#", "amqp": "#", "nats": ">", "jms": ">", "kafka": "*"}
 #: Filters are traced back through rewrites only if there are at most this many pairs of the two.
 _MAX_TRACED = 100_000
+#: The number of other spellings of a Kafka key, and of example topics for any other filter.
+_MAX_SPELLINGS, _MAX_EXAMPLES = 10, 1000
 
 
 class Flow(NamedTuple):
@@ -213,7 +215,11 @@ def _rectangles(delivering: Mapping[int, int]) -> Iterator[tuple[int, tuple[int,
 
 def _narrower(key: str, syntax: Syntax) -> Iterator[str]:
     """Yield filters that match only topics of `key`, because ``topics`` can hold each key only once."""
-    if not has_wildcards(key, syntax) or (syntax == "kafka" and expression_in(key) is not None):
+    if syntax == "kafka" and (expression_in(key) is not None or not has_wildcards(key, syntax)):
+        expression = expression_in(key) or key.replace(".", r"\.")
+        yield from (f"/{'(' * depth}{expression}{')' * depth}/" for depth in range(_MAX_SPELLINGS))
+        return
+    if not has_wildcards(key, syntax):
         return
     levels = [*key] if syntax == "kafka" else key.split(SEPARATORS[syntax])
     glue = "" if syntax == "kafka" else SEPARATORS[syntax]
@@ -224,5 +230,5 @@ def _narrower(key: str, syntax: Syntax) -> Iterator[str]:
     rest = [wildcard] if wildcard == _EVERYTHING[syntax] else []
     if rest:
         yield glue.join((*before, "?" if syntax == "kafka" else _ONE_LEVEL[syntax], *rest, *after))
-    for number in range(1, 1000):
+    for number in range(1, _MAX_EXAMPLES):
         yield glue.join((*before, f"example{number}", *rest, *after))

@@ -1,0 +1,97 @@
+"""Tests ``momlint init --requirements``."""
+
+from __future__ import annotations
+
+import shutil
+from pathlib import Path
+
+import pytest
+import yaml
+
+from tests.cli.conftest import Run
+from tests.inputs.support import check, codes, mosquitto, verdict, write
+
+EXAMPLES = Path(__file__).parents[2] / "examples"
+#: The examples that have only topology files, no flows, or whose files need `--render` or `--var`.
+OTHER_EXAMPLES = {
+    *("clients", "fifty-brokers", "own-rules", "real-networks", "relayed", "ring", "simulation", "sites"),
+    *("six-brokers", "three-brokers", "triangle", "helm", "kustomize", "templates", "rabbitmq-operator"),
+}
+
+
+@pytest.fixture(autouse=True)
+def _in_empty_folder(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.chdir(tmp_path)
+
+
+def topics(run: Run) -> dict[str, object]:
+    """Save the requirements of the current folder, check them and return them."""
+    text = run("init", "--requirements").out
+    write({"topology.yaml": text})
+    assert verdict(check()).startswith("Proved: ")
+    return dict(yaml.safe_load(text)["topics"])
+
+
+def test_series_of_brokers_and_topics_become_patterns(run: Run) -> None:
+    lines = {f"line{n}.conf": mosquitto("hub:1883", topic=f'telemetry/# out 1 "" factory/line{n}/') for n in (1, 2)}
+    write({**lines, "hub.conf": mosquitto()})
+    expected = {"publishers": ["line*"], "subscribers": ["hub"], "arrives_as": "factory/+/telemetry/#"}
+    assert topics(run) == {"telemetry/#": expected}
+    write({"line2.conf": lines["line2.conf"].replace(" out ", " in ")})
+    assert "MOM803 error" in codes(check())
+
+
+def test_a_filter_behind_a_rewrite_is_traced_back_to_the_publisher(run: Run) -> None:
+    edge = mosquitto("hub:1883", topic='t/# out 1 "" edge/')
+    write({"edge.conf": edge, "hub.conf": mosquitto("top:1883", topic="+/t/hot/# out"), "top.conf": mosquitto()})
+    assert topics(run)["t/hot/#"] == {
+        "publishers": ["edge"],
+        "subscribers": ["hub", "top"],
+        "arrives_as": "edge/t/hot/#",
+    }
+
+
+def test_flows_that_share_a_filter_get_distinct_keys(run: Run) -> None:
+    write({"a.conf": mosquitto("b:1883"), "b.conf": mosquitto("c:1883"), "c.conf": mosquitto()})
+    assert topics(run) == {
+        "t/#": {"publishers": ["a", "b"], "subscribers": ["c"]},
+        "t/+/#": {"publishers": ["a"], "subscribers": ["b"]},
+    }
+
+
+def test_each_deployment_gets_a_document(run: Run) -> None:
+    for folder in ("deploy/dev", "deploy/prod"):
+        write({"edge.conf": mosquitto("hub:1883"), "hub.conf": mosquitto()}, folder)
+    text = run("init", "--requirements", "deploy").out
+    assert [document["deployment"] for document in yaml.safe_load_all(text)] == [
+        {"path": "deploy", "name": name} for name in ("dev", "prod")
+    ]
+    write({"topology.yaml": text})
+    assert check().proof.required_routes == 2
+    assert run("init", "--requirements", "deploy", "--estate", "prod").out.count("deployment:") == 1
+    assert run("init", "--requirements", "deploy", "--estate", "test").code == 2
+
+
+def test_a_topology_file_gets_a_section_to_add(run: Run) -> None:
+    text = "momlint: 1\nbrokers: {a: , b: }\nlinks: [{from: a, to: b, topics: [{filter: t}]}]\nrouting: {protocol: relay}\n"
+    write({"topology.yaml": text})
+    write({"topology.yaml": text + run("init", "--requirements", "topology.yaml").out})
+    assert verdict(check()).startswith("Proved: 1 required route delivers")
+
+
+def test_brokers_without_flows_are_a_usage_error(run: Run) -> None:
+    write({"hub.conf": mosquitto()})
+    ran = run("init", "--requirements")
+    assert (ran.code, ran.out) == (2, "")
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("name", sorted({path.name for path in EXAMPLES.iterdir() if path.is_dir()} - OTHER_EXAMPLES))
+def test_the_requirements_of_an_example_hold(run: Run, name: str) -> None:
+    shutil.copytree(EXAMPLES / name, "deploy", ignore=shutil.ignore_patterns("topology.yaml"))
+    before = check("deploy")
+    ran = run("init", "--requirements", "deploy")
+    write({"topology.yaml": ran.out})
+    after = check("topology.yaml")
+    assert (ran.code, set(codes(after))) == (0, set(codes(before)))
+    assert after.proof.required_routes or after.summary.pairs
