@@ -218,9 +218,13 @@ class _Check:
 
     def _contained(self, followed: Followed, origins: int) -> Iterable[Claim]:
         """Yield the claims that some origins reach no forbidden broker other than their own."""
-        owners = self._verdict.relay.owners
-        spots = [spot for spot in followed.found.steps if owners[spot[0]] in self._never]
-        inside = origins & bit_set(self._never)
+        relay = self._verdict.relay
+        owners, steps = relay.owners, followed.found.steps.values()
+        entered = dict.fromkeys((relay.arcs[step.arc].head, step.topic) for several in steps for step in several)
+        spots = [spot for spot in entered if owners[spot[0]] in self._never]
+        if not spots:
+            return  # The link filters alone keep the class away.
+        inside = origins & bit_set({owners[broker] for broker, _ in spots})
         if origins != inside:
             yield Claim(self._distinct(followed, origins ^ inside, [spots]), (spots,), False)
         for origin in self._distinct(followed, inside, [spots]):
