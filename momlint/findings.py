@@ -59,13 +59,15 @@ class Place(NamedTuple):
     Other code takes places from entities and narrows them with `key` and `entry`.
 
     `document` is 0 for the main document; included files follow in reading order. `within` selects characters of a
-    value by start and exclusive end offset.
+    value by start and exclusive end offset. `setting` is the file and span of a broker setting that has no entry of its
+    own, and belongs to the one at `path`.
     """
 
     document: int
     path: tuple[str | int, ...]
     part: Part = "entry"
     within: tuple[int, int] | None = None
+    setting: tuple[str, Span] | None = None
 
     @property
     def key(self) -> Place:

@@ -91,11 +91,14 @@ def real_files(opened: Opened, file: str) -> list[str]:
     return [file] if origin is None else [real for name in origin.texts for real in real_files(opened, name)]
 
 
-def gaps(opened: Opened, topologies: Sequence[LoadedTopology]) -> Iterator[Problem]:
-    """Yield the problems that make `topologies` incomplete, at their real locations and with secrets masked."""
+def gaps(opened: Opened, topologies: Sequence[LoadedTopology], found: Sequence[Problem] = ()) -> Iterator[Problem]:
+    """Yield the problems that make `topologies` incomplete, at their real locations and with secrets masked.
+
+    `found` holds those that an analyser has found.
+    """
     sources = {one.file: one for one in (opened.source, *(one for loaded in topologies for one in loaded.sources))}
     lines = cache(lambda file: mask_lines(sources[file].lines) if file in sources else ())
-    for problem in (*opened.source.problems, *(one for loaded in topologies for one in loaded.problems)):
+    for problem in (*opened.source.problems, *(one for loaded in topologies for one in loaded.problems), *found):
         # A refusal that is only a note concerns another version of the broker.
         if (problem.code in _FAILED and problem.severity is not Severity.NOTE) or problem.code in _PARTIAL:
             file, span = real_location(opened, problem.file or opened.source.file, problem.span)

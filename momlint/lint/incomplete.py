@@ -27,7 +27,7 @@ if TYPE_CHECKING:
 
 
 #: Findings that say a path is missing. An unread link could be that path.
-_MISSING_PATH = frozenset({"MOM201", "MOM501", "MOM502", "MOM602", "MOM803"})
+_MISSING_PATH = frozenset({"MOM201", "MOM501", "MOM502", "MOM602", "MOM803", "MOM820"})
 #: Findings that a wider filter could make untrue.
 _NARROW_FILTER = _MISSING_PATH | {"MOM805", "MOM811", "MOM812"}
 _FILTER_FORM = frozenset({"MOM805", "MOM806", "MOM812"})
@@ -41,7 +41,7 @@ _COPY_VIOLATES, _COPY_MISSING, _COPIES_VIOLATE = "copy-violates-spec", "no-copy-
 
 def account_for_gaps(result: FileResult, opened: Opened, options: Options, services: FleetServices) -> None:
     """Record the input that could not be read, and withdraw the findings that depend on it."""
-    result.proof.gaps = tuple(gaps(opened, opened.topologies))
+    result.proof.gaps = tuple(gaps(opened, opened.topologies, result.proof.gaps))
     if not result.proof.gaps:
         return
     result.summary.complete = False

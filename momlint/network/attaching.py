@@ -16,6 +16,7 @@ from momlint.network.locations import At
 from momlint.network.model import Destination, End, Filter, NodeId, Route
 from momlint.network.peers import Attachment, Peers, Request, Transfer, Unattached
 from momlint.network.protocols import NAME_SYNTAX, SEPARATORS, translated
+from momlint.source.durability import worst
 from momlint.source.gaps import Effect, Gap, gap
 
 Answers: TypeAlias = Mapping[Request, Attachment | Unattached]
@@ -174,6 +175,7 @@ def _route(transfer: Transfer, source: Attachment, target: Attachment) -> Route:
         local=_attached(route.local, local),
         remote=_attached(route.remote, remote),
         syntax=source.syntax,
+        durability=worst(route.durability, source.durability),
         republishes=True,
         forgets=True,
         echoes=True,

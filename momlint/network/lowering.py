@@ -12,6 +12,7 @@ from typing import NamedTuple
 from momlint.findings import Problem
 from momlint.network.broker import Broker
 from momlint.network.comments import suppressions_of
+from momlint.network.durability import link_durability
 from momlint.network.locations import TOP
 from momlint.network.model import Filter, Route
 from momlint.network.network import Link, Network
@@ -19,6 +20,7 @@ from momlint.network.peers import Peers
 from momlint.network.traits import link_traits
 from momlint.network.yaml_nodes import mapping_node, number_node, sequence_node, value_node
 from momlint.source import Node, Source, Tree
+from momlint.source.durability import LinkDurability
 from momlint.source.gaps import may_hide_route
 from momlint.source.inlets import Inlet
 from momlint.source.link_traits import LinkTraits
@@ -84,6 +86,10 @@ class Lowered(NamedTuple):
         hosts.update((node.name, node.host) for nodes in network.implied.values() for node in nodes if node.host)
         returning = (link for link in network.all_links() if _returns(link))
         return hosts | {_extra_name(link, peers): hosts.get(link.tail, link.tail) for link in returning}
+
+    def link_durability(self) -> dict[str, LinkDurability]:
+        """Return the durability of each link, by link id."""
+        return link_durability(self.network)
 
     def link_traits(self) -> dict[str, LinkTraits]:
         """Return the traits of each link, by link id."""

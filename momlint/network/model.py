@@ -10,6 +10,7 @@ from momlint.base.phrasing import phrase
 from momlint.network.addresses import Address
 from momlint.network.locations import At
 from momlint.network.protocols import Protocol, Syntax
+from momlint.source.durability import KEPT, UNSTATED, Durability
 
 
 class NodeId(NamedTuple):
@@ -67,6 +68,8 @@ class Filter(NamedTuple):
     denied: bool = False
     to: str = ""
     to_syntax: Syntax | None = None
+    #: Limits the durability of the route for these topics.
+    durability: Durability = KEPT
 
     def prefixed(self, prefix: str) -> Filter:
         """Return the filter with `prefix` in front of the topics that it forwards."""
@@ -125,6 +128,8 @@ class Route(NamedTuple):
     republishes: bool = False
     #: The cost of a link between routers. Such a link carries all messages in both directions.
     cost: int = 1
+    #: What happens to the messages that are published while the route is down.
+    durability: Durability = UNSTATED
 
     # Loop prevention.
     #: The split-horizon group. It is unique within the broker or, with `global_connection`, the network.

@@ -12,6 +12,7 @@ from momlint.network.locations import At
 from momlint.network.model import Destination, Filter, NodeId, Route
 from momlint.network.protocols import Protocol, Syntax, translated
 from momlint.network.queues import QueueNetwork
+from momlint.source.durability import UNSTATED, Durability
 from momlint.source.gaps import Gap
 
 
@@ -149,6 +150,8 @@ class Attachment(NamedTuple):
     caveats: tuple[str, ...] = ()
     #: The text that the broker puts in front of the client's topics. It is None if the broker does not keep them.
     prefix: str | None = None
+    #: Whether the broker keeps the messages for a consumer that is disconnected.
+    durability: Durability = UNSTATED
 
 
 class Unattached(NamedTuple):

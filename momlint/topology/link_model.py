@@ -227,6 +227,11 @@ class LinkEntry(Model):
         description="Bridged topologies: if true, the link is unguarded and also resets a message's hop counts and "
         "visited brokers, like a protocol gateway. Split horizon still applies.",
     )
+    durable: Flag | None = Field(
+        None,
+        description="Bridged topologies: whether the link delivers the messages of an outage once it is back. Unknown "
+        "if omitted.",
+    )
     syntax: Annotated[Syntax, Takes("mqtt, amqp, nats, jms or kafka")] | None = Field(
         None, description="Bridged topologies: the filter syntax of `topics`. Defaults to `routing.syntax`."
     )

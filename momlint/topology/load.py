@@ -20,6 +20,7 @@ from momlint.topology.resolved import Topology
 from momlint.topology.validate import SECTIONS, Checked, check_document, check_kinds
 
 if TYPE_CHECKING:
+    from momlint.source.durability import LinkDurability
     from momlint.source.inlets import Inlet
     from momlint.source.link_traits import LinkTraits
 
@@ -63,6 +64,8 @@ class LoadedTopology:
 
         A missing key is located at its nearest ancestor.
         """
+        if place.setting is not None:
+            return *place.setting, ()
         source, document = self.documents[place.document]
         located = document.locate(place.path, place.part)
         span = located.span
@@ -128,6 +131,9 @@ class Configuration(Protocol):
     @property
     def hosts(self) -> Mapping[str, str]:
         """Map each virtual host, account and internal step to the broker process that runs it."""
+
+    def link_durability(self) -> dict[str, LinkDurability]:
+        """Return the durability of each link, by link id."""
 
     def link_traits(self) -> dict[str, LinkTraits]:
         """Return the traits of each link, by link id."""

@@ -35,6 +35,7 @@ _BRIDGED_ONLY_OF_LINKS = (
     "alternatives",
     "unguarded",
     "forgets",
+    "durable",
     "syntax",
 )
 

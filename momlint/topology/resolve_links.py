@@ -154,6 +154,7 @@ class Links:
             demand_hops=entry.demand_hops,
             per_subscription=entry.per_subscription,
             echo=entry.echo,
+            durable=entry.durable,
             unguarded=entry.unguarded or entry.forgets,
             forgets=entry.forgets,
             alternatives=self._alternatives(number, path, ends, entry.alternatives or {}),

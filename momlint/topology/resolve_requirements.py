@@ -47,11 +47,6 @@ def report_unchecked_requirements(context: Context, topology: Topology) -> None:
     def report(section: str, message: str, help_: str) -> None:
         context.drafts.append(Draft("MOM816", context.section_places[section], message, help_))
 
-    for topic in topology.topics:
-        if topic.durable:
-            context.drafts.append(
-                Draft("MOM816", topic.durable_place, phrase("durable-not-checked"), "remove `durable`")
-            )
     tolerate = topology.tolerate
     # The sites analyser checks `tolerate` against its own clients.
     if tolerate not in (None, Tolerate()) and "sites" not in context.section_places:

@@ -120,6 +120,8 @@ class Link:
     echo: bool = False
     unguarded: bool = False
     forgets: bool = False
+    #: Whether the link keeps messages while it is down. None means that the file does not say.
+    durable: bool | None = None
     demand_hops: int | None = None
     per_subscription: bool = False
     counter: str | None = None

@@ -11,7 +11,7 @@ from momlint.analysers.interface import Analysis, FleetServices, Outcome, Reques
 from momlint.base.clock import limited
 from momlint.base.errors import ReplayError
 from momlint.base.phrasing import phrase, reason_of
-from momlint.findings import Claim, Draft, Proof, Summary
+from momlint.findings import Claim, Draft, Problem, Proof, Summary
 
 if TYPE_CHECKING:
     from momlint.analysers.bridged.delivery import Verdict
@@ -25,6 +25,10 @@ if TYPE_CHECKING:
 T = TypeVar("T")
 #: The default time limit per query, in seconds.
 SECONDS = 60.0
+_IF_KEPT = (
+    "the outage of any one link, if publishers use QoS 1 or persistent messages, brokers stay up and queues have room"
+)
+_DURABLE = Claim(f"durable route survives {_IF_KEPT}", f"durable routes survive {_IF_KEPT}")
 
 
 class BridgedAnalyser:
@@ -63,6 +67,8 @@ class _BridgedAnalysis:
         self.required_routes = 0
         #: The number of failure scenarios, and of the required routes that colours disconnect.
         self.scenarios = self.disconnected = 0
+        self.durable_routes = 0
+        self.gaps: list[Problem] = []
         self._delivery_drafts: list[Draft] = []
         #: The number of specifications that were decided, and of those that NuSMV confirmed.
         self._specifications = self._confirmed_specifications = 0
@@ -109,6 +115,8 @@ class _BridgedAnalysis:
                 parts.append((phrase("single-failure-check"), lambda: list(resilience.cuts(outcomes))))
         if self.topology.has_requirements:
             parts.append((phrase("requirement-check"), lambda: self._requirements(outcomes)))
+        if any(topic.durable for topic in self.topology.topics):
+            parts.append((phrase("durability-check"), lambda: self._durability(outcomes)))
         for subject, part in parts:
             yield from self.selected(self.ask(subject, part) or [])
         if outcomes.whole:
@@ -184,6 +192,15 @@ class _BridgedAnalysis:
                 self._specifications += 1
                 if isinstance(result, specs.Violation):
                     yield specs.finding(model, spec, result)
+
+    def _durability(self, outcomes: Outcomes) -> list[Draft]:
+        """Return the findings about `durable`. The links that may lose messages make the result incomplete."""
+        from momlint.analysers.bridged.durability import check_durability
+
+        files = self.loaded.configuration
+        self.durable_routes, drafts = check_durability(outcomes.relay, files.link_durability() if files else {})
+        self.gaps += (self.loaded.problem(draft) for draft in drafts if draft.code == "MOM816")
+        return drafts
 
     def _broken(self, policy: Policy, outcomes: Outcomes) -> list[Draft]:
         """Return the violations of a custom rule. Record the rule as undecided if it cannot be checked."""
@@ -265,8 +282,9 @@ class _BridgedAnalysis:
                 required_routes=self.required_routes,
                 scenarios=self.scenarios,
                 disconnected=self.disconnected,
-                claims=_requirement_claims(topology),
+                claims=_requirement_claims(topology) | ({_DURABLE: self.durable_routes} if self.durable_routes else {}),
                 codes=frozenset(self.codes),
+                gaps=tuple(self.gaps),
             ),
             [
                 Draft("MOM901", topology.place, phrase("undecided", subject=subject, why=why), help=_help(why))

@@ -21,6 +21,7 @@ from momlint.products.activemq.model import Bridge, pattern_of, settings_of
 from momlint.products.activemq.topic_links import ALSO_QUEUES
 from momlint.products.amqp_keys import Words, matches
 from momlint.products.linker import Linker
+from momlint.source.durability import KEPT, UNSTATED
 from momlint.source.template_variables import unknown_names
 
 _WORD: Final = r"[^.,?*>#\s]+"
@@ -104,6 +105,7 @@ class Clients:
             () if is_taken else (*denied, Filter(text, "", "", request.at)),
             text,
             (self._about(request, phrase("shared-with-network")),) if is_shared else (),
+            durability=KEPT if name.kind == "queue" else UNSTATED,
         )
 
     def _space(self, node: NodeId, kind: str) -> NodeId:
@@ -157,6 +159,7 @@ def _route(id_: str, at: At, entry: Filter, source: End, target: End, max_hops: 
         target,
         source,
         syntax="amqp",
+        durability=KEPT,  # A message leaves a queue only when the next broker has it.
         max_hops=max_hops,
         unmodelled=ALSO_QUEUES,
         removable=False,

@@ -4,8 +4,10 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from momlint.base.phrasing import phrase
 from momlint.network.model import End, Filter, Route
 from momlint.products.activemq.model import Connector
+from momlint.source.durability import Durability
 from momlint.source.link_traits import QUEUES
 
 #: The hop count that stands for an unlimited `consumerTTL`.
@@ -23,6 +25,8 @@ def topic_links(connector: Connector, group: str, remote: End) -> Iterator[Route
     denied = [Filter(name.text, "", "", name.at, denied=True) for name in lists.excluded]
     demand_hops = _UNLIMITED if connector.consumer_ttl is None else connector.consumer_ttl
     parts = [(" static" if lists.dynamic else "", lists.static, None), ("", lists.dynamic, demand_hops)]
+    advice = "forward the topic to a queue, with a virtual topic or a composite destination"
+    durability = Durability("unknown", phrase("durable-subscribers-only"), advice)
     for outward in (True, False) if connector.duplex else (True,):
         for suffix, names, hops in parts:
             if names:
@@ -33,6 +37,7 @@ def topic_links(connector: Connector, group: str, remote: End) -> Iterator[Route
                     (*denied, *(Filter(name.text, "", "", name.at) for name in names)),
                     remote,
                     End(key=connector.node),
+                    durability=durability,
                     bridge=group,
                     connection=group,
                     max_hops=connector.message_ttl,

@@ -10,11 +10,13 @@ from momlint.network.locations import Token
 from momlint.network.model import End, Filter, Route
 from momlint.products.artemis.cluster_settings import read_prefixes
 from momlint.products.artemis.config import Config, undeclared_note
+from momlint.products.artemis.durability import address_durability, durable_flag, reconnection
 from momlint.products.artemis.filters import route_filters
 from momlint.products.artemis.model import BY_AMQP, AmqpPolicy
 from momlint.products.artemis.prefixes import AddressSet
 from momlint.products.artemis.queues import matched, read_queue_policy
 from momlint.products.xml_syntax import Element
+from momlint.source.durability import Durability, worst
 from momlint.source.template_variables import unknown_names
 
 
@@ -45,7 +47,7 @@ def read_amqp(config: Config, element: Element) -> None:
             case "sender" | "receiver":
                 _transfer(config, child, called, remote)
             case "mirror":
-                _mirror(config, child, called, remote)
+                _mirror(config, child, called, remote, reconnection(config.broker, element))
             case "peer":
                 config.incomplete(child.at, phrase("peer-connection"))
 
@@ -173,7 +175,7 @@ def _add_policy(config: Config, policy: AmqpPolicy, settings: dict[str, Token]) 
     )
 
 
-def _mirror(config: Config, element: Element, called: str, remote: End) -> None:
+def _mirror(config: Config, element: Element, called: str, remote: End, connection: Durability) -> None:
     config.check(element, "mirror", "a mirror")
     if not config.context.version.at_least(2, 18):
         config.incomplete(element.at, phrase("old-mirror"), "upgrade the broker")
@@ -181,6 +183,8 @@ def _mirror(config: Config, element: Element, called: str, remote: End) -> None:
     given = element.attributes.get("address-filter", Token("", element.at))
     unmodelled = "also mirrors queues and acknowledgements"
     route = Route(config.unique_id(f"{called}.mirror"), given.at, True, (), remote, unmodelled=unmodelled)
+    expiry = address_durability(config.broker, config.server, None)
+    route = route._replace(durability=worst(connection, durable_flag(config.broker, element), expiry))
     config.server.mirrors.append((route, read_prefixes(config, given, "address filter")))
 
 

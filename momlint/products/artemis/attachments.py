@@ -13,6 +13,7 @@ from momlint.base.phrasing import phrase
 from momlint.network.model import Destination, Filter, NodeId
 from momlint.network.peers import Attachment, Request, Unattached
 from momlint.products.amqp_keys import has_wildcard
+from momlint.products.artemis.durability import queue_durability
 from momlint.products.artemis.ends import Brokers, filter_for, overlaps
 from momlint.products.artemis.model import ANYCAST, BY_CLUSTER, MULTICAST, STOCK_QUEUES, Server, Terminus, is_match
 from momlint.source.gaps import is_unread
@@ -148,6 +149,7 @@ def attach_termini(brokers: Brokers) -> None:
             filters,
             terminus.topic,
             tuple(_about(request, brokers, caveat) for caveat in caveats),
+            durability=queue_durability(brokers.by_id[request.broker], server, terminus.queue),
         )
 
 

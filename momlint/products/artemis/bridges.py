@@ -6,8 +6,10 @@ from momlint.base.phrasing import phrase
 from momlint.network.locations import Token
 from momlint.network.model import End, Filter, Route
 from momlint.products.artemis.config import Config, undeclared_note
+from momlint.products.artemis.durability import queue_durability, reconnection
 from momlint.products.artemis.ends import Brokers
 from momlint.products.xml_syntax import Element
+from momlint.source.durability import worst
 
 
 def read_bridge(config: Config, element: Element) -> None:
@@ -42,6 +44,8 @@ def read_bridge(config: Config, element: Element) -> None:
         called = config.unique_id("bridge" if name is None else name.text)
         consumes = f"consumes the queue `{queue.text.text}`, which could fill up"
         route = Route(called, at, True, (own,), End(addresses=tuple(addresses)), unguarded=True, unmodelled=consumes)
+        source_queue = queue_durability(config.broker, config.server, queue.text.text)
+        route = route._replace(durability=worst(reconnection(config.broker, element), source_queue))
         config.add_forwarder(_with_diverts(config, route, address, target or source), element)
         config.server.bridges[called] = queue.text.text
         config.add_selector(config.selector(element) or config.queue_filters.get(queue.text.text), at)

@@ -8,6 +8,7 @@ from momlint.network.locations import At
 from momlint.network.model import Listener
 from momlint.network.protocols import Protocol
 from momlint.products.artemis.config import Config
+from momlint.products.artemis.durability import REMOVING, declared_durability
 from momlint.products.artemis.model import ANYCAST, MULTICAST, DeclaredQueue, Prefix, Wildcards
 from momlint.products.artemis.uris import options, parameters, parse_uri, transport_uri
 from momlint.products.xml_syntax import Element
@@ -105,7 +106,9 @@ def _add_queue(config: Config, queue: Element, address: str, *, is_anycast: bool
     if called := queue.attributes.get("name"):
         stated = queue.value("routing-type")
         is_anycast = is_anycast if stated is None else stated.text.lower() == ANYCAST
-        declared = DeclaredQueue(address, is_anycast, config.selector(queue) is not None)
+        declared = DeclaredQueue(
+            address, is_anycast, config.selector(queue) is not None, declared_durability(config.broker, queue)
+        )
         config.server.declared_queues.setdefault(called.text, declared)
         types = config.server.addresses.get(address, frozenset())
         config.server.addresses[address] = types | {ANYCAST if is_anycast else MULTICAST}
@@ -127,6 +130,9 @@ def _read_queues(config: Config, core: Element) -> None:
 def _read_address_settings(config: Config, core: Element) -> None:
     for setting in core.all("address-setting"):
         match = setting.attributes.get("match")
+        for name in REMOVING:
+            if match is not None and (value := setting.value(name)) is not None:
+                config.server.removing.setdefault(name, {})[config.wildcards.standard(match.text)] = value
         for name in _ADDRESS_SETTINGS:
             if match is not None and (value := setting.value(name)) is not None:
                 values = config.server.address_settings.setdefault(name, {})

@@ -16,6 +16,7 @@ from momlint.products.artemis.ends import Brokers, blocked, filter_for
 from momlint.products.artemis.model import BY_CLUSTER, DIVERTS, Divert, Server, is_match
 from momlint.products.builder import BrokerBuilder
 from momlint.products.xml_syntax import Element
+from momlint.source.durability import KEPT
 
 _LOCAL: Final = "delivers to the queues of its own broker"
 
@@ -36,7 +37,16 @@ def read_diverts(config: Config, core: Element) -> None:
 
 def _local_route(config: Config, name: Token, filters: tuple[Filter, ...], *, outward: bool) -> Route:
     remote = End(config.broker.id, DIVERTS)
-    return Route(config.unique_id(name.text), name.at, outward, filters, remote, unguarded=True, unmodelled=_LOCAL)
+    return Route(
+        config.unique_id(name.text),
+        name.at,
+        outward,
+        filters,
+        remote,
+        durability=KEPT,
+        unguarded=True,
+        unmodelled=_LOCAL,
+    )
 
 
 def _read_divert(config: Config, element: Element) -> list[Token]:

@@ -8,6 +8,7 @@ from collections.abc import Iterator
 from momlint.base.phrasing import phrase
 from momlint.network.model import End, Route
 from momlint.products.artemis.config import Config
+from momlint.products.artemis.durability import federation_durability
 from momlint.products.artemis.filters import filters_apart
 from momlint.products.artemis.model import BY_ADDRESS, Filters
 from momlint.products.artemis.queues import read_queue_policy
@@ -110,6 +111,7 @@ def _federate(
         outward,
         filters_apart(filters, taken, lambda why, help_: config.incomplete(at, why, help_)),
         remote,
+        durability=federation_durability(config.broker, policy),
         # In Artemis' source, a limit of 0 (the default) admits only messages that have made no hop.
         max_hops=None if hops == -1 else max(hops, 1),
         counter=BY_ADDRESS,

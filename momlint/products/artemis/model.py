@@ -13,6 +13,7 @@ from momlint.network.model import Route
 from momlint.products.amqp_keys import literal, matches, words_of
 from momlint.products.artemis.prefixes import EVERYTHING, AddressSet
 from momlint.products.discovery import Member
+from momlint.source.durability import KEPT, Durability
 
 #: Hop counters. Each kind of federation counts hops in its own message header, and a cluster hop changes neither.
 BY_ADDRESS, BY_AMQP, BY_CLUSTER = "address federation", "amqp federation", "cluster"
@@ -57,6 +58,7 @@ class DeclaredQueue(NamedTuple):
     address: str
     is_anycast: bool
     has_filter: bool
+    durability: Durability = KEPT
 
 
 class Terminus(NamedTuple):
@@ -179,6 +181,8 @@ class Server(Member):
     #: The routing types of each address, and the queues. These names are written as in the file.
     addresses: dict[str, frozenset[str]] = field(default_factory=dict)
     declared_queues: dict[str, DeclaredQueue] = field(default_factory=dict)
+    #: The address settings that remove waiting messages, by name and match.
+    removing: dict[str, dict[str, Token]] = field(default_factory=dict)
     #: The lower-case values of some address settings, by name and address pattern.
     address_settings: dict[str, dict[str, str]] = field(default_factory=dict)
     prefixes: list[Prefix] = field(default_factory=list)

@@ -18,6 +18,7 @@ from momlint.products.kafka.flows import Flow, flows_of
 from momlint.products.kafka.globs import covers
 from momlint.products.kafka.hosts import SITE, canonical, is_local, is_route_to
 from momlint.products.linker import Linker
+from momlint.source.durability import KEPT
 
 #: The name of each cluster, by broker id and alias.
 Names: TypeAlias = Mapping[NodeId, str]
@@ -241,7 +242,9 @@ def _attachment(request: Request, brokers: Sequence[Broker], names: Names) -> At
     if len(found) != 1:
         return Unattached(phrase("client-cluster-unknown", address=request.address.text))
     destination = Destination(found.popitem()[1], request.name, "stream", request.at)
-    return Attachment(destination, "kafka", (Filter(request.name, "", "", request.at),), request.name, prefix="")
+    return Attachment(
+        destination, "kafka", (Filter(request.name, "", "", request.at),), request.name, prefix="", durability=KEPT
+    )
 
 
 def _owned_flows(broker: BrokerBuilder, names: Names) -> Iterator[_Owned]:

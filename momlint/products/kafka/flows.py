@@ -15,6 +15,7 @@ from typing import Final, NamedTuple, Protocol
 from momlint.base.phrasing import phrase
 from momlint.network.addresses import Address, read_address
 from momlint.network.broker import BrokerView, Settings
+from momlint.network.durability import lost_by, unknown
 from momlint.network.locations import At, Token
 from momlint.network.model import End, Filter, Node, Route
 from momlint.products.builder import BrokerBuilder
@@ -25,6 +26,7 @@ from momlint.products.kafka.hosts import NAMESPACE, canonical
 from momlint.products.kafka.topic_lists import read_topic_list
 from momlint.products.properties_syntax import property_values
 from momlint.products.support import support_of
+from momlint.source.durability import Durability, worst
 from momlint.source.gaps import Effect
 from momlint.source.link_traits import TLS
 
@@ -174,6 +176,7 @@ class FlowReader(ABC):
             tuple(filters),
             End(self.broker.id, target),
             End(key=source),
+            durability=self.durability(flow, target),
             guarantees=frozenset({TLS} if is_tls else ()),
             unmodelled="also synchronises consumer group offsets" if has_offsets else "",
         )
@@ -183,6 +186,19 @@ class FlowReader(ABC):
         heartbeats = (source_alias + mark, mark) if has_heartbeats else None
         overrides_alias = (source_alias, target_alias) != (source, target)
         return Flow(route, target_alias, add, separator, overrides_alias, heartbeats)
+
+    def durability(self, flow: str, target: str) -> Durability:
+        """Return whether a flow survives an outage. It resumes from the offset that the target has acknowledged."""
+        parts = []
+        for key in ("producer.override.acks", "target.producer.acks", "producer.acks"):
+            if acks := self.value(flow, key) or self.value(flow, f"{target}.{key}"):
+                value, reason = Token(acks.text.strip(), acks.at), phrase("producer-unacknowledged")
+                parts.append(lost_by(self.broker, value, value.text == "0", reason, "set `acks` to `all`"))
+        tolerance = self.value(flow, "errors.tolerance")
+        if tolerance is not None and tolerance.text.strip().lower() != "none":
+            reason = phrase("setting-may-apply", key="errors.tolerance")
+            parts.append(unknown(self.broker, tolerance.at, reason, "set it to `none`"))
+        return worst(*parts)
 
     def add_flow(self, flow: Flow) -> None:
         """Add a flow and its route."""

@@ -14,6 +14,7 @@ from momlint.products.kafka.connect_api import properties_table
 from momlint.products.kafka.flows import DECLARE_LINKS, FlowReader, ListValue
 from momlint.products.script_launch import ScriptLaunch
 from momlint.products.text import read_text
+from momlint.source.durability import UNSTATED, Durability
 from momlint.source.origin import Sourced
 from momlint.source.template_variables import PLACEHOLDER, unknown_names
 from momlint.source.values import Source, folder_of, walk
@@ -90,6 +91,9 @@ class _Reader(FlowReader):
 
     def renaming(self, flow: str, alias: str) -> tuple[str, None]:
         return "", None
+
+    def durability(self, flow: str, target: str) -> Durability:
+        return UNSTATED
 
     def internal_topics(self, flow: str) -> tuple[str, ...]:
         return _INTERNAL

@@ -9,6 +9,7 @@ from momlint.network.model import Destination, Filter, NodeId
 from momlint.network.peers import Attachment, Request, Unattached
 from momlint.products.mqtt.filters import SHARED, is_filter
 from momlint.products.mqtt.server import server_of
+from momlint.products.mqtt.sessions import session_durability
 from momlint.source.template_variables import unknown_names
 
 
@@ -38,4 +39,5 @@ def attachment(request: Request, broker: BrokerView, name: str) -> Attachment | 
     if server.access_at(port).at or (request.consumes and is_remote and server.stock_acl_denies(topic)):
         caveats.append(phrase("client-may-be-blocked", name=name))
     prefix = mount.text if mount else ""
-    return Attachment(destination, "mqtt", (Filter(topic, "", "", request.at),), topic, tuple(caveats), prefix)
+    filters = (Filter(topic, "", "", request.at),)
+    return Attachment(destination, "mqtt", filters, topic, tuple(caveats), prefix, session_durability(broker))

@@ -15,6 +15,7 @@ from momlint.products.builder import BrokerBuilder
 from momlint.products.mqtt.filters import is_filter, overlap
 from momlint.products.mqtt.guarantees import SWITCHES, bridge_guarantees, settings_digest
 from momlint.products.mqtt.samples import record_topic, with_samples
+from momlint.products.mqtt.sessions import bridge_durability, with_levels
 from momlint.products.settings import widest_filter
 from momlint.products.template_filling import has_block
 from momlint.source.gaps import Effect
@@ -63,6 +64,8 @@ class Connection:
     #: The keys and values of the bridge's settings, and the location of the last one.
     settings: list[tuple[str, str]] = field(default_factory=list)
     end: At | None = None
+    #: The first word of each setting's value.
+    values: dict[str, Token] = field(default_factory=dict)
     #: Whether the bridge uses TLS without a setting that says so.
     tls: bool = False
 
@@ -83,13 +86,15 @@ def add_connection(broker: BrokerBuilder, bridge: Connection, *, widen: bool) ->
         if not lines:
             continue
         first = min(lines, key=lambda topic: (topic.at.text, topic.at.line))
+        filters = [_filter(topic, outward=outward) for topic in lines]
         broker.routes.append(
             Route(
                 f"{bridge.name}.{'out' if outward else 'in'}",
                 first.at,
                 outward,
-                tuple(_filter(topic, outward=outward) for topic in lines),
+                with_levels(broker, filters, [topic.qos for topic in lines]),
                 End(addresses=tuple(bridge.addresses)),
+                durability=bridge_durability(broker, bridge.values, bridge.at, outward=outward),
                 bridge=bridge.name,
                 is_self_contained=broker.kind == "mosquitto",
                 connection=bridge.name if bridge.guarded else f"{bridge.name} {'out' if outward else 'in'}",

@@ -15,7 +15,7 @@ from momlint.products.config_tree import Entry, Map, Value
 from momlint.products.context import Context
 from momlint.products.mqtt.bridge_flag import record_flag
 from momlint.products.mqtt.emqx_echoes import Session, prevent_echoes
-from momlint.products.mqtt.emqx_guarantees import with_guarantees
+from momlint.products.mqtt.emqx_guarantees import durability_of, with_guarantees
 from momlint.products.mqtt.emqx_republishing import republishing, with_direct_dispatch
 from momlint.products.mqtt.emqx_rules import RuleReader, selected_topics
 from momlint.products.mqtt.hocon_values import entry_at, is_off, is_set, last_entries, map_of, text_of, value_of
@@ -182,6 +182,7 @@ class _Reader(RuleReader):
                 bridge=name,
                 extent=at,
             )
+            route = route._replace(durability=durability_of(self.broker, route, blocks, is_flat=self.flat))
             self.broker.routes.append(with_guarantees(route, self.broker.kind, blocks))
 
     def address(self, name: str, block: Map, at: At) -> Address | None:

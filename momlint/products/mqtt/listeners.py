@@ -21,6 +21,7 @@ from momlint.products.mqtt.filters import covers, overlap, published
 from momlint.products.mqtt.handshakes import check_handshakes
 from momlint.products.mqtt.samples import has_sample, mark_uncertain, may_overlap, separate_samples
 from momlint.products.mqtt.server import Access, Server, server_of
+from momlint.products.mqtt.sessions import with_sessions
 from momlint.products.settings import NOT_MODELLED, report_wrong_listener
 from momlint.products.support import support_of
 from momlint.source.gaps import Effect
@@ -72,6 +73,8 @@ class _Linker(Linker):
 
     def connect(self, broker: BrokerBuilder, route: Route) -> Route:
         """Return a route under the settings of the brokers at its addresses."""
+        if route.remote.addresses:
+            route = with_sessions(broker, route, self.broker_at(broker, route.remote.addresses[0]))
         for address in route.remote.addresses:
             if (remote := self.broker_at(broker, address)) is not None:
                 route = self._connect(broker, route, address, remote)

@@ -229,7 +229,7 @@ class _Reader:
         bridge = self.in_bridge(line)
         if bridge is None or not line.words:
             return
-        word = line.words[0]
+        word = bridge.values[line.key] = line.words[0]
         choices = CHOICES.get(line.key)
         if choices and word.text not in choices and not unknown_names(word.text):
             return  # `Refusals` has reported the value.

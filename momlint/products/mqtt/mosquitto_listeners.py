@@ -14,6 +14,7 @@ from momlint.products.context import Context
 from momlint.products.mqtt.acl import Rule, read_acl
 from momlint.products.mqtt.mosquitto_syntax import Line, section_of
 from momlint.products.mqtt.server import Access, Admission, add_hosts, add_ports, server_of
+from momlint.products.mqtt.sessions import QUEUEING
 from momlint.products.support import support_of
 from momlint.source.template_variables import unknown_names
 
@@ -76,6 +77,8 @@ class Listeners:
             self.plugins.append(line)
         elif (setting := support_of("mosquitto").find(section, key)) and setting.status == "not_modelled":
             self.server.incoming.append((section, key, line.at))
+        if key in QUEUEING and (key != "max_qos" or line.words[0].text not in ("1", "2")):
+            self.server.queueing[key] = line.words[0]
         is_own = section == "listener" or (key in _PER_LISTENER and _flag(self.general, "per_listener_settings"))
         (self.current.settings if is_own else self.general)[key] = line
 

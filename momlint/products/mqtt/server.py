@@ -60,6 +60,8 @@ class Server(Settings):
     echoes: bool | None = False
     #: Whether an MQTT 3 client gets a copy for each matching subscription. None means that the version decides.
     duplicates: bool | None = False
+    #: The values of the settings in `momlint.products.mqtt.sessions.QUEUEING`.
+    queueing: dict[str, Token] = field(default_factory=dict)
     #: Whether the broker uses the ACL file that comes with EMQX.
     stock_acl: bool = False
     #: The known remote user names and client ids, by connection. An anonymous bridge has an empty user name.

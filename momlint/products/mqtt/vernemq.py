@@ -20,6 +20,7 @@ from momlint.products.executable_launch import Program, Startup, report_opaque, 
 from momlint.products.mqtt import VERNEMQ
 from momlint.products.mqtt.bridges import DIRECTIONS, Connection, Topic, add_connection, has_unknown_options
 from momlint.products.mqtt.server import Access, add_hosts, add_ports, add_server, server_of
+from momlint.products.mqtt.sessions import QUEUEING
 from momlint.products.settings import (
     NOT_MODELLED,
     add_text,
@@ -136,6 +137,7 @@ class _Reader:
             elif value.text not in ("", "off", _DEFAULTS.get(key)):
                 self.other(key, at)
         self.check_acl()
+        server_of(self.broker).queueing = {key: self.settings[key][1] for key in QUEUEING if key in self.settings}
         if "listener.tcp.default" not in self.settings and not self.broker.ports:
             add_ports(self.broker, 1883)
         at, plugin = self.settings.get("plugins.vmq_bridge", (self.at, Token("on", self.at)))
@@ -196,6 +198,7 @@ class _Reader:
     def bridge(self, name: str, key: str | None, at: At, value: Token) -> None:
         connection = self.connections.setdefault(name, Connection(name, at, guarded=False))
         connection.settings.append((key or "address", value.text))
+        connection.values[key or "address"] = value
         if key is None:
             address = peer_address(self.broker, value.text, value.at, "bridge address", self.context.variables)
             connection.at = at

@@ -19,6 +19,7 @@ from momlint.products.nats.server import User, allows_leaf, require_jwt, server_
 from momlint.products.nats.subjects import collide, covers, renaming
 from momlint.products.nats.values import list_of, maps_of, text_of, tokens_of
 from momlint.products.settings import NOT_MODELLED, widest_filter
+from momlint.source.durability import KEPT
 from momlint.source.gaps import Effect
 
 
@@ -266,6 +267,7 @@ class Accounts:
                 (Filter(source, *rename, one.at),),
                 End(self.broker.id, receiver),
                 End(key=one.source if one.kind == "stream" else one.account),
+                durability=KEPT,  # The route is inside one server.
                 # An account does not export a stream that it imported (confirmed on 2.9.10).
                 connection=None if chains else "stream imports",
             )

@@ -34,7 +34,7 @@ from momlint.products.nats.meshes import Held, Meshes, id_prefix
 from momlint.products.nats.operator_mode import check_resolvers
 from momlint.products.nats.permissions import Rule, reachable
 from momlint.products.nats.route_permissions import restrict_routes
-from momlint.products.nats.server import Leaf, User, server_of
+from momlint.products.nats.server import Leaf, User, core_durability, server_of
 from momlint.products.nats.server_names import check_leaf_names, check_mesh_names
 from momlint.products.nats.subjects import covers
 from momlint.products.refused_links import report_refused
@@ -187,6 +187,7 @@ class _Leaves:
                 tuple(rule.filters(leaf.at)),
                 far,
                 End(key=leaf.account),
+                durability=core_durability(),
                 connection=group,
                 global_connection=True,
                 guarantees=frozenset({TLS} if leaf.tls else ()),

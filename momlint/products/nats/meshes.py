@@ -20,7 +20,7 @@ from momlint.network.locations import At
 from momlint.network.model import End, Filter, Route
 from momlint.products.builder import BrokerBuilder
 from momlint.products.linker import Linker
-from momlint.products.nats.server import server_of
+from momlint.products.nats.server import core_durability, server_of
 from momlint.products.settings import report_wrong_listener
 from momlint.source.gaps import is_unread
 
@@ -222,6 +222,7 @@ class Meshes:
                     (Filter(">", "", "", at),),
                     End(key=node.key, addresses=tuple(addresses)),
                     End(key=node.key),
+                    durability=core_durability(),
                     connection=group,
                     global_connection=True,
                     bridge=bridge,
@@ -272,6 +273,7 @@ class Meshes:
                     (Filter(">", "", "", at),),
                     End(other.id, node.key),
                     End(key=node.key),
+                    durability=core_durability(),
                     connection=self.gateway_group(broker),
                     global_connection=True,
                     removable=False,

@@ -14,6 +14,7 @@ from momlint.network.model import Filter
 from momlint.products.builder import BrokerBuilder
 from momlint.products.config_tree import Map
 from momlint.products.nats.permissions import UNRESTRICTED, Permissions
+from momlint.source.durability import Durability
 
 
 class User(NamedTuple):
@@ -156,3 +157,9 @@ def require_jwt(server: Server, account: str, broker: BrokerBuilder, at: At) -> 
     if server.has_all_jwts and account not in server.account_claims:
         message = phrase("jwt-missing", account=account[:56])
         broker.incomplete(at, message, "correct the account, or add its JWT to the server's resolver")
+
+
+def core_durability() -> Durability:
+    """Return the durability of a route, gateway or leaf node connection."""
+    advice = "use a JetStream stream with a source or mirror, which momlint does not check, and remove `durable`"
+    return Durability("lost", phrase("core-nats"), advice)

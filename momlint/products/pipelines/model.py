@@ -8,6 +8,7 @@ from typing import Final, NamedTuple
 from momlint.network.broker import BrokerView, Settings
 from momlint.network.locations import At
 from momlint.network.model import End
+from momlint.source.durability import UNSTATED, Durability
 from momlint.source.gaps import Effect, Gap, gap
 
 DECLARE: Final = "to check the messages that it forwards, declare equivalent `links` in a manifest"
@@ -24,6 +25,7 @@ class Terminal(NamedTuple):
     group: str = ""
     #: The metadata key that holds an input's topic, or that completes an output's topic.
     topic_key: str = ""
+    durability: Durability = UNSTATED
 
     @property
     def identity(self) -> tuple[object, ...]:

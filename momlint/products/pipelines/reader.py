@@ -9,15 +9,18 @@ from itertools import product
 from typing import Final
 
 from momlint.base.phrasing import phrase
+from momlint.network.durability import unknown
 from momlint.network.model import Route
 from momlint.products.builder import BrokerBuilder
 from momlint.products.context import Context
 from momlint.products.pipelines import REDPANDA_CONNECT
+from momlint.products.pipelines.durability import terminal_durability
 from momlint.products.pipelines.model import DECLARE, Flow, Pipelines, Terminal, condition
 from momlint.products.pipelines.processors import all_processors, droppers, may_change
 from momlint.products.pipelines.terminals import PROTOCOLS, Terminals
 from momlint.products.support import support_of
 from momlint.products.text import read_text
+from momlint.source.durability import worst
 from momlint.source.files import File
 from momlint.source.gaps import Gap
 from momlint.source.value_parsing import parse
@@ -75,7 +78,10 @@ class Process:
             self._pipelines.flows[name + id_] = flow
             bridge = name + id_.partition("->")[0]
             route = Route(name + id_, flow.target.at, True, (), flow.target.end, flow.source.end, bridge=bridge)
-            self.broker.routes.append(route._replace(removable=False, unmodelled="is a pipeline"))
+            durability = worst(flow.source.durability, flow.target.durability)
+            self.broker.routes.append(
+                route._replace(durability=durability, removable=False, unmodelled="is a pipeline")
+            )
 
 
 class _Stream:
@@ -139,7 +145,14 @@ class _Stream:
         if server is None:
             self._broker.incomplete(at, phrase("pipeline-address-missing", side=side), "add the address")
             return []
-        return [*(self._terminals.inputs if side == "input" else self._terminals.outputs)(server, settings, at)]
+        durability = terminal_durability(self._terminals, key.value, settings, at, consumes=side == "input")
+        read = self._terminals.inputs if side == "input" else self._terminals.outputs
+        return [terminal._replace(durability=durability) for terminal in read(server, settings, at)]
+
+    def _skipped(self, terminal: Terminal, wrapper: Scalar) -> Terminal:
+        """Return an output whose wrapper may give up on a message instead of retrying it."""
+        doubt = unknown(self._broker, self._terminals.at(wrapper), phrase("setting-may-apply", key=wrapper.value))
+        return terminal._replace(durability=worst(terminal.durability, doubt))
 
     def _wrapped(self, component: Table, side: str, key: Scalar) -> list[Terminal]:
         """Return the terminals inside a wrapper."""
@@ -155,7 +168,8 @@ class _Stream:
             return [] if found is None else self._read(found, side, key)
         if kind == "fallback":
             branches = [self._read(child, side, key) for child in _tables(component, kind)]
-            return _any_of([*branches[:1], *(_under(branch, choice) for branch in branches[1:])])
+            first = [self._skipped(terminal, key) for branch in branches[:1] for terminal in branch]
+            return _any_of([first, *(_under(branch, choice) for branch in branches[1:])])
         body = component.table(kind)
         if kind == "switch":
             cases = _tables(body, "cases")
@@ -177,6 +191,8 @@ class _Stream:
             return (_any_of if is_exclusive else _all_of)([_under(branch, choice) for branch in branches])
         child = body if kind == "reject_errored" else body.table("child" if kind == "batched" else side)
         terminals = self._read(child, side, key)
+        if kind.startswith("drop_on"):
+            return [self._skipped(terminal, key) for terminal in terminals]
         return _under(terminals, choice) if kind in ("reject_errored", "read_until") else terminals
 
 

@@ -47,7 +47,8 @@ def attach_clients(forwarding: Forwarding) -> None:
         destination = Destination(node, use.end.name.text, _kind(wiring, use), request.at)
         if use.consumes:
             filters = forwarding.traffic.selected(forwarding.consumers[request], request.at)
-            wiring.linker.attachments[request] = Attachment(destination, "amqp", filters)
+            durability = forwarding.durability_of(use.spot, use.end)
+            wiring.linker.attachments[request] = Attachment(destination, "amqp", filters, durability=durability)
         else:
             wiring.linker.attachments[request] = Attachment(destination, "amqp", topic=forwarding.topic_of(use))
 

@@ -11,6 +11,7 @@ from momlint.base.versions import CURRENT, Version
 from momlint.network.locations import At, Token
 from momlint.products.builder import BrokerBuilder
 from momlint.products.rabbitmq.json_objects import Document, JsonObject
+from momlint.source.durability import KEPT, Durability
 
 #: The source of a version that the definitions state themselves.
 EXPORT: Final = "the export"
@@ -53,6 +54,8 @@ class Queue(NamedTuple):
     dead_key: Token | None = None
     expires: bool = False
     kind: str = "classic_queues"
+    #: What its own flags and arguments mean for the messages that wait in it.
+    durability: Durability = KEPT
 
 
 class Binding(NamedTuple):
@@ -113,6 +116,8 @@ class Upstream(NamedTuple):
     hops: int
     at: At
     ack_mode: Token | None = None
+    #: What ``expires`` and ``message-ttl`` mean for the upstream queue of a federated exchange.
+    expiry: Durability = KEPT
 
 
 class Member(NamedTuple):

@@ -22,12 +22,14 @@ from momlint.products.rabbitmq.declarations import (
     Upstream,
     Vhost,
 )
+from momlint.products.rabbitmq.durability import declared_durability, expiry_durability
 from momlint.products.rabbitmq.json_objects import Document, JsonObject
 from momlint.products.rabbitmq.json_syntax import parse_file
 from momlint.products.rabbitmq.model import Inputs
 from momlint.products.rabbitmq.patterns import compile_pattern
 from momlint.products.rabbitmq.settings import SettingChecks, refuse
 from momlint.products.rabbitmq.store import Store
+from momlint.source.durability import worst
 from momlint.source.gaps import Effect
 from momlint.source.template_variables import unknown_names
 
@@ -146,7 +148,8 @@ class _Definitions:
         if arguments := one.child("arguments"):
             self.checks.keys(arguments, "queue arguments")
         kind = one.text("type") or self.vhost_queue_types.get(vhost.name)
-        vhost.queues[name.text] = queue_of(name, arguments, kind.text if kind else self.queue_type)
+        queue = queue_of(name, arguments, kind.text if kind else self.queue_type)
+        vhost.queues[name.text] = queue._replace(durability=worst(queue.durability, declared_durability(one, queue)))
 
     def binding(self, vhost: Vhost, one: JsonObject) -> None:
         source, destination, key = one.any_text("source"), one.text("destination"), one.unchecked("routing_key")
@@ -230,7 +233,14 @@ class _Definitions:
             return
         hops, where = limit_of(self.broker, value, 1, uris[0].at)
         vhost.upstreams[name.text] = Upstream(
-            name.text, uris, value.text("exchange"), value.text("queue"), hops, where, value.unchecked("ack-mode")
+            name.text,
+            uris,
+            value.text("exchange"),
+            value.text("queue"),
+            hops,
+            where,
+            value.unchecked("ack-mode"),
+            expiry_durability(value),
         )
 
 
@@ -239,7 +249,9 @@ def queue_of(name: Token, arguments: JsonObject | None, default_type: str) -> Qu
     queue, kind = Queue(name.text, name.at), None
     if arguments is not None:
         dead, dead_key = arguments.any_text("x-dead-letter-exchange"), arguments.any_text("x-dead-letter-routing-key")
-        queue = Queue(name.text, name.at, dead, dead_key, _expires(arguments, "x-"))
+        queue = Queue(
+            name.text, name.at, dead, dead_key, _expires(arguments, "x-"), durability=expiry_durability(arguments, "x-")
+        )
         kind = arguments.text("x-queue-type")
     kinds = {"quorum": "quorum_queues", "stream": "streams"}
     return queue._replace(kind=kinds.get(kind.text if kind else default_type, queue.kind))

@@ -8,11 +8,13 @@ from momlint.network.model import End, Route
 from momlint.products.builder import BrokerBuilder
 from momlint.products.rabbitmq.declarations import Policy, Upstream, Vhost
 from momlint.products.rabbitmq.definitions import limit_of
+from momlint.products.rabbitmq.durability import ack_durability, expiry_durability
 from momlint.products.rabbitmq.guarantees import link_guarantees, policy_guarantees
 from momlint.products.rabbitmq.json_objects import JsonObject
 from momlint.products.rabbitmq.model import Federation, What, rabbit
 from momlint.products.rabbitmq.patterns import compile_pattern, example_names
 from momlint.products.rabbitmq.uris import check_vhost_path, first_address
+from momlint.source.durability import worst
 from momlint.source.template_variables import unknown_names
 
 
@@ -88,6 +90,7 @@ def _link(broker: BrokerBuilder, vhost: Vhost, what: What, upstream: Upstream) -
     for policy in vhost.policies:
         if policy.pattern is not None and upstream in policy.upstreams:
             guarantees |= policy_guarantees(policy.pattern.pattern)
+    acknowledgement = ack_durability(broker, upstream.ack_mode, publishes_locally=True)
     route = Route(
         server.unique_id(vhost.name, f"{upstream.name}.queues" if what == "queue" else upstream.name),
         upstream.at,
@@ -96,6 +99,7 @@ def _link(broker: BrokerBuilder, vhost: Vhost, what: What, upstream: Upstream) -
         remote=End(addresses=(address,) if address.host else ()),
         local=End(key=server.keys[vhost.name]),
         max_hops=upstream.hops if what == "exchange" else None,
+        durability=worst(acknowledgement, upstream.expiry) if what == "exchange" else acknowledgement,
         guarantees=guarantees,
     )
     return Federation(vhost.name, what, upstream, address, route)
@@ -129,5 +133,6 @@ def _overridden(broker: BrokerBuilder, upstream: Upstream, value: JsonObject) ->
         queue=value.text("queue") or upstream.queue,
         hops=hops,
         ack_mode=value.unchecked("ack-mode") or upstream.ack_mode,
+        expiry=worst(expiry_durability(value), upstream.expiry),
         at=at,
     )

@@ -12,6 +12,7 @@ from momlint.network.model import Client, End, Filter, Node, Route
 from momlint.network.peers import MqttBridge
 from momlint.products.amqp_keys import Words, covered, literal, words_of
 from momlint.products.builder import BrokerBuilder
+from momlint.products.rabbitmq.durability import queue_durability
 from momlint.products.rabbitmq.mixed_types import crossing
 from momlint.products.rabbitmq.model import DECLARE_LINKS, Terminus, rabbit
 from momlint.products.rabbitmq.names import mqtt_words
@@ -19,6 +20,7 @@ from momlint.products.rabbitmq.peers import Move, Pull, Use, VhostId, Wiring
 from momlint.products.rabbitmq.routing import QUEUES, Entry, binding_words, takes
 from momlint.products.rabbitmq.topics import passes, topic_filter
 from momlint.products.rabbitmq.traffic import Feed, Traffic
+from momlint.source.durability import UNSTATED, Durability, worst
 from momlint.source.gaps import gap
 
 
@@ -153,20 +155,28 @@ class Forwarding:
         """
         route = pull.route
         copies: list[tuple[set[Entry], list[Filter]]] = [(set(), [])]
-        for entries, arrivals, filters, _ in map(self.traffic.of, feeds):
+        for feed in feeds:
+            entries, arrivals, filters, _ = self.traffic.of(feed)
+            # A federated exchange has an internal queue at the upstream, to which policies apply.
+            queue = feed.name if feed.what == "queue" else f"federation: {feed.name} -> downstream"
+            durability = queue_durability(self.wiring.vhost(pull.source), queue)
             if pull.federation.what == "exchange":
                 self.arrive(pull.broker, route.at, pull.target, arrivals)
             copy = next((copy for copy in copies if entries.isdisjoint(copy[0])), None)
             if copy is None:
                 copies.append(copy := (set(), []))
             copy[0].update(entries)
-            copy[1].extend(filters)
+            copy[1].extend(entry._replace(durability=durability) for entry in filters)
         return [
             route._replace(
                 id=f"{route.id}, copy {number}" if number > 1 else route.id, filters=_located(filters, route.at)
             )
             for number, (_, filters) in enumerate(copies, 1)
         ]
+
+    def durability_of(self, spot: VhostId, end: Terminus) -> Durability:
+        """Return whether messages wait for the consumer of `end`. That of an exchange gets a queue of unknown kind."""
+        return queue_durability(self.wiring.vhost(spot), end.name.text) if end.what == "queue" else UNSTATED
 
     def shovel_routes(self, move: Move, feed: Feed) -> list[Route]:
         """Return the routes of a shovel.
@@ -176,6 +186,7 @@ class Forwarding:
         route = self.wiring.route_of(move)
         _, arrivals, filters, _ = self.traffic.of(feed)
         route = route._replace(filters=_located(filters, route.at))
+        route = route._replace(durability=worst(route.durability, self.durability_of(move.source, move.shovel.source)))
         self.arrive(move.broker, route.at, move.target, arrivals)
         if move.source != move.target:
             return [route]
@@ -262,4 +273,4 @@ def _entry_of(end: Terminus) -> Entry:
 
 
 def _located(filters: Sequence[Filter], at: At) -> tuple[Filter, ...]:
-    return tuple(Filter(pattern, strip, add, at, denied) for pattern, strip, add, _, denied, _, _ in filters)
+    return tuple(entry._replace(at=at, to="", to_syntax=None) for entry in filters)

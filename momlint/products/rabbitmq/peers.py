@@ -10,7 +10,7 @@ from momlint.base.hosts import is_loopback
 from momlint.base.phrasing import phrase
 from momlint.network.addresses import Address
 from momlint.network.locations import At, Token
-from momlint.network.model import End, Node, Route
+from momlint.network.model import End, Node, NodeId, Route
 from momlint.network.peers import MqttBridge, Queue, Request
 from momlint.products.builder import BrokerBuilder
 from momlint.products.linker import Linker
@@ -205,12 +205,23 @@ class Wiring:
             return End(addresses=addresses, external_id=spot)
         return End(spot.broker, rabbit(self.leaders[spot.broker]).keys[spot.vhost], addresses)
 
+    def remote_end(self, broker: BrokerBuilder, spot: VhostId, addresses: tuple[Address, ...]) -> End:
+        """Return the remote end of a link of `broker`, with the virtual hosts at its other URIs as standby nodes."""
+        standby = []
+        for first, *others in rabbit(broker).alternatives:
+            for address in others if addresses == (first,) else ():
+                there, vhost = self.broker_at(broker, address), address.path or ("/" if first.path else spot.vhost)
+                if there is not None and vhost in rabbit(there).keys:
+                    standby.append(NodeId(there.id, rabbit(there).keys[vhost]))
+        return self.end(spot, addresses)._replace(standby=tuple(standby))
+
     def route_of(self, move: Move) -> Route:
         """Return a shovel's route without filters. Its local end is the source, unless that is external."""
-        _, shovel, source, target = move
+        broker, shovel, source, target = move
         outward = source.broker is not None
         near, far, end = (source, target, shovel.target) if outward else (target, source, shovel.source)
-        return shovel.route._replace(outward=outward, local=self.end(near), remote=self.end(far, end.addresses))
+        remote = self.remote_end(broker, far, end.addresses)
+        return shovel.route._replace(outward=outward, local=self.end(near), remote=remote)
 
     def pull(self, broker: BrokerBuilder, federation: Federation) -> None:
         """Resolve a federation link, or report why it carries nothing."""
@@ -240,7 +251,7 @@ class Wiring:
         given = federation.renamed
         if given is not None and federation.what == "exchange":
             self.check_exchange(broker, given, source)
-        route = federation.route._replace(remote=self.end(source, federation.route.remote.addresses))
+        route = federation.route._replace(remote=self.remote_end(broker, source, federation.route.remote.addresses))
         self.pulls.append(Pull(broker, federation, source, target, route, [*federation.pairs]))
 
     def no_vhost(self, broker: BrokerBuilder, at: At, spot: VhostId) -> None:

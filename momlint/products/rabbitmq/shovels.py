@@ -13,10 +13,12 @@ from momlint.network.model import End, Route
 from momlint.products.builder import BrokerBuilder
 from momlint.products.rabbitmq.declarations import EXPORT, Shovel, Vhost
 from momlint.products.rabbitmq.definitions import queue_of
+from momlint.products.rabbitmq.durability import ack_durability, expiry_durability, source_durability
 from momlint.products.rabbitmq.guarantees import link_guarantees
 from momlint.products.rabbitmq.model import DECLARE_LINKS, ShovelLink, Terminus, rabbit
 from momlint.products.rabbitmq.settings import assumption
 from momlint.products.rabbitmq.uris import check_vhost_path, first_address
+from momlint.source.durability import worst
 
 #: RabbitMQ's AMQP 1.0 addresses, such as ``/queue/q``, ``/exchanges/x/key`` and ``/topic/key``.
 _ADDRESS: Final = re.compile(r"/(queue|amq/queue|exchange|topic)s?/([^/]*)(?:/(.*))?")
@@ -50,6 +52,11 @@ def read_shovel(broker: BrokerBuilder, vhost: Vhost, shovel: Shovel) -> None:
         filters=(),
         remote=End(addresses=target.addresses),
         local=End(key=server.keys[vhost.name], addresses=source.addresses),
+        durability=worst(
+            source_durability(broker, source),
+            ack_durability(broker, value.unchecked("ack-mode"), publishes_locally=target.address is None),
+            expiry_durability(value.child("src-queue-args"), "x-"),
+        ),
         unguarded=True,
         guarantees=link_guarantees(value.unchecked("ack-mode"), value.uris("src-uri"), value.uris("dest-uri")),
         unmodelled=f"consumes the queue `{source.name.text}`, which could fill up" if source.what == "queue" else "",

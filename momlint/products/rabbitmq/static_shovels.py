@@ -12,10 +12,12 @@ from momlint.products.context import Context
 from momlint.products.rabbitmq import has_static_shovels
 from momlint.products.rabbitmq.declarations import Binding, Definitions, Exchange, Shovel, Vhost
 from momlint.products.rabbitmq.definitions import assume_bound_exchanges, queue_of
+from momlint.products.rabbitmq.durability import declared_durability
 from momlint.products.rabbitmq.erlang_syntax import parse_term, properties, tagged
 from momlint.products.rabbitmq.json_objects import Document, JsonObject
 from momlint.products.rabbitmq.settings import SettingChecks
 from momlint.products.text import read_text
+from momlint.source.durability import worst
 from momlint.source.files import File
 from momlint.source.values import Invalid, Scalar, Source, Table, Value, folder_of
 
@@ -101,6 +103,15 @@ def _uris(term: Value) -> Value:
     return term
 
 
+def _flags(fields: Table, method: Scalar) -> Table:
+    """Return the flags of a ``queue.declare``. A bare atom is true, and an absent flag is false."""
+    flags = Table()
+    for key in ("durable", "auto_delete", "exclusive"):
+        at = fields.at.get(key, method)
+        flags.put(at.with_value(key), fields.get(key) or at.with_value("true" if key in fields else "false"))
+    return flags
+
+
 def _words(term: Value) -> list[str]:
     if isinstance(term, list):
         return [word for item in term for word in _words(item)]
@@ -121,7 +132,9 @@ class _Declarations:
                 # The broker generates a name, so the bindings of two shovels must not end up on one queue.
                 name = fields.text("queue") or Token(f"amq.gen-{shovel.value}-{digest:08x}", fields.at)
                 self.last_queue = name.text
-                self.vhost.queues[name.text] = queue_of(name, arguments, "")
+                queue = queue_of(name, arguments, "")
+                flags = declared_durability(JsonObject(_flags(fields.table, method), document, method), queue)
+                self.vhost.queues[name.text] = queue._replace(durability=worst(queue.durability, flags))
             elif method.value == "exchange.declare":
                 self._exchange(fields, arguments)
             elif method.value in ("queue.bind", "exchange.bind"):

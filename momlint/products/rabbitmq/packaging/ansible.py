@@ -13,7 +13,7 @@ from momlint.source.jinja.filters import to_bool
 from momlint.source.jinja.unknown import Undecided, unknown_name
 from momlint.source.values import Invalid, Scalar, Table, Value, table_of
 
-_QUEUE_ARGUMENTS = ("message_ttl", "max_length", "dead_letter_exchange", "dead_letter_routing_key")
+_QUEUE_ARGUMENTS = ("auto_expires", "message_ttl", "max_length", "dead_letter_exchange", "dead_letter_routing_key")
 
 
 def apply(task: Task, requests: list[Request]) -> None:
@@ -69,11 +69,14 @@ def _body(task: Task) -> Table:
                 body = table_of(type=task.argument("exchange_type", "type", default="direct"))
             for name, default in flags.items():
                 flag = task.argument(name, default=default)
-                body.put(word(name), _located(to_bool(default if flag.unset else flag.value), None, flag))
+                is_unknown = flag.unset and kind == "queue"
+                value = flag if is_unknown else _located(to_bool(default if flag.unset else flag.value), None, flag)
+                body.put(word(name), value)
             arguments = _structure(task, "arguments")
             for name in _QUEUE_ARGUMENTS:
-                if isinstance(arguments, Table) and (value := task.argument(name)).value:
-                    arguments.put(word("x-" + name.replace("_", "-")), value._replace(plain="dead" not in name))
+                if isinstance(arguments, Table) and (given := task.argument(name)).value:
+                    key = "x-" + name.removeprefix("auto_").replace("_", "-")
+                    arguments.put(word(key), given._replace(plain="dead" not in name))
             body.put(word("arguments"), arguments)
     return body
 

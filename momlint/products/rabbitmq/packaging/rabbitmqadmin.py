@@ -41,7 +41,7 @@ _UNSUPPORTED: Final = re.compile(r"patch|(?:declare|update|delete)_\w+")
 _OBJECTS: Final = {
     "vhost": ("vhosts {name}", "default_queue_type"),
     "exchange": ("exchanges {vhost} {name}", "type internal arguments"),
-    "queue": ("queues {vhost} {name}", "type arguments"),
+    "queue": ("queues {vhost} {name}", "type arguments durable auto_delete"),
     "stream": ("queues {vhost} {name}", "type arguments"),
     "binding": ("bindings {vhost} e {source} {destination-type} {destination}", "routing_key arguments"),
     "policy": ("policies {vhost} {name}", "pattern definition priority apply-to"),
@@ -59,6 +59,8 @@ _LINK_OPTIONS: Final = {
     "uri": "uri",
     "max-hops": "max-hops",
     "ack-mode": "ack-mode",
+    "expires": "ttl",
+    "message-ttl": "message-ttl",
     "exchange": "exchange-name",
     "queue": "queue-name",
     **{

@@ -14,7 +14,7 @@ from momlint.source.values import Invalid, Scalar, Table, Value, table_of
 
 
 class Kind(NamedTuple):
-    """The API path of a kind, with ``spec`` fields in braces. `fields` are the other fields that affect routing."""
+    """The API path of a kind, with ``spec`` fields in braces. `fields` are the other fields that affect delivery."""
 
     path: str
     fields: str
@@ -24,23 +24,26 @@ KINDS: Final = {
     "Vhost": Kind("vhosts {name}", "defaultQueueType"),
     "Exchange": Kind("exchanges {vhost} {name}", "type arguments"),
     "SuperStream": Kind("exchanges {vhost} {name}", ""),
-    "Queue": Kind("queues {vhost} {name}", "type arguments"),
+    "Queue": Kind("queues {vhost} {name}", "type arguments durable autoDelete"),
     "Binding": Kind("bindings {vhost} e {source} {destinationType} {destination}", "routingKey arguments"),
     "Policy": Kind("policies {vhost} {name}", "pattern definition priority applyTo"),
     "OperatorPolicy": Kind("operator-policies {vhost} {name}", "pattern definition priority applyTo"),
     "Permission": Kind("permissions {vhost} {user}", ""),
     "TopicPermission": Kind("topic-permissions {vhost} {user}", ""),
-    "Federation": Kind("parameters federation-upstream {vhost} {name}", "maxHops exchange queue ackMode"),
+    "Federation": Kind(
+        "parameters federation-upstream {vhost} {name}", "maxHops exchange queue ackMode expires messageTTL"
+    ),
     "Shovel": Kind(
         "parameters shovel {vhost} {name}",
         "ackMode deleteAfter srcDeleteAfter srcProtocol srcAddress srcQueue srcExchange srcExchangeKey "
-        "destProtocol destAddress destQueue destExchange destExchangeKey",
+        "destProtocol destAddress destQueue destExchange destExchangeKey srcQueueArgs",
     ),
 }
 #: The keys of the ``uriSecret`` of each kind.
 _URIS: Final = {"Federation": ("uri",), "Shovel": ("srcUri", "destUri")}
 _DEFAULTS: Final = {"vhost": "/", "destinationType": "queue"}
-_SNAKE_CASE: Final = ("defaultQueueType", "routingKey")
+_SNAKE_CASE: Final = ("autoDelete", "defaultQueueType", "routingKey")
+_ZERO: Final = {"maxHops": "0", "expires": "0", "messageTTL": "0", "pattern": None}
 _MAX_PARTITIONS: Final = 999
 
 
@@ -52,9 +55,9 @@ def requests_of(resource: KubernetesObject, cluster: Cluster) -> list[Request]:
     if resource.kind == "OperatorPolicy":
         body.put(resource.name.with_value("apply-to"), resource.name.with_value("queues"))
     for field in kind.fields.split():
-        value = spec.table(field) if field in ("arguments", "definition") else spec.scalar(field)
+        value = spec.table(field) if field in ("arguments", "definition", "srcQueueArgs") else spec.scalar(field)
         # The operator omits a field that has Go's zero value.
-        is_zero = isinstance(value, Scalar) and value.value == {"maxHops": "0", "pattern": None}.get(field, "")
+        is_zero = isinstance(value, Scalar) and value.value == _ZERO.get(field, "")
         if value and not is_zero:
             body.put(spec.at[field].with_value(_api_key(field)), value)
     causes: dict[str, str] = {}
@@ -68,7 +71,7 @@ def requests_of(resource: KubernetesObject, cluster: Cluster) -> list[Request]:
 
 
 def _api_key(field: str) -> str:
-    return re.sub("(?=[A-Z])", "_" if field in _SNAKE_CASE else "-", field).lower()
+    return re.sub("(?<=[a-z])(?=[A-Z])", "_" if field in _SNAKE_CASE else "-", field).lower()
 
 
 def _segment(part: str, resource: KubernetesObject, cluster: Cluster) -> Scalar:

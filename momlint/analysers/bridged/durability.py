@@ -1,0 +1,206 @@
+"""Checks `durable`: a message that is published while one connection is down must still reach each subscriber.
+
+It does so if another path avoids the connection, or if the connection keeps the message until it is back. Only the
+connections on one delivering path can lose a message, so only their outages are searched.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Collection, Hashable, Iterator, Mapping, Sequence
+from dataclasses import replace
+from typing import NamedTuple
+
+from momlint.analysers.bridged.arrivals import Spot
+from momlint.analysers.bridged.classes import Passed, Rewritten, TopicClass
+from momlint.analysers.bridged.following import Followed, Follower, with_demand
+from momlint.analysers.bridged.form import Relay, texts
+from momlint.analysers.bridged.graph import MAX_STATES, Copy, Guards, sends
+from momlint.analysers.bridged.patterns import TooLarge
+from momlint.analysers.bridged.requirements import Requirement, Subscriber, requirements_of
+from momlint.analysers.bridged.states import Path
+from momlint.base.phrasing import phrase
+from momlint.findings import Draft, RelatedDraft, Witness
+from momlint.source.durability import KEPT, Durability, LinkDurability, worst
+from momlint.topology.resolved import Link
+
+#: The check reports at most this many settings that lose messages, and as many that may.
+MAX_FINDINGS = 200
+_ADVICE = "test the link in an outage, then remove `durable` from the requirement"
+
+
+class Risk(NamedTuple):
+    """A route that may lose its messages while the link of `step` is down. `cause` is the step to change."""
+
+    requirement: Requirement
+    source: int
+    subscriber: Subscriber
+    topic: str
+    path: Path
+    step: Passed
+    cause: Passed
+    durability: Durability
+
+
+def check_durability(relay: Relay, configured: Mapping[str, LinkDurability]) -> tuple[int, list[Draft]]:
+    """Return the number of routes that must be durable, and the findings about them. Raises `TooLarge`.
+
+    `configured` holds the links that come from broker configuration. A route that never delivers is left to MOM803.
+    """
+    requirements = requirements_of(relay)
+    durable = [requirement for requirement in requirements if requirement.topic.durable]
+    follower = Follower(with_demand(relay, requirements), durable)
+    check = _Check(follower.relay, [configured.get(link.id) for link in relay.topology.links])
+    for requirement in durable:
+        for followed in follower.follow(requirement):
+            check.add(requirement, followed)
+    return sum(requirement.routes for requirement in durable), [_draft(relay, risk) for risk in check.risks.values()]
+
+
+class _Check:
+    def __init__(self, relay: Relay, configured: Sequence[LinkDurability | None]) -> None:
+        #: One example for each setting.
+        self.risks: dict[Hashable, Risk] = {}
+        self._counts: Counter[str] = Counter()
+        self._relay = relay
+        self._connections: list[Hashable] = []
+        self._durability: list[Sequence[Durability]] = []
+        for arc in relay.arcs:
+            link, given = relay.topology.links[arc.link], configured[arc.link]
+            filters = given.filters if given else (_declared(link),) * len(arc.entries)
+            if link.alternatives:
+                doubt = Durability("unknown", phrase("standby-takes-messages"))
+                filters = tuple(worst(durability, doubt) for durability in filters)
+            self._connections.append(given.connection if given else arc.connection)
+            self._durability.append(filters)
+
+    def _of(self, step: Passed) -> Durability:
+        return self._durability[step.arc][step.entry]
+
+    def add(self, requirement: Requirement, followed: Followed) -> None:
+        """Record the risks of one class of a requirement's topics."""
+        found = followed.found
+        if all(self._of(step).state == "kept" for steps in found.steps.values() for step in steps):
+            return
+        for source in followed.arrivals.senders:
+            paths = followed.arrivals.paths_from(source)
+            outages = _Outages(self, found, source)
+            for number, spots in followed.accepted.items():
+                if self._counts["lost"] >= MAX_FINDINGS:
+                    return
+                if not any(spot in paths.spots for spot in spots):
+                    continue
+                path = paths.to_nearest(spots)
+                for step, cause, stated in self._weak_steps(path):
+                    if self._is_settled(cause, stated) or outages.delivers(step, spots, certainly=True):
+                        continue
+                    is_doubtful = stated.state == "lost" and outages.delivers(step, spots, certainly=False)
+                    durability = Durability("unknown", phrase("other-path-unknown")) if is_doubtful else stated
+                    if not self._is_settled(cause, durability):
+                        topic, subscriber = self._relay.language.text(found.example), requirement.subscribers[number]
+                        risk = Risk(requirement, source, subscriber, topic, path, step, cause, durability)
+                        self.risks[_setting(cause, durability)] = risk
+                        self._counts[durability.state] += 1
+
+    def _is_settled(self, cause: Passed, durability: Durability) -> bool:
+        return _setting(cause, durability) in self.risks or self._counts[durability.state] >= MAX_FINDINGS
+
+    def _weak_steps(self, path: Path) -> Iterator[tuple[Passed, Passed, Durability]]:
+        """Yield each step that may not keep a message of this path, with the step that causes it and the reason."""
+        lowering: Passed | None = None
+        for step in path:
+            durability = self._of(step)
+            if durability.state != "kept":
+                yield step, step, durability
+            elif lowering is not None and durability.needs_qos:
+                earlier = self._of(lowering)
+                if earlier.lowers_qos:
+                    link = self._relay.topology.links[self._relay.arcs[lowering.arc].link]
+                    earlier = earlier._replace(state="lost", reason=phrase("lowered-qos", link=link.id))
+                yield step, lowering, earlier
+            if durability.lowers_qos or durability.state == "unknown":
+                lowering = step
+
+    def reached(self, found: TopicClass, source: int, connection: Hashable, *, certainly: bool) -> set[Spot]:
+        """Return where a message of an outage of `connection` arrives, `certainly` or else possibly."""
+        relay, view = self._relay, replace(found, steps={})
+        states = [(Copy(source, Rewritten(), 0, frozenset(), "", -1), False)]
+        seen = set(states)
+        for copy, is_lowered in states:
+            view.steps[copy[:2]] = tuple(
+                step
+                for step in found.steps[copy[:2]]
+                if self._connections[step.arc] != connection or _keeps(self._of(step), is_lowered, certainly)
+            )
+            for step, after in sends(relay, view, copy, Guards()):
+                durability = self._of(step)
+                state = after, is_lowered or durability.lowers_qos or (certainly and durability.state == "unknown")
+                if state not in seen and after[:2] not in found.deep:
+                    seen.add(state)
+                    states.append(state)
+            if len(states) > MAX_STATES:
+                raise TooLarge
+        return {copy[:2] for copy, _ in states}
+
+    def connection(self, step: Passed) -> Hashable:
+        """Return what identifies the links that are down together with that of `step`."""
+        return self._connections[step.arc]
+
+
+class _Outages:
+    """Where the messages of one class and publisher arrive after each outage."""
+
+    def __init__(self, check: _Check, found: TopicClass, source: int) -> None:
+        self._check, self._found, self._source = check, found, source
+        self._reached: dict[tuple[Hashable, bool], set[Spot]] = {}
+
+    def delivers(self, step: Passed, spots: Collection[Spot], *, certainly: bool) -> bool:
+        """Return whether a message that is published while the link of `step` is down reaches one of `spots`."""
+        key = self._check.connection(step), certainly
+        if key not in self._reached:
+            self._reached[key] = self._check.reached(self._found, self._source, key[0], certainly=certainly)
+        return not self._reached[key].isdisjoint(spots)
+
+
+def _keeps(durability: Durability, is_lowered: bool, certainly: bool) -> bool:
+    if durability.state == "unknown":
+        return not certainly
+    return durability.state == "kept" and not (is_lowered and durability.needs_qos)
+
+
+def _setting(cause: Passed, durability: Durability) -> Hashable:
+    return durability.state, durability.location or cause.arc
+
+
+def _declared(link: Link) -> Durability:
+    """Return the durability of a link in a topology file."""
+    if link.durable is None:
+        advice = "set `durable` on the link to say whether it keeps messages while it is down"
+        return Durability("unknown", phrase("durability-not-stated"), advice)
+    advice = "make the real link keep its messages, or add a second path"
+    return KEPT if link.durable else Durability("lost", phrase("declared-not-durable"), advice)
+
+
+def _draft(relay: Relay, risk: Risk) -> Draft:
+    durability, topic = risk.durability, risk.requirement.topic
+    link = relay.topology.links[relay.arcs[risk.step.arc].link].id
+    place = relay.arcs[risk.cause.arc].place._replace(setting=durability.location)
+    related = (RelatedDraft(topic.durable_place, "`durable` is required here"),)
+    if durability.state == "unknown":
+        why = durability.reason or phrase("durability-not-modelled")
+        message = phrase("durability-unknown", topic=topic.name, link=link, why=why)
+        return Draft("MOM816", place, message, durability.advice or _ADVICE, related=related)
+    source, subscriber = relay.names[risk.source], relay.names[relay.owners[risk.subscriber.broker]]
+    walk = texts(relay, (risk.source, *(relay.arcs[step.arc].head for step in risk.path)))
+    return Draft(
+        "MOM820",
+        place,
+        phrase(
+            "lost-in-outage", topic=topic.name, source=source, subscriber=subscriber, link=link, why=durability.reason
+        ),
+        durability.advice,
+        Witness(source=source, destination=subscriber, topic=risk.topic, walk=walk),
+        related=related,
+        label="loses messages",
+        data={"topic": topic.name, "link": link},
+    )

@@ -1,0 +1,75 @@
+"""Decides whether the messages of an Artemis link survive an outage."""
+
+from __future__ import annotations
+
+from momlint.base.phrasing import phrase
+from momlint.network.broker import BrokerView
+from momlint.network.durability import lost_by, unknown
+from momlint.network.locations import Token
+from momlint.products.artemis.model import Server, is_match
+from momlint.products.xml_syntax import Element
+from momlint.source.durability import KEPT, Durability, worst
+
+#: The address settings that remove waiting messages, each with the value that turns it off.
+REMOVING = {"expiry-delay": "-1", "max-expiry-delay": "-1", "default-purge-on-no-consumers": "false"}
+
+
+def _setting(element: Element, key: str) -> Token | None:
+    return element.attributes.get(key) or element.value(key)
+
+
+def declared_durability(broker: BrokerView, queue: Element) -> Durability:
+    """Return the durability that follows from the declaration of a queue."""
+    purges = _setting(queue, "purge-on-no-consumers")
+    is_purged = purges is not None and purges.text.lower() not in ("false", "0")
+    reason = phrase("queue-purged")
+    return worst(durable_flag(broker, queue), lost_by(broker, purges, is_purged, reason, "set it to `false`"))
+
+
+def durable_flag(broker: BrokerView, element: Element) -> Durability:
+    """Return the durability of a queue or mirror, which is durable by default."""
+    flag = _setting(element, "durable")
+    is_off = flag is not None and flag.text.lower() not in ("true", "1")
+    return lost_by(broker, flag, is_off, phrase("transient-queue"), "set `durable` to `true`")
+
+
+def reconnection(broker: BrokerView, link: Element) -> Durability:
+    """Return whether a bridge or broker connection keeps trying to reconnect, as it does by default."""
+    limit = _setting(link, "reconnect-attempts")
+    return lost_by(
+        broker, limit, limit is not None and limit.text != "-1", phrase("stops-reconnecting"), "set it to -1"
+    )
+
+
+def queue_durability(broker: BrokerView, server: Server, name: str) -> Durability:
+    """Return whether a queue keeps its messages without a consumer."""
+    queue = server.declared_queues.get(name.rpartition("::")[2])
+    if queue is None:
+        return Durability("unknown", phrase("remote-queue-unknown"), "declare the queue in `addresses`")
+    return worst(queue.durability, address_durability(broker, server, server.wildcards.standard(queue.address)))
+
+
+def address_durability(broker: BrokerView, server: Server, address: str | None) -> Durability:
+    """Return whether the address settings let messages wait. Without `address`, any of the settings may apply."""
+    parts = []
+    for key, off in REMOVING.items():
+        stated = server.removing.get(key, {})
+        values = [value for match, value in stated.items() if address is None or is_match(match, address)]
+        for value in values:
+            reason = phrase("messages-expire", key=key) if off == "-1" else phrase("queue-purged")
+            found = lost_by(broker, value, value.text.lower() != off, reason, f"set it to `{off}` for this address")
+            # A more specific match may override the setting, and so may a queue's own flag.
+            is_certain = address is not None and off == "-1" and all(other.text != off for other in values)
+            if found != KEPT and not is_certain:
+                found = unknown(broker, value.at, phrase("setting-may-apply", key=key), found.advice)
+            parts.append(found)
+    return worst(*parts)
+
+
+def federation_durability(broker: BrokerView, policy: Element) -> Durability:
+    """Return whether the upstream broker keeps the queue of a core address policy. By default it does for an hour."""
+    flag = policy.attributes.get("auto-delete", Token("true", policy.at))
+    if "auto-delete-message-count" in policy.attributes and flag.text != "false":
+        return unknown(broker, flag.at, phrase("setting-may-apply", key="auto-delete"), 'set `auto-delete="false"`')
+    advice = 'set `auto-delete="false"`, and delete the upstream queue yourself when you remove the federation'
+    return lost_by(broker, flag, flag.text not in ("false", "0"), phrase("queue-expires", key="auto-delete"), advice)

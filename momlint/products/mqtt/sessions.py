@@ -1,0 +1,141 @@
+"""Decides whether the messages of an MQTT bridge survive an outage.
+
+The sending broker must queue them. That is the bridge's own broker for outgoing topics, and the remote broker, in the
+bridge's session, for incoming ones.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from typing import Final
+
+from momlint.base.phrasing import phrase, reason_of
+from momlint.network.broker import BrokerView
+from momlint.network.durability import lost_by, unknown
+from momlint.network.locations import At, Token
+from momlint.network.model import Filter, Route
+from momlint.products.mqtt.filters import overlap
+from momlint.products.mqtt.server import server_of
+from momlint.source.durability import KEPT, UNSTATED, Durability, worst
+
+#: The general settings of Mosquitto and VerneMQ that decide what a broker queues.
+QUEUEING: Final = ("persistent_client_expiration", "queue_qos0_messages", "max_offline_messages", "max_qos")
+_ON: Final = ("true", "1", "on")
+#: The session expiry interval that stands for never.
+_FOREVER: Final = "4294967295"
+#: The maximum number of filter pairs of one bridge that are tested for overlap.
+_MAX_PAIRS: Final = 5_000
+
+
+def qos_durability(broker: BrokerView, level: Token) -> Durability:
+    """Return the durability that follows from the QoS level of a subscription or publication."""
+    advice = "use QoS 1; a message may then arrive twice after an outage"
+    found = lost_by(broker, level, level.text == "0", phrase("qos-0"), advice)
+    return found._replace(lowers_qos=level.text == "0", needs_qos=True)
+
+
+def with_levels(broker: BrokerView, filters: Sequence[Filter], levels: Sequence[str]) -> tuple[Filter, ...]:
+    """Give each topic line the durability of its QoS level. It is unknown where an overlapping line may decide."""
+    lines = [
+        entry._replace(durability=qos_durability(broker, Token(level or "0", entry.at)))
+        for entry, level in zip(filters, levels, strict=True)
+    ]
+    weak = [number for number, entry in enumerate(lines) if entry.durability.state != "kept"]
+    strong = [number for number, entry in enumerate(lines) if entry.durability.state == "kept"]
+    is_tested = len(weak) * len(strong) <= _MAX_PAIRS
+    doubtful = set() if is_tested else {*weak, *strong}
+    for low in weak if is_tested else ():
+        for high in strong:
+            if overlap(lines[low].pattern, lines[high].pattern):
+                # A later line stands only for the topics that the earlier one leaves.
+                doubtful.update((high, low) if low < high else (high,))
+    for number in doubtful:
+        doubt = unknown(broker, lines[number].at, phrase("mixed-qos"), "use QoS 1 on all lines that overlap")
+        lines[number] = lines[number]._replace(durability=doubt)
+    return tuple(lines)
+
+
+def bridge_durability(broker: BrokerView, settings: Mapping[str, Token], at: At, *, outward: bool) -> Durability:
+    """Return the durability that follows from the settings of the Mosquitto or VerneMQ bridge at `at`."""
+    if broker.kind == "vernemq" and outward:
+        size = settings.get("max_outgoing_buffered_messages", Token("0", at))
+        advice = "set `max_outgoing_buffered_messages` to the number of messages in the longest outage"
+        return lost_by(broker, size, size.text == "0", phrase("bridge-without-buffer"), advice)
+    if broker.kind == "rsmb":
+        return UNSTATED
+    key = "local_cleansession" if outward and "local_cleansession" in settings else "cleansession"
+    clean, off = settings.get(key), "off" if broker.kind == "vernemq" else "false"
+    parts = [clean_session(broker, key, clean, off)]
+    start = settings.get("start_type", Token("automatic", at))
+    advice = "set `start_type automatic`"
+    parts.append(lost_by(broker, start, start.text == "once", phrase("never-reconnects"), advice))
+    if start.text == "lazy":
+        parts.append(unknown(broker, start.at, phrase("lazy-bridge"), advice))
+    version = settings.get("bridge_protocol_version") or settings.get("mqtt_version")
+    if not outward and version is not None:
+        expiry = settings.get("bridge_session_expiry_interval")
+        if version.text == "5":
+            parts.append(unknown(broker, version.at, phrase("session-expiry-unknown")))
+        elif version.text != "mqttv50" or expiry is None:
+            advice = "use `mqttv311` with `try_private true`; an MQTT 5 session needs `bridge_session_expiry_interval`"
+            parts.append(lost_by(broker, version, version.text == "mqttv50", phrase("session-ends"), advice))
+        else:
+            reason = phrase("session-expires", key="bridge_session_expiry_interval")
+            parts.append(
+                lost_by(broker, expiry, expiry.text != _FOREVER, reason, "use `mqttv311`, which has no expiry")
+            )
+    return worst(*parts)
+
+
+def clean_session(broker: BrokerView, key: str, value: Token | None, off: str = "false") -> Durability:
+    """Return the durability that follows from a client's switch for clean sessions."""
+    is_on = value is not None and value.text.lower() in _ON
+    advice = f"set `{key}` to `{off}`, and give the connection a unique client id that does not change"
+    return lost_by(broker, value, is_on, phrase("clean-session", key=key), advice)
+
+
+def session_durability(broker: BrokerView) -> Durability:
+    """Return whether a broker keeps the persistent session of an MQTT 3 client, with its messages."""
+    if broker.kind not in ("mosquitto", "vernemq"):
+        return Durability("unknown", phrase("session-expiry-unknown"))
+    settings = server_of(broker).queueing
+    expiry, size = settings.get("persistent_client_expiration"), settings.get("max_offline_messages")
+    expires = expiry is not None and expiry.text != "never"
+    reason = phrase("session-expires", key="persistent_client_expiration")
+    advice = "remove the setting if the broker has room for abandoned sessions, or let this broker push the topics"
+    return worst(
+        lost_by(broker, expiry, expires, reason, advice),
+        lost_by(broker, size, size is not None and size.text == "0", phrase("no-offline-queue"), "raise the limit"),
+        _max_qos(broker),
+    )
+
+
+def with_sessions(broker: BrokerView, route: Route, remote: BrokerView | None) -> Route:
+    """Return a bridge's route under the general settings of both brokers. `remote` is None if they are unknown."""
+    sender = broker if route.outward else remote
+    if sender is None:
+        other = Durability("unknown", phrase("session-expiry-unknown"))
+    elif route.outward:
+        other = KEPT if remote is None else _max_qos(remote)
+    else:
+        other = session_durability(sender)
+    if len(route.remote.addresses) > 1:
+        other = worst(other, unknown(broker, route.remote.addresses[1].at, phrase("standby-takes-messages")))
+    filters = route.filters
+    queued = None if sender is None else server_of(sender).queueing.get("queue_qos0_messages")
+    if queued is not None and queued.text not in ("false", "0"):
+        filters = tuple(map(_queued_at_qos_0, filters))
+    return route._replace(filters=filters, durability=worst(route.durability, other))
+
+
+def _queued_at_qos_0(entry: Filter) -> Filter:
+    if reason_of(entry.durability.reason) != "qos-0":
+        return entry
+    return entry._replace(durability=entry.durability._replace(state="unknown", reason=phrase("queued-qos-0")))
+
+
+def _max_qos(broker: BrokerView) -> Durability:
+    level = server_of(broker).queueing.get("max_qos")
+    if level is None or level.text in ("1", "2"):
+        return KEPT
+    return unknown(broker, level.at, phrase("listener-limits-qos"), "set `max_qos` to 1 or 2")

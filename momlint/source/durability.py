@@ -1,0 +1,44 @@
+"""Says what happens to the messages of a link while it is down. The products set this, and one check reads it."""
+
+from __future__ import annotations
+
+from collections.abc import Hashable
+from typing import Final, Literal, NamedTuple
+
+from momlint.findings import Span
+
+
+class Durability(NamedTuple):
+    """Whether a message that is published during an outage crosses the link afterwards.
+
+    Unless it is ``kept``, the clause `reason` says why, `advice` says what to change, and `location` is the file and
+    span of the setting. Without a location, the link itself is the cause.
+    """
+
+    state: Literal["kept", "lost", "unknown"]
+    reason: str = ""
+    advice: str = ""
+    location: tuple[str, Span] | None = None
+    #: Whether messages leave the link with MQTT QoS 0, and whether the link keeps only those with a higher level.
+    lowers_qos: bool = False
+    needs_qos: bool = False
+
+
+KEPT: Final = Durability("kept")
+#: The durability of a link whose product does not state it.
+UNSTATED: Final = Durability("unknown")
+_RANKS: Final = {"lost": 0, "unknown": 1, "kept": 2}
+
+
+def worst(*parts: Durability) -> Durability:
+    """Return the durability of a link that needs all these parts. The first of the worst parts gives the reason."""
+    first = min(parts, key=lambda part: _RANKS[part.state], default=KEPT)
+    lowers, needs = any(part.lowers_qos for part in parts), any(part.needs_qos for part in parts)
+    return first._replace(lowers_qos=lowers, needs_qos=needs) if lowers or needs else first
+
+
+class LinkDurability(NamedTuple):
+    """The durability of each filter of a link. Links with the same `connection` are down together."""
+
+    connection: Hashable
+    filters: tuple[Durability, ...]

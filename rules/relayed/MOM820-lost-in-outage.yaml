@@ -1,0 +1,31 @@
+code: MOM820
+id: lost-in-outage
+title: Messages are lost while a link is down
+severity: error
+since: "0.2.0"
+why: >-
+  `durable` requires that a message arrives even if a link on its path is down when it is published. QoS 0, a clean or
+  expiring session, an early acknowledgement or a temporary queue loses such messages without an error. The check covers
+  one link at a time, for an outage of any length, and accepts a second path that avoids the link. It assumes that
+  publishers use QoS 1 or persistent messages without an expiry, that brokers stay up, and that queues have room.
+remedy: >-
+  Change the setting that the finding shows. Consumers must then tolerate a duplicate after an outage, and the sending
+  broker needs room for the backlog. If some loss is acceptable, remove `durable`.
+mend: >-
+  No automatic fix: keeping messages costs memory or disk space, and can cause duplicates.
+bad: |
+  momlint: 1
+  brokers: {meter: , billing: }
+  routing: {protocol: relay, syntax: mqtt}
+  links:
+    - {from: meter, to: billing, durable: false}
+  topics:
+    "reading/#": {publishers: [meter], subscribers: [billing], durable: true}
+good: |
+  momlint: 1
+  brokers: {meter: , billing: }
+  routing: {protocol: relay, syntax: mqtt}
+  links:
+    - {from: meter, to: billing, durable: true}
+  topics:
+    "reading/#": {publishers: [meter], subscribers: [billing], durable: true}

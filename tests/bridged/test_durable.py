@@ -1,0 +1,72 @@
+"""Tests the search for `durable` on hand-written links."""
+
+from __future__ import annotations
+
+import random
+from pathlib import Path
+
+import pytest
+
+import momlint
+from momlint.cli import main
+from tests.budget import examples
+
+#: The tail, head and `durable` of a link. Brokers are numbered, and links lead to higher numbers.
+Link = tuple[int, int, bool | None]
+
+
+def topology(links: list[Link], last: int) -> str:
+    lines = ["momlint: 1", "routing: {protocol: relay, syntax: mqtt}", "brokers:"]
+    lines += [*(f"  b{number}:" for number in range(last + 1)), "links:"]
+    for number, (tail, head, durable) in enumerate(links):
+        stated = "" if durable is None else f", durable: {str(durable).lower()}"
+        lines.append(f"  - {{id: l{number}, from: b{tail}, to: b{head}{stated}}}")
+    return "\n".join([*lines, "topics:", f'  "t/#": {{publishers: [b0], subscribers: [b{last}], durable: true}}', ""])
+
+
+def connects(links: list[Link], last: int) -> bool:
+    reached = {0}
+    for tail, head, _ in sorted(links, key=lambda link: link[0]):
+        if tail in reached:
+            reached.add(head)
+    return last in reached
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("seed", range(examples(200)))
+def test_exactly_the_links_without_a_detour_matter(seed: int) -> None:
+    draw = random.Random(seed)
+    last = draw.randint(1, 4)
+    pairs = [sorted(draw.sample(range(last + 1), 2)) for _ in range(draw.randint(last, 2 * last))]
+    links = [(tail, head, draw.choice([True, False, None])) for tail, head in pairs]
+    expected = {
+        ("MOM820" if durable is False else "MOM816", last + 6 + number)
+        for number, (_, _, durable) in enumerate(links)
+        if not durable and connects(links, last) and not connects(links[:number] + links[number + 1 :], last)
+    }
+    findings = momlint.check_text(topology(links, last), select=["MOM816", "MOM820"]).findings
+    assert {(finding.code, finding.span.start.line) for finding in findings} == expected
+
+
+@pytest.mark.parametrize(("durable", "verdict"), [(True, "Proved"), (False, "Failed"), (None, "Incomplete")])
+def test_the_verdict_follows_the_link(
+    durable: bool | None, verdict: str, tmp_path: Path, capsys: pytest.CaptureFixture[str]
+) -> None:
+    (tmp_path / "topology.yaml").write_text(topology([(0, 1, durable)], 1))
+    main(["check", str(tmp_path / "topology.yaml")])
+    last = capsys.readouterr().out.splitlines()[-1]
+    assert last.startswith(verdict)
+    assert ("if publishers use QoS 1" in last) == bool(durable)
+
+
+def test_an_ignored_doubt_is_no_proof() -> None:
+    assert not momlint.check_text(topology([(0, 1, None)], 1), ignore=["MOM816"]).summary.complete
+
+
+def test_import_leaves_durability_unknown(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
+    (tmp_path / "a.conf").write_text("connection up\naddress b.example:1883\ntopic t in 1\n")
+    main(["import", str(tmp_path / "a.conf")])
+    imported = capsys.readouterr().out
+    requirement = 'topics:\n  t: {publishers: ["b.example*"], subscribers: [a], durable: true}\n'
+    report = momlint.check_text(imported + requirement, ignore=["MOM805"])
+    assert [finding.reason for finding in report.findings] == ["durability-unknown"]
