@@ -70,6 +70,7 @@ nav:
       - Qpid Dispatch and Skupper: brokers/qpid.md
   - Guides:
       - Check Mosquitto bridges: guides/mosquitto-federation.md
+      - Prove delivery: guides/requirements.md
       - Automatic fixes: guides/fixing.md
       - Plan recovery tables: guides/recovery-tables.md
       - Continuous integration: ci-integration.md

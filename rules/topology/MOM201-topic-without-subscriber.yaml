@@ -5,9 +5,11 @@ severity: warning
 since: "0.1.0"
 why: >-
   Messages published on the topic are never received. Either the topic wastes bandwidth, or its subscribers are
-  missing from the file.
+  missing from the file. In a bridged topology, this rule reports an entry of `publications` that reaches no
+  subscription.
 remedy: >-
-  List the subscribing brokers under `subscribers`, or remove the topic.
+  List the subscribing brokers under `subscribers`, or remove the topic. For a publication, correct the filters of the
+  links on its path.
 mend: >-
   No automatic fix: momlint cannot know which clients subscribe.
 bad: |
