@@ -52,6 +52,7 @@ class Comparison:
     - `left_out`: scenarios skipped because one version lacks the element, or lacks a recovery colour for it.
     - `too_many`: the number of tolerated scenarios, if there were too many to compare.
     - `incomplete`: the input that could not be read.
+    - `colour`: the only colour that was compared, if one was selected.
     """
 
     old: str
@@ -62,6 +63,7 @@ class Comparison:
     too_many: int = 0
     changes: tuple[Change, ...] = ()
     incomplete: tuple[str, ...] = ()
+    colour: str | None = None
 
     def of(self, kind: Kind) -> list[Change]:
         """Return the changes of one kind."""

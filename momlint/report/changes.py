@@ -161,6 +161,7 @@ def _counts(comparison: Comparison) -> str:
 
 def _closing(comparison: Comparison) -> list[str]:
     states = "in normal operation" if comparison.failures == 1 else f"in {comparison.failures:,} scenarios"
+    states = states if comparison.colour is None else f"in colour {comparison.colour}"
     counts = _counts(comparison)
     summary = f"{counts[:1].upper()}{counts[1:]}; {counted(comparison.pairs, 'pair')} compared, {states}."
     return [summary, *omissions(comparison)]

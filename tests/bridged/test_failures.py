@@ -200,6 +200,14 @@ def test_diff_selects_a_colour() -> None:
     assert codes == [0, 1, 2]
 
 
+def test_diff_selects_a_colour_of_a_routed_topology() -> None:
+    old = (Path(__file__).parents[2] / "examples/triangle/topology.yaml").read_text()
+    write({"old.yaml": old, "new.yaml": old.replace("{to: 2, via: 3, colours: [2]}", "{to: 2, via: 2, colours: [2]}")})
+    assert run("diff", "old.yaml", "new.yaml", "--colour=1")[0] == 0
+    code, output = run("diff", "old.yaml", "new.yaml", "--colour=2")
+    assert (code, output.endswith("compared, in colour 2.\n")) == (1, True)
+
+
 def test_fix_leaves_a_loop_that_exists_only_after_failover() -> None:
     edge = bridge("up", "hub:1883 core:1883", "alarm/# out")
     files = mosquittos("d", edge=edge, hub="", core=bridge("down", "edge:1883", "alarm/# out"))

@@ -59,7 +59,7 @@ def compare(
     names = list(dict.fromkeys((*after.brokers, *before.brokers)))
     left_out = tuple(described[one] for one in wanted if one not in set(common))
     pairs = int(np.count_nonzero(before.needed(names) | after.needed(names)))
-    return Comparison(old.name, new.name, pairs, len(common), left_out, too_many, changes)
+    return Comparison(old.name, new.name, pairs, len(common), left_out, too_many, changes, colour=colour)
 
 
 def _circumstances(failed: _Names, before: _Side, after: _Side) -> FailureScenario:
