@@ -82,7 +82,7 @@ def test_every_name_that_is_looked_up_is_known_in_all_sections(monkeypatch: pyte
 def check_looked_up(monkeypatch: pytest.MonkeyPatch, text: str, file: str) -> None:
     opened, found = looked_up(monkeypatch, text, file)
     for loaded in opened.topologies:
-        if any(source.file.endswith((".conf", ".json", ".xml", ".properties")) for source in loaded.sources):
+        if loaded.kinds:
             continue
         known = {(use.name, use.file, use.span) for use in uses(loaded) if use.kind == "broker"}
         models = {id(one.model) for one in loaded.checked}

@@ -15,7 +15,6 @@ from momlint.analysers.temporal.syntax import Binary, FormulaError, Name, Set, U
 from momlint.analysers.temporal.syntax import Node as Formula
 from momlint.base.records import dataclass
 from momlint.findings import Span
-from momlint.products.registry import may_be_native
 from momlint.source import MappingNode, Node, ScalarNode, SequenceNode, inside
 from momlint.topology.load import LoadedTopology
 
@@ -93,7 +92,7 @@ def uses(loaded: LoadedTopology) -> list[Use]:
     names = _Names(loaded)
     for source, document in loaded.documents:
         # Skip documents generated from broker configuration files.
-        if document.root is None or may_be_native(source.file):
+        if document.root is None or source.file in loaded.kinds:
             continue
         for use in names.of(source.file, source.lines, document.root):
             known = found.get((use.file, use.span))
