@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from functools import partial
 from typing import TYPE_CHECKING, TypeAlias
@@ -29,6 +29,7 @@ from momlint.products.registry import PRODUCTS, kind_of
 from momlint.topology.files import directory, is_address
 from momlint.topology.files import join as join_path
 from momlint.topology.load import LoadedTopology, Reject, config_place, version_place
+from momlint.topology.syntaxes import WILDCARDS, has_wildcards
 from momlint.topology.validate import Checked
 
 if TYPE_CHECKING:
@@ -140,6 +141,9 @@ def settings_of(documents: Sequence[Checked], others: tuple[str, ...], prefixes:
     subscriptions: dict[str, list[tuple[str, Syntax | None]]] = {}
     for entry in (entry for model in models for entry in model.subscriptions or ()):
         subscriptions.setdefault(entry.at, []).append((entry.filter, entry.syntax))
+    by_pattern: dict[str, list[tuple[str, Syntax | None]]] = {}
+    for broker, filter_ in _required_subscriptions(models, is_partial=not lists_brokers):
+        (by_pattern if "*" in broker else subscriptions).setdefault(broker, []).append((filter_, None))
     return Manifest(
         exists=lists_brokers,
         replaces_clients=any(model.subscriptions is not None or (lists_brokers and model.topics) for model in models),
@@ -148,6 +152,7 @@ def settings_of(documents: Sequence[Checked], others: tuple[str, ...], prefixes:
         others=others,
         closed=any(model.closed for model in models),
         subscriptions=subscriptions,
+        pattern_subscriptions=by_pattern,
         declares_interest=any(model.subscriptions is not None or model.topics or model.specs for model in models),
         prefixes=prefixes,
         topics=tuple(name for model in models for name in model.topics or ()),
@@ -160,6 +165,17 @@ def settings_of(documents: Sequence[Checked], others: tuple[str, ...], prefixes:
             for name, one in (model.queues or {}).items()
         ),
     )
+
+
+def _required_subscriptions(models: Sequence[TopologyFile], *, is_partial: bool) -> Iterator[tuple[str, str]]:
+    """Yield the broker and filter of each subscriber in `topics`, except those of a manifest's plain topics."""
+    for key, topic in (entry for model in models for entry in (model.topics or {}).items()):
+        if topic is None:
+            continue
+        # The topic syntax is not known yet.
+        is_filter = any(has_wildcards(key, syntax) for syntax in WILDCARDS)
+        if is_partial or is_filter or topic.arrives_as or topic.never or topic.max_hops is not None:
+            yield from ((item, topic.arrives_as or key) for item in topic.subscribers or () if isinstance(item, str))
 
 
 def _required_queues(models: Sequence[TopologyFile]) -> tuple[tuple[str, str], ...]:

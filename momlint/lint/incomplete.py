@@ -136,6 +136,10 @@ def _key(finding: Finding) -> tuple[str, str, Span]:
 def _withdraw(result: FileResult, codes: frozenset[str], alternative: FileResult) -> None:
     """Remove the findings with these codes, unless the `alternative` result has them too."""
     confirmed = set(map(_key, alternative.findings))
+    # In a network of routers, MOM201 is about the topology file alone.
+    confirmed.update(
+        _key(one) for one in result.findings if one.code == "MOM201" and one.reason != "publication-unheard"
+    )
     result.findings = [one for one in result.findings if one.code not in codes or _key(one) in confirmed]
     result.proof.codes -= codes - alternative.proof.codes
 

@@ -6,6 +6,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Literal, NamedTuple, TypeAlias
 
+from momlint.base.globs import matching_names
 from momlint.network.addresses import Address
 from momlint.network.broker import Broker, BrokerView
 from momlint.network.locations import At
@@ -70,6 +71,8 @@ class Manifest(NamedTuple):
     others: tuple[str, ...] = ()
     closed: bool = False
     subscriptions: Mapping[str, Sequence[tuple[str, Syntax | None]]] = {}
+    #: Like `subscriptions`, for the subscribers that `topics` names by a pattern with ``*``.
+    pattern_subscriptions: Mapping[str, Sequence[tuple[str, Syntax | None]]] = {}
     declares_interest: bool = False
     prefixes: Mapping[str, str] = {}
     queues: tuple[Queue, ...] = ()
@@ -234,5 +237,8 @@ class Peers:
     def subscribed(self, broker: BrokerView, key: str) -> list[str]:
         """Return the filters that the manifest subscribes to at a node, in the product's topic syntax."""
         own = self.brokers[broker.id].family.syntax
-        subscriptions = self.manifest.subscriptions.get(self.name(broker.id, key), ())
+        name = self.name(broker.id, key)
+        subscriptions = [*self.manifest.subscriptions.get(name, ())]
+        for pattern, filters in self.manifest.pattern_subscriptions.items():
+            subscriptions += filters if matching_names(pattern, (name,)) else ()
         return [translated(pattern, syntax or self.syntax, own) for pattern, syntax in subscriptions]

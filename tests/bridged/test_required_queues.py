@@ -120,3 +120,18 @@ def test_a_product_without_queues_gives_incomplete():
     report = checked({"a.conf": mosquitto("b"), "b.conf": mosquitto()}, topics)
     assert reasons(report) == ["required-queue-not-checked"]
     assert verdict(report).startswith("Incomplete")
+
+
+def test_a_subscriber_sees_an_exclusive_divert():
+    exclusive = ARTEMIS.replace("</divert>", "<exclusive>true</exclusive></divert>")
+    report = checked({"hub.xml": exclusive}, '"orders.#": {publishers: [hub], subscribers: ["h*"]}')
+    assert [finding.code for finding in report.findings] == ["MOM803"]
+
+
+@pytest.mark.parametrize(("key", "is_proved"), [("public.>", True), ("secret.>", False)])
+def test_a_subscriber_sees_the_permissions_of_a_nats_route(key, is_proved):
+    server = "server_name: {0}\ncluster {{ name: c, port: 6222, routes: [nats://{1}:6222]\n{2} }}\n"
+    denying = 'permissions { import { deny: ["secret.>"] } }'
+    files = {"a.conf": server.format("a", "b", ""), "b.conf": server.format("b", "a", denying)}
+    report = checked(files, f'"{key}": {{publishers: [a], subscribers: [b]}}')
+    assert verdict(report).startswith("Proved" if is_proved else "Failed")

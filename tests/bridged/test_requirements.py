@@ -20,6 +20,7 @@ from momlint.base.errors import ReplayError
 from momlint.inputs.opening import open_bytes
 from tests.bridged import brute
 from tests.budget import ALL
+from tests.inputs.support import verdict
 
 FACTORY = """\
 momlint: 1
@@ -139,6 +140,7 @@ def test_a_publication_that_reaches_no_subscription(reduce_from, monkeypatch):
     )
     report = momlint.check_text(text, "t.yaml", ignore=["MOM501", "MOM805"])
     assert found(report) == [("MOM201", 10)]
+    assert verdict(report).startswith("Not proved")
 
 
 def with_requirement(rng, generate):
