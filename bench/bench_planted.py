@@ -1,0 +1,33 @@
+"""Plants one typo or wrong direction in random deployments, and counts the findings that lead to the planted line.
+
+Usage: python -m bench.bench_planted [FIRST_SEED [COUNT]]
+"""
+
+from __future__ import annotations
+
+import sys
+import tempfile
+from pathlib import Path
+
+from tests.bridged.planted import PRODUCTS, plant
+
+
+def main(first: int = 0, count: int = 300) -> None:
+    """Print the seeds that miss the planted line, and a table with a row for each product."""
+    trials = []
+    for seed in range(first, first + count):
+        with tempfile.TemporaryDirectory() as folder:
+            trials.append(trial := plant(seed, Path(folder)))
+        if not trial.is_located:
+            print(f"seed {seed}: {trial.product}, {trial.kind}: {[finding.code for finding in trial.findings]}")
+    print("| Input | Deployments | Reported as MOM803 | Primary location | Primary or related |")
+    print("|---|--:|--:|--:|--:|")
+    for product in (*PRODUCTS, "All"):
+        own = [trial for trial in trials if product in (trial.product, "All")]
+        undelivered = sum(any(finding.code == "MOM803" for finding in trial.findings) for trial in own)
+        located, mentioned = sum(trial.is_located for trial in own), sum(trial.is_mentioned for trial in own)
+        print(f"| {product} | {len(own)} | {undelivered} | {located} | {mentioned} |")
+
+
+if __name__ == "__main__":
+    main(*map(int, sys.argv[1:]))
