@@ -170,7 +170,7 @@ class Draft:
     `message` states the problem in one sentence, `label` annotates the primary location, and `help` gives advice. They
     do not repeat `witness`, `affected` or `related`, which the reports add. `data` holds the names in the message.
     `steps` locates the line that forwards each hop of the witness. `noted` lowers the severity to a note, and
-    `warned` to a warning. `anchor`, `repair` and `examples` are as in `Finding`. Build `message` with
+    `warned` to a warning. `anchor`, `repair`, `examples` and `undelivered` are as in `Finding`. Build `message` with
     `momlint.base.phrasing.phrase`.
 
     The other fields are for `momlint.lint.precedence`. `about` lists the affected objects, each with all its aliases.
@@ -193,6 +193,7 @@ class Draft:
     anchor: Place | None = None
     repair: Repair | None = None
     examples: tuple[str, ...] = ()
+    undelivered: tuple[object, ...] = field(default=(), hash=False, compare=False)
     about: Sequence[frozenset[Subject]] = field(default=(), hash=False, compare=False)
     rank: int = field(default=LAST_RANK, hash=False, compare=False)
     without: Callable[[Callable[[Subject], bool]], Draft | None] | None = field(default=None, hash=False, compare=False)
@@ -213,7 +214,7 @@ class Finding:
 
     `file` is the path as the user gave it, with ``/`` as the separator. `rule` and `url` come from the rule catalogue.
 
-    A loop or duplicate is reported where its `repair` applies. If that is not the location that identifies the finding
+    A finding may be reported where its `repair` or correction applies. If that is not the location that identifies it
     in baselines and fingerprints, `anchor` holds the latter. Suppressions apply at both. `examples` names the keys of
     `data` for which an earlier release may have chosen another example. These fields and `fix` are internal.
     """
@@ -238,6 +239,8 @@ class Finding:
     fix: Fix | None = field(default=None, hash=False, compare=False, repr=False)
     #: The message with its reason and fields. Use it to identify the finding, or as a field of another message.
     phrase: str = field(default="", hash=False, compare=False, repr=False)
+    #: A key for each route that MOM803 reports. The message names the first one.
+    undelivered: tuple[object, ...] = field(default=(), hash=False, compare=False, repr=False)
 
     def __post_init__(self) -> None:
         # Serialisers such as PyYAML and Spark refuse a subclass of `str`, so the public fields hold plain text.

@@ -55,7 +55,7 @@ class Checker:
         original, known = self._parsed.pop(unit, (None, None))
         if opened is None:
             opened = known if known is not None and contents == original else self.open(unit, contents)
-        options = replace(self.options, engine=engine)
+        options = replace(self.options, engine=engine, finds_corrections=False)
         report = merge([lint_opened(opened, options)], options)
         return Snapshot(contents, opened, [one for one in report.findings if not is_advisory(one)])
 

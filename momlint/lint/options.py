@@ -76,6 +76,8 @@ class Options:
     exclude: tuple[tuple[str, str], ...] = ()
     #: Whether a search skips the files that Git ignores.
     gitignore: bool = True
+    #: Whether MOM803 searches for the line to change; see `momlint.lint.corrections`.
+    finds_corrections: bool = True
 
     def workspace(self, contents: Mapping[str, bytes] | None = None) -> Workspace:
         """Return the settings for reading. `contents` replaces the named files on disk."""

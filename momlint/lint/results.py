@@ -124,6 +124,7 @@ def make_finding(
         about.repair if isinstance(about, Draft) else None,
         about.examples if isinstance(about, Draft) else (),
         about.fix if isinstance(about, Problem) else None,
+        undelivered=about.undelivered if isinstance(about, Draft) else (),
     )
 
 

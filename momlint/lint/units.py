@@ -131,6 +131,10 @@ def lint_opened(opened: Opened, options: Options, services: FleetServices = _ALO
         certify_bridges(result, opened, options.workspace(), options.certificate_folder)
     if opened.deployment is not None:
         finish_deployment(result, opened, opened.deployment)
+    if options.finds_corrections and any(finding.code == "MOM803" for finding in result.findings):
+        from momlint.lint.corrections import lead_to_corrections
+
+        lead_to_corrections(result, opened, options)
     if opened.undescribed is not None and opened.may_hide_findings:
         supplement = lint_opened(opened.undescribed(), options, services)
         add_supplement(result, supplement, result.findings)

@@ -3,10 +3,28 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
 from typing import NamedTuple
 
 from momlint.network.protocols import Family
+
+
+class Switch(NamedTuple):
+    """A small edit to a setting that may deliver a missing message (MOM803), such as reversing its direction.
+
+    `setting` is a multi-line regular expression. `changes` maps old text to new text in its match, or in its group
+    ``at``. Both may refer to groups. If the edit `reverses` a link, `wider` may give the changes for both directions.
+    """
+
+    setting: str
+    changes: Mapping[str, str]
+    wider: Mapping[str, str] = {}
+    reverses: bool = True
+
+
+def swap(first: str, second: str) -> dict[str, str]:
+    """Return the changes of a `Switch` that exchanges two words."""
+    return {first: second, second: first}
 
 
 class Product(NamedTuple):
@@ -41,6 +59,7 @@ class Product(NamedTuple):
     include: bytes = b""
     #: Returns whether a file that the user names, and that nothing detects, may belong to the product.
     may_be_named: Callable[[str, bytes], bool] | None = None
+    switches: tuple[Switch, ...] = ()
 
 
 def has(data: bytes, pattern: bytes) -> bool:

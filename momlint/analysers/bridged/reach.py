@@ -73,6 +73,10 @@ def _draft(outcomes: Outcomes, kind: str, cause: _Cause) -> Draft:
     affected = Affected(
         tuple(one for one in wanted if one in relay.topic_names), sum(map(int.bit_count, sources.values()))
     )
+    routes = tuple(
+        (relay.names[lost.source] if lost.is_known else "", relay.names[lost.need.broker], lost.need.place)
+        for lost in cause.missing
+    )
     if kind == "nobody":
         anything = not first.need.local and all(need.pattern is None for need in relay.published)
         senders = phrase("any-other-broker") if anything else phrase("any-publisher")
@@ -86,6 +90,7 @@ def _draft(outcomes: Outcomes, kind: str, cause: _Cause) -> Draft:
             related=related,
             label="subscribed here",
             data={"topic": first.need.name, "broker": where},
+            undelivered=routes,
         )
     source = relay.names[first.source]
     why, help_, label = _describe(relay, kind, cause, changes)
@@ -99,6 +104,7 @@ def _draft(outcomes: Outcomes, kind: str, cause: _Cause) -> Draft:
         related=related,
         label=label,
         data={"topic": name, "broker": where, "source": source},
+        undelivered=routes,
     )
 
 

@@ -1,7 +1,7 @@
 """Describes ActiveMQ Classic for the product registry."""
 
 from momlint.network.protocols import Family
-from momlint.products.product import Product, has
+from momlint.products.product import Product, Switch, has, swap
 from momlint.products.xml_detection import outline
 
 
@@ -29,4 +29,8 @@ ACTIVEMQ = Product(
     images=r"apache/activemq(?:-classic)?|(?:rmohr|webcenter|symptoma)/activemq",
     packaging=f"{__name__}.packaging:PACKAGING",
     writer=f"{__name__}.writer:ActiveMQWriter",
+    switches=(
+        Switch(r"\bduplex=[\"']false\b", {"false": "true"}, reverses=False),
+        Switch(r"<(?P<at>queue) +physicalName=[^\n]*/>", {"queue": "topic"}, reverses=False),
+    ),
 )

@@ -1,7 +1,7 @@
 """Describes ActiveMQ Artemis for the product registry."""
 
 from momlint.network.protocols import Family
-from momlint.products.product import Product, has, has_line
+from momlint.products.product import Product, Switch, has, has_line, swap
 from momlint.products.xml_detection import outline
 
 #: The first line of the outline of a generated ``broker.xml``.
@@ -53,4 +53,12 @@ ARTEMIS = Product(
     comments=("<!--", "#"),
     images="apache/(?:activemq-)?artemis|vromero/activemq-artemis",
     packaging=f"{__name__}.packaging:PACKAGING",
+    switches=(
+        Switch(
+            r"<(local|remote)-address-policy\b(?s:.){0,5000}?</\1-address-policy>",
+            swap("local-address-policy", "remote-address-policy"),
+        ),
+        Switch(r"<(?P<at>sender|receiver) [^<>]*/>", swap("sender", "receiver")),
+        Switch(r"\.(?P<at>\*)[\"<]", {"*": "#"}, reverses=False),
+    ),
 )

@@ -1,7 +1,7 @@
 """Describes Kafka MirrorMaker 2 for the product registry."""
 
 from momlint.network.protocols import Family
-from momlint.products.product import Product, has, has_line
+from momlint.products.product import Product, Switch, has, has_line, swap
 
 
 def is_connector(data: bytes) -> bool:
@@ -42,4 +42,11 @@ MIRRORMAKER = Product(
     images=r"(?:apache|bitnami|bitnamilegacy)/kafka",
     packaging=f"{__name__}.packaging:PACKAGING",
     writer=f"{__name__}.writer:MirrorMakerWriter",
+    switches=(
+        Switch(
+            r"^[ \t]*(?P<a>[\w-]+)->(?P<b>[\w-]+)\..*(?:\n[ \t]*(?P=a)->(?P=b)\..*)*",
+            {r"\g<a>->\g<b>": r"\g<b>->\g<a>"},
+        ),
+        Switch(r"->[\w-]+\.enabled[ \t=:]+(?P<at>false)\b", {"false": "true"}, reverses=False),
+    ),
 )

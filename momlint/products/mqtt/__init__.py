@@ -1,7 +1,7 @@
 """Describes Mosquitto, VerneMQ, NanoMQ, EMQX and RSMB for the product registry."""
 
 from momlint.network.protocols import Family
-from momlint.products.product import Product, has, has_line
+from momlint.products.product import Product, Switch, has, has_line, swap
 
 #: A listener of the MQTT-SN broker RSMB, whose other settings resemble Mosquitto's.
 RSMB_LISTENER = r"listener[ \t]+[0-9]+[ \t]+(?:INADDR_ANY|[^\s#]+[ \t]+mqtts)\b"
@@ -62,6 +62,17 @@ FAMILY = Family(
     review=f"{__name__}.unknown_topics:review",
 )
 _SUFFIXES = (".conf", ".config")
+_DIRECTION = Switch(
+    r"\btopic(?:\.[0-9]+[ \t]*=)?[ \t]+\S+[ \t]+(?P<at>in|out)\b", swap("in", "out"), {"in": "both", "out": "both"}
+)
+_NO_DIRECTION = Switch(r"^[ \t]*topic[ \t]+(?P<at>\S+)[ \t]*$", {r"\g<at>": r"\g<at> in"}, {r"\g<at>": r"\g<at> both"})
+_ONE_LEVEL = Switch(r"/(?P<at>\+)(?![/\w])", {"+": "#"}, reverses=False)
+_INGRESS = Switch(
+    r"\b(?:in|e)gress[ \t=:]*\{(?:[^{}]|\{(?:[^{}]|\{[^{}]*+\})*+\})*+\}",
+    swap("ingress", "egress") | swap("local", "remote"),
+)
+_DISABLED = Switch(r"\benable[ \t]*[=:][ \t]*false\b", {"false": "true"}, reverses=False)
+_FORWARDS = Switch(r"\b(?P<at>forwards|subscription)[ \t=:]*\[[^][]*+\]", swap("forwards", "subscription"))
 MOSQUITTO = Product(
     "mosquitto",
     "Mosquitto",
@@ -74,8 +85,18 @@ MOSQUITTO = Product(
     images="eclipse-mosquitto",
     packaging=f"{__name__}.packaging:PACKAGING",
     writer=f"{__name__}.bridge_writer:MosquittoWriter",
+    switches=(_DIRECTION, _NO_DIRECTION, _ONE_LEVEL),
 )
-RSMB = Product("rsmb", "RSMB", FAMILY, (), _SUFFIXES, _is_rsmb, f"{__name__}.rsmb:read")
+RSMB = Product(
+    "rsmb",
+    "RSMB",
+    FAMILY,
+    (),
+    _SUFFIXES,
+    _is_rsmb,
+    f"{__name__}.rsmb:read",
+    switches=(_DIRECTION, _NO_DIRECTION, _ONE_LEVEL),
+)
 VERNEMQ = Product(
     "vernemq",
     "VerneMQ",
@@ -88,6 +109,7 @@ VERNEMQ = Product(
     images="vernemq/vernemq|erlio/docker-vernemq",
     packaging=f"{__name__}.packaging:PACKAGING",
     writer=f"{__name__}.bridge_writer:VerneMQWriter",
+    switches=(_DIRECTION,),
 )
 NANOMQ = Product(
     "nanomq",
@@ -102,6 +124,7 @@ NANOMQ = Product(
     comments=("#", "//"),
     packaging=f"{__name__}.packaging:PACKAGING",
     writer=f"{__name__}.hocon_writer:HoconWriter",
+    switches=(_FORWARDS, _DISABLED, _ONE_LEVEL),
 )
 EMQX = Product(
     "emqx",
@@ -116,4 +139,5 @@ EMQX = Product(
     comments=("#", "//"),
     packaging=f"{__name__}.packaging:PACKAGING",
     writer=f"{__name__}.hocon_writer:HoconWriter",
+    switches=(_INGRESS, _DISABLED, _ONE_LEVEL),
 )

@@ -1,7 +1,7 @@
 """Describes nats-server for the product registry."""
 
 from momlint.network.protocols import Family
-from momlint.products.product import Product, has, has_line
+from momlint.products.product import Product, Switch, has, has_line, swap
 
 _KEY = rb"(?:\{[ \t]*)?[\"']?(?i:%s)[\"']?(?:[ \t]*[:=][ \t]*|[ \t]+|(?=[{\r\n]))"
 #: Lines of nginx, Akka, Logstash, INI and similar files, which share some keys with nats-server.
@@ -69,4 +69,12 @@ NATS = Product(
     # A pattern that starts with a literal is much faster than one that starts with `^`.
     include=rb"""(?m)include(?<![^\n]include) +["']?([\w./-]+)["']?[ \r]*$""",
     may_be_named=may_be_config,
+    switches=(
+        Switch(r"\bdeny_(?:ex|im)ports\b", swap("deny_exports", "deny_imports")),
+        Switch(
+            r"\bpermissions[ \t=:\"]*\{(?:[^{}]|\{[^{}]*+\})*+\}",
+            swap("publish", "subscribe") | swap("import", "export"),
+        ),
+        Switch(r"\.(?P<at>\*)(?![.\w])", {"*": ">"}, reverses=False),
+    ),
 )

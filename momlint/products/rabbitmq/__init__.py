@@ -3,7 +3,7 @@
 import re
 
 from momlint.network.protocols import Family
-from momlint.products.product import Product, has
+from momlint.products.product import Product, Switch, has, swap
 
 
 def has_static_shovels(data: bytes) -> bool:
@@ -52,4 +52,15 @@ RABBITMQ = Product(
     images=r"^rabbitmq|(?:library|docker\.io|bitnami|bitnamilegacy|amd64|arm\d+v\d)/rabbitmq",
     packaging=f"{__name__}.packaging:PACKAGING",
     writer=f"{__name__}.writer:RabbitMQWriter",
+    switches=(
+        Switch(
+            r"\b(src|dest)-uri\b(?:(?!-uri\b)(?s:.)){0,1000}?\b(?!\1)(?:src|dest)-uri\b", swap("src-uri", "dest-uri")
+        ),
+        Switch(
+            r"(?i:apply[-_]?to)[\"' \t=:]+(?P<at>queues|exchanges)\b",
+            {"queues": "all", "exchanges": "all"},
+            reverses=False,
+        ),
+        Switch(r"(?i:key)[\"' \t=:]+[\w.-]*(?P<at>\*)[\"']", {"*": "#"}, reverses=False),
+    ),
 )

@@ -1,0 +1,36 @@
+"""Compares the spelling of words."""
+
+from __future__ import annotations
+
+import re
+from typing import Final
+
+_DIGITS: Final = re.compile(r"[0-9]+")
+
+
+def distance(first: str, second: str) -> int:
+    """Count the fewest insertions, deletions, replacements and swaps of neighbours that make two words equal."""
+    before: list[int] = []
+    previous = list(range(len(second) + 1))
+    for row, mine in enumerate(first, 1):
+        current = [row]
+        for column, theirs in enumerate(second, 1):
+            cost = min(previous[column] + 1, current[-1] + 1, previous[column - 1] + (mine != theirs))
+            if row > 1 and column > 1 and mine == second[column - 2] and theirs == first[row - 2]:
+                cost = min(cost, before[column - 2] + 1)
+            current.append(cost)
+        before, previous = previous, current
+    return previous[-1]
+
+
+def is_near(written: str, meant: str, slips: int) -> bool:
+    """Return whether two different words are at most `slips` edits apart, ignoring case."""
+    if written == meant or abs(len(written) - len(meant)) > slips:
+        return False
+    written, meant = written.lower(), meant.lower()
+    return len(set(written) ^ set(meant)) <= 2 * slips and distance(written, meant) <= slips
+
+
+def differ_in_number(first: str, second: str) -> bool:
+    """Return whether two words are equal apart from their digits, as ``site1`` and ``site2`` are."""
+    return _DIGITS.sub("", first) == _DIGITS.sub("", second)

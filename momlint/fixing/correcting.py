@@ -1,0 +1,91 @@
+"""Apply the correction that a MOM803 finding leads to, if it is unique and safe."""
+
+from __future__ import annotations
+
+from momlint.findings import Finding
+from momlint.fixing.checker import Snapshot
+from momlint.fixing.deliveries import loses
+from momlint.fixing.trials import Trials
+from momlint.fixing.verification import UNUSED_SUPPRESSIONS, identity, is_better
+from momlint.inputs.overview import gaps, real_location
+from momlint.lint.corrections import UNDELIVERED, Answer, Corrector
+from momlint.lint.near_misses import NearMiss
+from momlint.source.patching import Patches, Unpatchable
+from momlint.source.template_variables import PLACEHOLDER
+
+#: The maximum number of corrections in one pass.
+_MAX_CORRECTIONS = 20
+
+
+def apply_corrections(
+    trials: Trials, state: Snapshot, why: dict[tuple[object, ...], str]
+) -> tuple[Snapshot, list[Finding]]:
+    """Return the state after the corrections, and the findings whose correction is left to the user.
+
+    `why` receives the reason for each of those findings.
+    """
+    refused: list[Finding] = []
+    for _ in range(_MAX_CORRECTIONS):
+        findings = [finding for finding in state.findings if finding.code == UNDELIVERED and finding not in refused]
+        corrector = Corrector(state.opened, trials.checker.options) if findings else None
+        for finding in findings:
+            assert corrector is not None
+            answer = corrector.of_finding(finding)
+            try:
+                if answer.corrections:
+                    state = _corrected(trials, state, corrector, answer)
+                    break
+            except Unpatchable as reason:
+                why[identity(finding)] = str(reason)
+                refused.append(finding)
+        else:
+            break
+    return state, refused
+
+
+def _corrected(trials: Trials, state: Snapshot, corrector: Corrector, answer: Answer) -> Snapshot:
+    """Apply the only correction of an answer, or raise `Unpatchable`."""
+    correction, *others = answer.corrections
+    edit = correction.edit
+    choices = ", or ".join(f"{at.edit.text} at {at.edit.file}:{at.edit.line[1]}" for at in answer.corrections)
+    if correction.causes:
+        raise Unpatchable(f"the candidate fix would cause {correction.causes[0]}: {choices}")
+    if others or not answer.is_exhaustive:
+        raise Unpatchable(f"several edits may deliver the message: {choices}")
+    if correction.changes_requirement:
+        raise Unpatchable(f"`fix` never edits a requirement: {choices}")
+    unread = (
+        real_location(state.opened, gap.file or "", gap.span) for gap in gaps(state.opened, state.opened.topologies)
+    )
+    if any(file == edit.file for file, _ in unread):
+        raise Unpatchable(f"the file has settings that momlint does not model: {choices}")
+    for variant in filter(None, (edit, edit.wider)):
+        contents = {**state.contents, edit.file: _patched(trials, state, variant)}
+        opened = trials.checker.open(trials.unit, contents)
+        # Only a misspelt topic stops arriving if nothing else in the deployment has that word.
+        is_stray = variant.kind == "spelling" and corrector.near_misses.is_stray(*variant.replacements[0][1:])
+        pairs = zip(state.opened.topologies, opened.topologies, strict=False)
+        bridged = [
+            (old.topology, new.topology) for old, new in pairs if old.topology and old.topology.protocol == "relay"
+        ]
+        if len(opened.topologies) == len(state.opened.topologies) and (
+            is_stray or not any(new is None or loses(old, new) for old, new in bridged)
+        ):
+            after = trials.checker.check(trials.unit, contents, opened=opened)
+            if is_better(state.findings, after.findings, UNUSED_SUPPRESSIONS):
+                return after._replace(changes=(*state.changes, (edit.file, f"{variant.text} on line {edit.line[1]}")))
+    raise Unpatchable(f"the candidate fix would stop messages that are delivered now: {choices}")
+
+
+def _patched(trials: Trials, state: Snapshot, edit: NearMiss) -> bytes:
+    try:
+        patches = Patches(trials.checker.read(edit.file, trials.unit, state.contents))
+    except OSError as error:
+        raise Unpatchable(f"momlint cannot edit {edit.file}") from error
+    for span, _, new in edit.replacements:
+        # An XML tag looks like a placeholder, and `${topic}` is EMQX's own syntax.
+        found = PLACEHOLDER.finditer(patches.text.line(span.start.line - 1))
+        if any(not match["angled"] and match["braced"] != "topic" for match in found):
+            raise Unpatchable(f"the line has a placeholder: {edit.text} at {edit.file}:{edit.line[1]}")
+        patches.replace(span, new)
+    return patches.made()

@@ -1,0 +1,236 @@
+"""Finds the line to change for an undelivered message (MOM803).
+
+The search makes each small edit in memory, reads the deployment again and checks it. The product's own reader therefore
+decides what an edit means, and an edit can also start a link that does not exist yet. The number of trials depends only
+on the size of the input, so the same input always gives the same answer.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Callable, Iterator, Sequence
+from dataclasses import replace
+from functools import cached_property
+from typing import TYPE_CHECKING, Final, NamedTuple
+
+from momlint.analysers.interface import FleetServices
+from momlint.base.errors import UsageError
+from momlint.base.phrasing import fields_of, phrase, reason_of
+from momlint.findings import Finding, Related, Severity
+from momlint.inputs.opening import open_unit
+from momlint.inputs.overview import real_location
+from momlint.lint.checks import run_checks
+from momlint.lint.near_misses import TOPOLOGY_SWITCHES, Clues, Line, NearMiss, NearMisses
+from momlint.products.registry import PRODUCTS
+
+if TYPE_CHECKING:
+    from momlint.inputs.opened import Opened
+    from momlint.lint.options import Options
+    from momlint.lint.results import FileResult
+
+UNDELIVERED: Final = "MOM803"
+#: The trials of one input read at most this many characters in all.
+_MAX_CHARACTERS = 1_500_000
+#: The maximum number of trials for one input, and for one group of equally small edits.
+_MAX_TRIALS, _MAX_IN_GROUP = 120, 16
+#: An edit that adds one of these findings breaks or hides the input, so it proves nothing.
+_BREAKING: Final = ("MOM1", "MOM808", "MOM813", "MOM814", "MOM815", "MOM816", "MOM9")
+#: A limit on the shortest path explains a finding better than a reversed link elsewhere does.
+_LIMITS: Final = ("hop-limit-reached", "no-nearby-subscriber")
+
+
+class Trial(NamedTuple):
+    """The input after an edit, with its undelivered routes and its other faults by code and line."""
+
+    opened: Opened
+    undelivered: frozenset[object]
+    faults: Counter[tuple[str, Line]]
+
+
+class Correction(NamedTuple):
+    """An edit that delivers a message. `causes` holds the codes of the faults that it adds.
+
+    `edit.wider` is set only if that variant also delivers the message, and adds no fault.
+    """
+
+    edit: NearMiss
+    causes: tuple[str, ...]
+    #: The number of routes that are still undelivered.
+    remaining: int
+    changes_requirement: bool
+
+    @property
+    def advice(self) -> str:
+        """Return the instruction, with its drawback if it has one."""
+        edit = self.edit
+        if self.causes:
+            return f"to deliver the message, {edit.text}; that would cause {self.causes[0]}, so prevent it first"
+        if edit.wider is not None:
+            return f"{edit.text}; if the present direction is in use too, {edit.wider.text}"
+        return edit.text + (", unless the present direction is in use too" if edit.kind == "direction" else "")
+
+
+class Answer(NamedTuple):
+    """The equally small corrections, the most likely first. `is_exhaustive` says that all their rivals were tried."""
+
+    corrections: Sequence[Correction] = ()
+    is_exhaustive: bool = True
+
+
+class Corrector:
+    """Searches one input for corrections. All searches share their trials."""
+
+    def __init__(self, opened: Opened, options: Options) -> None:
+        self._opened = opened
+        # A disabled rule must not make an edit look safe.
+        self._options = replace(options, engine="graph", select=(), ignore=(), per_file_ignores={}, sections=())
+        self._options = replace(self._options, certificate_folder=None)
+        texts = {source.file: source.lines for loaded in opened.topologies for source in loaded.sources}
+        texts |= {file: text.lines for origin in opened.origins.values() for file, text in origin.texts.items()}
+        self._texts = {file: lines for file, lines in texts.items() if file not in opened.origins}
+        size = sum(len(line) + 1 for lines in self._texts.values() for line in lines)
+        # Helm and Kustomize read the files on disk, so they would not see an edit.
+        self._limit = 0 if options.render else min(_MAX_TRIALS, _MAX_CHARACTERS // (size + 1))
+        self._trials: dict[NearMiss | None, Trial | None] = {}
+
+    @cached_property
+    def required(self) -> set[Line]:
+        """Return the lines that declare topics, publications and subscriptions."""
+        lines: set[Line] = set()
+        for loaded in self._opened.topologies:
+            if (topology := loaded.topology) is not None:
+                interests = (*(topology.publications or ()), *(topology.subscriptions or ()))
+                places = [interest.place for interest in interests if not interest.local]
+                for place in (*places, *(topic.place for topic in topology.topics)):
+                    file, (start, end) = real_location(self._opened, *loaded.locate(place.entry)[:2])
+                    lines.update((file, number) for number in range(start.line, end.line + 1))
+        return lines
+
+    @cached_property
+    def near_misses(self) -> NearMisses:
+        """Return the source of the edits."""
+        joined = self._opened.joined.values()
+        kinds = sorted({broker.kind for part in joined for broker in part.network.brokers.values()})
+        switches = [switch for kind in kinds if kind in PRODUCTS for switch in PRODUCTS[kind].switches]
+        if self._opened.deployment is None:
+            switches += TOPOLOGY_SWITCHES
+        return NearMisses(self._texts, {switch.setting: switch for switch in switches}.values(), self.required)
+
+    def of_finding(self, finding: Finding) -> Answer:
+        """Return the smallest edits that deliver the message of a MOM803 finding."""
+        places = [real_location(self._opened, at.file, at.span) for at in (finding, *finding.related)]
+        clues = Clues(
+            [str(finding.data.get("topic", ""))],
+            [str(finding.data[key]) for key in ("source", "broker") if key in finding.data],
+            {(file, span.start.line) for file, span in places},
+        )
+        route = next(_routes(finding))
+        only_spelling = reason_of(fields_of(finding.phrase).get("why", "")) in _LIMITS
+        return self.search(clues, lambda trial: route not in trial.undelivered, only_spelling=only_spelling)
+
+    def search(self, clues: Clues, delivers: Callable[[Trial], bool], *, only_spelling: bool = False) -> Answer:
+        """Return the smallest edits after which `delivers` holds. Edits that add a fault count only if all do."""
+        before = self._trial(None) if self._limit > 1 else None
+        if before is None or delivers(before):
+            return Answer()
+        harmful = Answer()
+        for group in self.near_misses.ranked(clues):
+            edits = [edit for edit in group if edit.kind == "spelling" or not only_spelling]
+            found = [*filter(None, (self._verified(edit, before, delivers) for edit in edits[:_MAX_IN_GROUP]))]
+            best = min(map(_cost, found), default=None)
+            smallest = [correction for correction in found if _cost(correction) == best]
+            answer = Answer(smallest, all(edit in self._trials for edit in edits))
+            if smallest and not smallest[0].causes:
+                return answer
+            harmful = harmful if harmful.corrections else answer
+        return harmful
+
+    def _verified(self, edit: NearMiss, before: Trial, delivers: Callable[[Trial], bool]) -> Correction | None:
+        after = self._trial(edit)
+        if after is None or not delivers(after):
+            return None
+        wider = edit.wider and self._verified(edit.wider, before, delivers)
+        wider = wider if wider and not wider.causes else None
+        causes = tuple(sorted({code for code, _ in after.faults - before.faults}))
+        if not after.undelivered <= before.undelivered or any(code.startswith(_BREAKING) for code in causes):
+            return wider
+        if causes and wider:
+            return wider
+        edit = edit._replace(wider=wider.edit if wider else None)
+        return Correction(edit, causes, len(after.undelivered), edit.line in self.required)
+
+    def _trial(self, edit: NearMiss | None) -> Trial | None:
+        """Check the input after an edit. Return None if it cannot be read, or the trials are used up."""
+        if edit not in self._trials and len(self._trials) < self._limit:
+            texts = {**self._texts, edit.file: edit.applied(self._texts[edit.file])} if edit else self._texts
+            contents = {file: "\n".join(lines).encode(errors="replace") for file, lines in texts.items()}
+            unit = self._opened.deployment or self._opened.source.file
+            try:
+                opened = open_unit(unit, self._options.workspace(contents))
+            except (OSError, UsageError):
+                self._trials[edit] = None  # The edit changed the name of a file or deployment.
+            else:
+                self._trials[edit] = _summary(opened, run_checks(opened, self._options, FleetServices()))
+        return self._trials.get(edit)
+
+
+def _summary(opened: Opened, result: FileResult) -> Trial:
+    routes = frozenset(
+        route for finding in result.findings if finding.code == UNDELIVERED for route in _routes(finding)
+    )
+    faults = Counter(
+        (finding.code, (finding.stable_location[0], finding.stable_location[1].start.line))
+        for finding in result.findings
+        if finding.code != UNDELIVERED and (finding.severity is not Severity.NOTE or finding.code.startswith(_BREAKING))
+    )
+    return Trial(opened, routes, faults)
+
+
+def _routes(finding: Finding) -> Iterator[object]:
+    """Yield a key for each route that a finding reports, starting with the route that its message names."""
+    for route in finding.undelivered or [(finding.reason, *finding.data.items())]:
+        yield route, finding.data.get("colour")
+
+
+def _cost(correction: Correction) -> tuple[bool, bool, int]:
+    return bool(correction.causes), correction.changes_requirement, correction.remaining
+
+
+def lead_to_corrections(result: FileResult, opened: Opened, options: Options) -> None:
+    """Move each MOM803 finding to the smallest edit that delivers its message. Its location becomes its anchor."""
+    corrector = Corrector(opened, options)
+    for index, finding in enumerate(result.findings):
+        if finding.code == UNDELIVERED and (found := corrector.of_finding(finding).corrections):
+            result.findings[index] = _moved(finding, found, corrector.required)
+
+
+def _moved(finding: Finding, corrections: Sequence[Correction], required: set[Line]) -> Finding:
+    first, *others = corrections
+    edit = first.edit
+    span, old, new = edit.replacements[0]
+    message, fields = finding.phrase, fields_of(finding.phrase)
+    is_explained = edit.line == (finding.file, finding.span.start.line)
+    if finding.reason == "undelivered" and not is_explained and reason_of(fields["why"]) != "no-filter-matches":
+        why = {
+            "spelling": phrase("misspelt-word", written=old, meant=new),
+            "direction": phrase("wrong-direction"),
+            "setting": phrase("blocking-setting", written=old),
+        }
+        message = phrase("undelivered", **{**fields, "why": why[edit.kind]})
+    places = [Related(finding.file, finding.span, finding.label), *finding.related]
+    related = [
+        *(Related(edit.file, at, f"and `{was}` to `{now}`") for at, was, now in edit.replacements[1:]),
+        *(Related(other.edit.file, other.edit.replacements[0].span, f"or {other.edit.text}") for other in others),
+        *(at for at in places if (at.file, at.span.start.line) in required - {edit.line}),
+    ]
+    alternatives = "".join(f"; or {other.edit.text} at {other.edit.file}:{other.edit.line[1]}" for other in others)
+    return replace(
+        finding,
+        file=edit.file,
+        span=span,
+        anchor=finding.stable_location,
+        message=message,
+        label={"spelling": f"did you mean `{new}`?", "direction": "wrong direction"}.get(edit.kind, "blocks the topic"),
+        help=first.advice + alternatives,
+        related=tuple(related),
+    )

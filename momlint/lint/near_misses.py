@@ -1,0 +1,203 @@
+"""Lists the small text edits that might deliver a message: a corrected word, or a setting turned the other way.
+
+The edits work on the user's files, so they apply to every packaging. `momlint.lint.corrections` verifies them.
+"""
+
+from __future__ import annotations
+
+import re
+from bisect import bisect_right
+from collections import defaultdict
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
+from functools import cached_property
+from itertools import accumulate
+from typing import Final, Literal, NamedTuple, TypeAlias
+
+from momlint.base.spelling import differ_in_number, is_near
+from momlint.findings import Position, Span
+from momlint.products.product import Switch
+from momlint.report.masking import mask_lines
+
+#: A file and a line number.
+Line: TypeAlias = tuple[str, int]
+
+_WORD: Final = re.compile(r"[^\W_]+")
+_COMPOUND: Final = re.compile(r"(?<![^\W_])[^\W_]++(?:[-_][^\W_]++)+")
+_COMMENT: Final = re.compile(r"\s*(?:#|//|<!--|%)")
+#: Shorter words resemble too many others, and longer ones are keys or hashes.
+_SHORTEST, _LONGEST = 3, 40
+#: A word that occurs more often than this is suspected only if it resembles a word of the message.
+_RARE = 2
+_FROM_TO = r"\b(?:from|to): *[\"']?(?P<a>[\w./-]+)[\"']?[\s,]+(?:from|to): *[\"']?(?P<b>[\w./-]+)"
+TOPOLOGY_SWITCHES: Final = (Switch(_FROM_TO, {r"\g<a>": r"\g<b>", r"\g<b>": r"\g<a>"}),)
+
+
+class Replacement(NamedTuple):
+    """Replaces the text `old` at `span`, which is within one line."""
+
+    span: Span
+    old: str
+    new: str
+
+
+class NearMiss(NamedTuple):
+    """The replacements in one file that make up one edit. `wider` is a variant that keeps the present direction too."""
+
+    kind: Literal["spelling", "direction", "setting"]
+    file: str
+    replacements: tuple[Replacement, ...]
+    wider: NearMiss | None = None
+
+    @property
+    def line(self) -> Line:
+        """Return the first line that changes."""
+        return self.file, self.replacements[0].span.start.line
+
+    @property
+    def text(self) -> str:
+        """Return the edit as an instruction."""
+        changes = dict(replacement[1:] for replacement in self.replacements)
+        return "change " + ", ".join(f"`{old}` to `{new}`" for old, new in changes.items())
+
+    def applied(self, lines: Sequence[str]) -> list[str]:
+        """Return the lines of the file after the edit."""
+        edited = [*lines]
+        for (start, end), _, new in reversed(self.replacements):
+            line = edited[start.line - 1]
+            edited[start.line - 1] = line[: start.column - 1] + new + line[end.column - 1 :]
+        return edited
+
+
+class Clues(NamedTuple):
+    """What is known about an undelivered message: its topic and filter, its brokers, and the lines that block it."""
+
+    topics: Sequence[str]
+    brokers: Sequence[str]
+    lines: Collection[Line] = ()
+
+
+class NearMisses:
+    """Finds the edits in `texts`. It never proposes to change a comment or a secret.
+
+    `required` holds the lines that state requirements. They change only if the other files agree on another spelling.
+    """
+
+    def __init__(self, texts: Mapping[str, Sequence[str]], switches: Iterable[Switch], required: set[Line]) -> None:
+        self._switches = [*switches]
+        self._required = required
+        self._texts = {
+            file: ["" if _COMMENT.match(line) else line for line in mask_lines(lines)] for file, lines in texts.items()
+        }
+        self._places: dict[str, list[tuple[str, Span]]] = defaultdict(list)
+        for file, lines in self._texts.items():
+            for number, line in enumerate(lines, 1):
+                for word in (*_WORD.finditer(line), *_COMPOUND.finditer(line)):
+                    if len(word[0]) <= _LONGEST:
+                        self._places[word[0]].append((file, _span(number, *word.span())))
+
+    def count(self, word: str) -> int:
+        """Return how often a word occurs."""
+        return len(self._places.get(word, ()))
+
+    def is_stray(self, old: str, new: str) -> bool:
+        """Return whether `old` occurs only once and is a slip for `new`, rather than another name in a series."""
+        return self.count(old) == 1 and not differ_in_number(old, new) and is_near(old, new, 1 if len(new) < 8 else 2)
+
+    def ranked(self, clues: Clues) -> Iterator[list[NearMiss]]:
+        """Yield groups of equally small edits, the most likely group first. Each starts with its most likely edit."""
+        topic_words = {word for text in clues.topics for word in (*_WORD.findall(text), *_COMPOUND.findall(text))}
+        broker_words = {word for name in clues.brokers for word in _WORD.findall(name)}
+        files = {file for file, _ in clues.lines}
+
+        def distance(edit: NearMiss) -> tuple[object, ...]:
+            named = len(broker_words.intersection(_WORD.findall(edit.file)))
+            return edit.line in self._required, edit.line not in clues.lines, -named, edit.file not in files, edit.line
+
+        def spellings(pairs: Iterable[tuple[str, str]]) -> list[NearMiss]:
+            edits = (edit for pair in pairs for edit in self._respelt(*pair, pair[0] in topic_words))
+            return sorted(edits, key=lambda edit: (self.count(edit.replacements[0].old), distance(edit), edit.text))
+
+        known = topic_words | broker_words
+        resembling = {(old, new) for new in known for old in self._places if _resembles(old, new)}
+        resembling |= {(old, new) for old in topic_words for new in self._places if _resembles(old, new)}
+        likely = {pair for pair in resembling if self._is_likely(*pair)}
+        yield spellings(likely)
+        yield spellings(self._rare_pairs - likely)
+        related, others = [], []
+        for edit, words in self._switched:
+            is_related = edit.line in clues.lines or not topic_words.isdisjoint(words)
+            (related if is_related else others).append((-len(broker_words & words), distance(edit), edit))
+        yield from ([edit for *_, edit in sorted(group, key=lambda item: item[:2])] for group in (related, others))
+        yield spellings(pair for pair in resembling - likely if pair[1] in known)
+
+    def _is_likely(self, old: str, new: str) -> bool:
+        return self.count(old) <= max(1, self.count(new)) and not differ_in_number(old, new)
+
+    def _respelt(self, old: str, new: str, is_in_topic: bool) -> Iterator[NearMiss]:
+        may_change_requirement = is_in_topic and self.count(old) < self.count(new) and not differ_in_number(old, new)
+        for file, span in self._places.get(old, ()):
+            if may_change_requirement or (file, span.start.line) not in self._required:
+                yield NearMiss("spelling", file, (Replacement(span, old, new),))
+
+    @cached_property
+    def _rare_pairs(self) -> set[tuple[str, str]]:
+        """Pair each rare word with the words that resemble it. Similar words are equal without one letter each."""
+        alike: dict[str, set[str]] = defaultdict(set)
+        for word in self._places:
+            lower = word.lower()
+            for key in (lower, *(lower[:index] + lower[index + 1 :] for index in range(len(lower)))):
+                alike[key].add(word)
+        pairs = {(old, new) for words in alike.values() if len(words) <= _LONGEST for old in words for new in words}
+        return {
+            (old, new)
+            for old, new in pairs
+            if self.count(old) <= _RARE and self._is_likely(old, new) and _resembles(old, new)
+        }
+
+    @cached_property
+    def _switched(self) -> list[tuple[NearMiss, set[str]]]:
+        """Return each edit that a switch allows, with the words of its setting."""
+        found = []
+        for file, lines in self._texts.items():
+            text, starts = "\n".join(lines), [0, *accumulate(len(line) + 1 for line in lines)]
+            for switch in self._switches:
+                for match in re.finditer(switch.setting, text, re.MULTILINE):
+                    wider = NearMiss("setting", file, _replacements(match, switch.wider, starts))
+                    changes = _replacements(match, switch.changes, starts)
+                    kind: Literal["direction", "setting"] = "direction" if switch.reverses else "setting"
+                    edit = NearMiss(kind, file, changes, wider if wider.replacements else None)
+                    if changes and edit.line not in self._required:
+                        last = changes[-1].span.end.line
+                        found.append((edit, {*_WORD.findall(" ".join([match[0], *lines[edit.line[1] - 1 : last]]))}))
+        return found
+
+
+def _resembles(old: str, new: str) -> bool:
+    """Return whether `old` could be a misspelling of `new`. A compound may differ only in its separators."""
+    if old == new or len(new) < _SHORTEST or old.isdigit():
+        return False
+    if old.isalnum() and new.isalnum():
+        return is_near(old, new, 1 if len(new) < 5 else 2)
+    return _letters(old) == _letters(new)
+
+
+def _letters(compound: str) -> str:
+    return compound.replace("-", "").replace("_", "")
+
+
+def _replacements(match: re.Match[str], changes: Mapping[str, str], starts: Sequence[int]) -> tuple[Replacement, ...]:
+    """Apply the changes of a switch to a setting. `starts` holds the offset of each line."""
+    words = {match.expand(old): match.expand(new) for old, new in changes.items()}
+    if not words:
+        return ()
+    pattern = re.compile(rf"(?<!\w)(?:{'|'.join(map(re.escape, sorted(words, key=len, reverse=True)))})(?!\w)")
+    found = []
+    for word in pattern.finditer(match.string, *match.span("at" if "at" in match.re.groupindex else 0)):
+        number = bisect_right(starts, word.start())
+        span = _span(number, word.start() - starts[number - 1], word.end() - starts[number - 1])
+        found.append(Replacement(span, word[0], words[word[0]]))
+    return tuple(found)
+
+
+def _span(line: int, start: int, end: int) -> Span:
+    return Span(Position(line, start + 1), Position(line, end + 1))
