@@ -6,6 +6,8 @@ import re
 from typing import Final
 
 _DIGITS: Final = re.compile(r"[0-9]+")
+#: Shorter words are often one edit apart by chance.
+_SHORTEST: Final = 5
 
 
 def distance(first: str, second: str) -> int:
@@ -29,6 +31,20 @@ def is_near(written: str, meant: str, slips: int) -> bool:
         return False
     written, meant = written.lower(), meant.lower()
     return len(set(written) ^ set(meant)) <= 2 * slips and distance(written, meant) <= slips
+
+
+def is_slip(written: str, meant: str) -> bool:
+    """Return whether a word is very probably a typing error for another, and not a related name.
+
+    They must be one edit apart. The names of a series do not count: they differ in a digit, in the letter at one end,
+    or in a final capital.
+    """
+    if max(len(written), len(meant)) < _SHORTEST or differ_in_number(written, meant) or not is_near(written, meant, 1):
+        return False
+    short, long = sorted((written.lower(), meant.lower()), key=len)
+    if len(short) < len(long):
+        return not (long.startswith(short) and max(written, meant, key=len)[-1].isupper())
+    return sorted(short) == sorted(long) or (len(long) > _SHORTEST and short[0] == long[0] and short[-1] == long[-1])
 
 
 def differ_in_number(first: str, second: str) -> bool:

@@ -226,8 +226,9 @@ def _artemis(plan: Plan) -> None:
             configs[name] += f"<federation>\n{policies}</federation>\n</amqp-connection>\n</broker-connections>\n"
     for name, links in configs.items():
         configs[name] = (
-            f'<configuration xmlns="urn:activemq">\n<core xmlns="urn:activemq:core">\n<name>{name}</name>\n<acceptors>\n'
-            f'<acceptor name="all">tcp://0.0.0.0:61616</acceptor>\n</acceptors>\n{links}</core>\n</configuration>\n'
+            f'<configuration xmlns="urn:activemq">\n<core xmlns="urn:activemq:core">\n<name>{name}</name>\n'
+            '<acceptors>\n<acceptor name="all">tcp://0.0.0.0:61616</acceptor>\n</acceptors>\n'
+            f"{links}</core>\n</configuration>\n"
         )
     plan.compose("apache/activemq-artemis:2.44.0", "/var/lib/artemis-instance/etc-override/broker.xml", configs)
     plan.require("{}.#")
@@ -245,7 +246,7 @@ def _mirrormaker(plan: Plan) -> None:
 
 
 def _rabbitmq(plan: Plan) -> None:
-    """Federate each exchange with a policy of its own, or move it with a shovel, and bind a queue at each subscriber."""
+    """Federate each exchange with its own policy or move it with a shovel. Bind a queue at each subscriber."""
     uses_shovels, configs = plan.rng.random() < 0.4, {}
     for name in plan.brokers:
         parameters, policies, bindings = [], [], []

@@ -1,7 +1,7 @@
 """Describes ActiveMQ Classic for the product registry."""
 
 from momlint.network.protocols import Family
-from momlint.products.product import Product, Switch, has, swap
+from momlint.products.product import Product, Switch, has
 from momlint.products.xml_detection import outline
 
 

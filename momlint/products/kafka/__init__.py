@@ -1,7 +1,7 @@
 """Describes Kafka MirrorMaker 2 for the product registry."""
 
 from momlint.network.protocols import Family
-from momlint.products.product import Product, Switch, has, has_line, swap
+from momlint.products.product import Product, Switch, has, has_line
 
 
 def is_connector(data: bytes) -> bool:

@@ -96,13 +96,18 @@ def _check_vhosts(forwarding: Forwarding, *, has_links: bool) -> None:
     clients: dict[VhostId, list[Use]] = {}
     for use in forwarding.wiring.clients.values():
         clients.setdefault(use.spot, []).append(use)
+    used = {end.name.text for _, end, _ in forwarding.wiring.uses()}
+    for broker in forwarding.wiring.brokers:
+        for vhost in rabbit(broker).definitions.vhosts.values():
+            used.update(name for name, exchange in vhost.exchanges.items() if exchange.declared)
+            used.update(binding.source.text for binding in vhost.bindings)
     for broker in forwarding.wiring.brokers:
         definitions = rabbit(broker).definitions
         for name, vhost in definitions.vhosts.items():
             spot = VhostId(broker.id, name)
             uses = clients.get(spot, ())
             check_bindings(broker, vhost, {end.key.text for _, end, consumes in uses if end.key and not consumes})
-            check_policies(broker, vhost, has_links=has_links)
+            check_policies(broker, vhost, used, has_links=has_links)
             if not definitions.partial:
                 sources = [end for _, end, consumes in uses if consumes]
                 tapped = [

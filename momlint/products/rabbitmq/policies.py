@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Collection, Sequence
 
 from momlint.base.phrasing import phrase
 from momlint.findings import Severity
@@ -11,13 +11,14 @@ from momlint.products.rabbitmq.bindings import report_undeclared
 from momlint.products.rabbitmq.declarations import Policy, Vhost
 from momlint.products.rabbitmq.federation import federable_objects
 from momlint.products.rabbitmq.model import rabbit
-from momlint.products.rabbitmq.patterns import example_names
+from momlint.products.rabbitmq.patterns import example_names, respelt
 
 
-def check_policies(broker: BrokerBuilder, vhost: Vhost, *, has_links: bool) -> None:
+def check_policies(broker: BrokerBuilder, vhost: Vhost, used: Collection[str], *, has_links: bool) -> None:
     """Check the references of each policy, the objects that it applies to, and that each upstream is used.
 
-    `has_links` says whether the deployment has any link.
+    `used` holds the exchanges and queues that other parts of the deployment name. `has_links` says whether the
+    deployment has any link.
     """
     definitions, has_bad_reference = rabbit(broker).definitions, False
     if not definitions.open or any(one.upstreams for one in definitions.vhosts.values()):
@@ -30,7 +31,10 @@ def check_policies(broker: BrokerBuilder, vhost: Vhost, *, has_links: bool) -> N
     for policy in vhost.policies:
         if policy.pattern is None or (policy.federates and not policy.upstreams):
             continue
-        matched = [one for one in objects if policy.may_match(*one)] + policy.assumed
+        matched = [one for one in objects if policy.may_match(*one)]
+        if policy.federates and not matched and _report_misspelt(broker, vhost, policy, used):
+            continue
+        matched += policy.assumed
         if policy.federates and not matched:
             message = phrase("policy-matches-nothing", policy=policy.name)
             broker.incomplete(policy.at, message, "if clients declare them at run time, add them to the definitions")
@@ -43,6 +47,31 @@ def check_policies(broker: BrokerBuilder, vhost: Vhost, *, has_links: bool) -> N
             _check_override(broker, vhost, policy, matched)
     if not has_bad_reference:
         _check_unused(broker, vhost, is_partial=is_partial)
+
+
+def _report_misspelt(broker: BrokerBuilder, vhost: Vhost, policy: Policy, used: Collection[str]) -> bool:
+    """Report and return whether a federation policy misses a declared exchange by one typing error (MOM805).
+
+    Clients may declare a matching exchange at run time. The policy is therefore accepted if any name in the deployment
+    matches it, or if another policy federates the similar exchange.
+    """
+    if policy.pattern is None or "exchanges" not in policy.kinds or any(map(policy.pattern.search, used)):
+        return False
+    for name, exchange in vhost.exchanges.items():
+        is_federated = any(other.federates and other.may_match(name, "exchanges") for other in vhost.policies)
+        if exchange.declared and not exchange.internal and not is_federated:
+            for corrected in respelt(policy.pattern, name):
+                broker.report(
+                    "MOM805",
+                    policy.at,
+                    phrase("policy-misses-exchange", policy=policy.name, pattern=policy.pattern.pattern, name=name),
+                    f"write `{corrected}`; if clients declare a matching exchange at run time, declare it here too",
+                    label="matches no declared exchange",
+                    related=(broker.related(exchange.at, "this exchange has a similar name"),),
+                    about={"filter": policy.pattern.pattern},
+                )
+                return True
+    return False
 
 
 def _report_no_upstreams(broker: BrokerBuilder, vhost: Vhost, *, has_links: bool) -> None:
