@@ -80,6 +80,7 @@ class Policy:
     priority: int
     definition: JsonObject
     at: At
+    pattern_at: At
     upstreams: list[Upstream] = field(default_factory=list)
     #: Example objects, as (name, type), if applications declare all the objects that the policy federates.
     assumed: list[tuple[str, str]] = field(default_factory=list)

@@ -200,7 +200,8 @@ class _Definitions:
             return None
         compiled = compile_pattern(self.broker, pattern)
         one.document.partial |= compiled is None
-        return Policy(name.text, compiled, _KINDS[kinds.text], one.number("priority") or 0, definition, name.at)
+        priority = one.number("priority") or 0
+        return Policy(name.text, compiled, _KINDS[kinds.text], priority, definition, name.at, pattern.at)
 
     def parameter(self, vhost: Vhost, one: JsonObject) -> None:
         component, name = one.text("component"), one.text("name")

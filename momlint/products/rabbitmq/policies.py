@@ -63,7 +63,7 @@ def _report_misspelt(broker: BrokerBuilder, vhost: Vhost, policy: Policy, used: 
             for corrected in respelt(policy.pattern, name):
                 broker.report(
                     "MOM805",
-                    policy.at,
+                    policy.pattern_at,
                     phrase("policy-misses-exchange", policy=policy.name, pattern=policy.pattern.pattern, name=name),
                     f"write `{corrected}`; if clients declare a matching exchange at run time, declare it here too",
                     label="matches no declared exchange",
