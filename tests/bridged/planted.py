@@ -90,12 +90,12 @@ class Plan:
             services += f'  {name}:\n    image: {image}\n    volumes: ["./{file}:{target}"{extra}]\n'
         self.files["compose.yaml"] = f"services:\n{services}"
 
-    def require(self, form: str, head: str = "deployment: .", broker: str = "{}", subscriber: str = "{}") -> None:
-        """Add the topology file. The arguments format a family's filter, a broker and a subscriber."""
+    def require(self, form: str, head: str = "deployment: .", subscriber: str = "{}") -> None:
+        """Add the topology file. The arguments format a family's filter and a subscriber."""
         text = f"momlint: 1\n{head}\ntopics:\n"
         for family, (publisher, *subscribers) in self.flows.items():
-            ends = ", ".join(subscriber.format(broker.format(name), family) for name in subscribers)
-            text += f'  "{form.format(family)}":\n    publishers: [{broker.format(publisher)}]\n'
+            ends = ", ".join(subscriber.format(name, family) for name in subscribers)
+            text += f'  "{form.format(family)}":\n    publishers: [{publisher}]\n'
             text += f"    subscribers: [{ends}]\n"
         self.files["topology.yaml"] = text
 
@@ -298,11 +298,11 @@ def _rabbitmq_operator(plan: Plan) -> None:
             resources.append(("Queue", family, f"name: {family}-inbox"))
             resources.append(("Binding", family, f'{binding}  routingKey: "{plan.word("event")}.#"'))
         text = "apiVersion: rabbitmq.com/v1beta1\nkind: RabbitmqCluster\n"
-        text += f"metadata: {{name: rabbit, namespace: {name}}}\n"
+        text += f"metadata: {{name: {name}, namespace: {name}}}\n"
         text += "spec:\n  rabbitmq:\n    additionalPlugins: [rabbitmq_federation]\n"
         for source in (source for source in plan.brokers if plan.sent(source, name)):
             text += f"---\napiVersion: v1\nkind: Secret\nmetadata: {{name: {source}, namespace: {name}}}\n"
-            text += f"stringData:\n  uri: amqp://rabbit.{source}.svc.cluster.local\n"
+            text += f"stringData:\n  uri: amqp://{source}.{source}.svc.cluster.local\n"
             resources.append(("Federation", source, f"name: {source}\n  maxHops: 6\n  uriSecret: {{name: {source}}}"))
             pattern = "|".join(map(plan.word, plan.sent(source, name)))
             policy = f'name: from-{source}\n  pattern: "^({pattern})$"\n  applyTo: exchanges\n  definition:\n'
@@ -310,9 +310,9 @@ def _rabbitmq_operator(plan: Plan) -> None:
         for kind, key, spec in resources:
             text += f"---\napiVersion: rabbitmq.com/v1beta1\nkind: {kind}\n"
             text += f"metadata: {{name: {key}, namespace: {name}}}\n"
-            text += f"spec:\n  {spec}\n  rabbitmqClusterReference: {{name: rabbit}}\n"
+            text += f"spec:\n  {spec}\n  rabbitmqClusterReference: {{name: {name}}}\n"
         plan.files[f"{name}/rabbit.yaml"] = text
-    plan.require("{}.event.#", broker="{}/rabbit", subscriber="{{broker: {}, queue: {}-inbox}}")
+    plan.require("{}.event.#", subscriber="{{broker: {}, queue: {}-inbox}}")
 
 
 def _topology(plan: Plan) -> None:
