@@ -31,10 +31,16 @@ class Plan:
         self.parent = {name: rng.choice(self.brokers[:index]) for index, name in enumerate(self.brokers) if index}
         self.flows: dict[str, list[str]] = {}
         self.carried: dict[tuple[str, str], list[str]] = {}
-        for family in rng.sample(_FAMILIES, rng.randint(3, 6)):
+        least = rng.randint(3, 6)
+        for family in rng.sample(_FAMILIES, len(_FAMILIES)):
+            is_connected = all(self.sent(*hop) or self.sent(*hop[::-1]) for hop in self.parent.items())
+            if is_connected and len(self.flows) >= least:
+                break
             publisher, *subscribers = self.flows[family] = rng.sample(self.brokers, rng.randint(2, 3))
             for hop in dict.fromkeys(hop for end in subscribers for hop in pairwise(self._path(publisher, end))):
                 self.carried.setdefault(hop, []).append(family)
+        self.brokers = [name for name in self.brokers if any(name in hop for hop in self.carried)]
+        self.parent = {name: parent for name, parent in self.parent.items() if {name, parent} <= {*self.brokers}}
         self.files: dict[str, str] = {}
         #: The fault number, correct text and wrong text of each slot. The slots of one fault change together.
         self.slots: list[tuple[int, str, str]] = []
