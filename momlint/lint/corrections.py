@@ -35,7 +35,7 @@ _MAX_CHARACTERS = 1_500_000
 _MAX_TRIALS, _MAX_IN_GROUP = 120, 16
 #: An edit that adds one of these findings breaks or hides the input, so it proves nothing.
 _BREAKING: Final = ("MOM1", "MOM808", "MOM813", "MOM814", "MOM815", "MOM816", "MOM9")
-#: A limit on the shortest path explains a finding better than a reversed link elsewhere does.
+#: The reasons for which the finding is already at a hop limit.
 _LIMITS: Final = ("hop-limit-reached", "no-nearby-subscriber")
 
 
@@ -86,6 +86,8 @@ class Corrector:
         self._options = replace(options, engine="graph", select=(), ignore=(), per_file_ignores={}, sections=())
         self._options = replace(self._options, certificate_folder=None)
         texts = {source.file: source.lines for loaded in opened.topologies for source in loaded.sources}
+        for source in opened.description.sources if opened.description is not None else ():
+            texts[source.file] = source.lines
         texts |= {file: text.lines for origin in opened.origins.values() for file, text in origin.texts.items()}
         self._texts = {file: lines for file, lines in texts.items() if file not in opened.origins}
         size = sum(len(line) + 1 for lines in self._texts.values() for line in lines)
@@ -112,7 +114,7 @@ class Corrector:
         joined = self._opened.joined.values()
         kinds = sorted({broker.kind for part in joined for broker in part.network.brokers.values()})
         switches = [switch for kind in kinds if kind in PRODUCTS for switch in PRODUCTS[kind].switches]
-        if self._opened.deployment is None:
+        if self._opened.deployment is None or self._opened.description is not None:
             switches += TOPOLOGY_SWITCHES
         return NearMisses(self._texts, {switch.setting: switch for switch in switches}.values(), self.required)
 
@@ -125,17 +127,20 @@ class Corrector:
             {(file, span.start.line) for file, span in places},
         )
         route = next(_routes(finding))
-        only_spelling = reason_of(fields_of(finding.phrase).get("why", "")) in _LIMITS
-        return self.search(clues, lambda trial: route not in trial.undelivered, only_spelling=only_spelling)
+        at_limit = reason_of(fields_of(finding.phrase).get("why", "")) in _LIMITS
+        return self.search(clues, lambda trial: route not in trial.undelivered, at_limit=at_limit)
 
-    def search(self, clues: Clues, delivers: Callable[[Trial], bool], *, only_spelling: bool = False) -> Answer:
-        """Return the smallest edits after which `delivers` holds. Edits that add a fault count only if all do."""
+    def search(self, clues: Clues, delivers: Callable[[Trial], bool], *, at_limit: bool = False) -> Answer:
+        """Return the smallest edits after which `delivers` holds. Edits that add a fault count only if all do.
+
+        `at_limit` says that a hop limit stops the message. Only a misspelling is a smaller cause than that.
+        """
         before = self._trial(None) if self._limit > 1 else None
         if before is None or delivers(before):
             return Answer()
         harmful = Answer()
         for group in self.near_misses.ranked(clues):
-            edits = [edit for edit in group if edit.kind == "spelling" or not only_spelling]
+            edits = [edit for edit in group if edit.kind == "spelling" or not at_limit]
             found = [*filter(None, (self._verified(edit, before, delivers) for edit in edits[:_MAX_IN_GROUP]))]
             best = min(map(_cost, found), default=None)
             smallest = [correction for correction in found if _cost(correction) == best]
