@@ -20,7 +20,7 @@ from momlint.cli.query import Query
 from momlint.flow.causes import Cause, Explanation, explain
 from momlint.flow.message import REASONS, Delivery, Hop, Message, Stop
 from momlint.flow.spread import travelling
-from momlint.flow.topology import Topology
+from momlint.flow.topology import SourceLine, Topology
 from momlint.report.review import brokers_phrase, topics_phrase
 from momlint.run.config import did_you_mean
 from momlint.topology.syntaxes import SEPARATORS, WILDCARDS
@@ -215,11 +215,13 @@ def _why(query: Query, topic: str) -> _Result:
         return _table((sources[one].location, one.hop, _shorten(sources[one].text), one.reason) for one in causes)
 
     def as_json(cause: Cause) -> dict[str, object]:
-        file, (start, end), text = sources[cause]
-        span = {"start": start._asdict(), "end": end._asdict()}
-        reason = {"reason": cause.reason} if cause.reason else {}
-        return {"kind": "link", "name": cause.hop, "file": file, "span": span, "text": text, **reason}
+        return _line_data(sources[cause], cause.hop, cause.reason)
 
+    edits = []
+    if goal is not None and not found.path:
+        from momlint.cli.edits import smallest_edits
+
+        edits = smallest_edits(query, topic, scenario.normal.names[start], scenario.normal.names[goal], found.lines)
     if found.path:
         lines = [f"arrives: {arrow(found.path)}"]
         if found.lines:
@@ -228,21 +230,33 @@ def _why(query: Query, topic: str) -> _Result:
             lines += ["It takes several paths, and needs at least one of these lines:", *rows(found.alternatives)]
         if all(one.subscribed is False for one in message.deliveries() if one.broker == dest):
             lines.append(f"No subscription at {dest} matches it.")
+    elif edits:
+        heading = "The smallest edit that delivers it:" if len(edits) == 1 else "Each of these edits delivers it:"
+        lines = ["does not arrive", heading, *_table((at.location, _shorten(at.text), advice) for at, advice in edits)]
     elif found.lines:
         lines = ["does not arrive", "The path with the fewest obstacles is blocked by:", *rows(found.lines)]
     else:
         lines = [f"does not arrive: found no links that lead to {dest}"]
     if message.loops:
         lines.append("The message loops forever; `momlint trace` shows where.")
+    route = arrow((query.arguments.source, dest or ""))
     data: dict[str, object] = {
         "arrives": bool(found.path),
         "end": "arrived" if found.path else "looped" if message.loops else "stopped",
         "walk": found.path,
-        "lines": [*map(as_json, found.lines)],
+        "lines": [_line_data(line, route, advice) for line, advice in edits] or [*map(as_json, found.lines)],
         "either": [[*map(as_json, found.alternatives)]] if found.alternatives else [],
         "way": [],
     }
     return _Result(bool(found.path), [*notes, *lines], data)
+
+
+def _line_data(line: SourceLine, hop: str, reason: str) -> dict[str, object]:
+    file, (start, end), text = line
+    span = {"start": start._asdict(), "end": end._asdict()}
+    return {"kind": "link", "name": hop, "file": file, "span": span, "text": text} | (
+        {"reason": reason} if reason else {}
+    )
 
 
 def _copies(count: int | None) -> str:

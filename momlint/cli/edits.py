@@ -3,37 +3,40 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from typing import TYPE_CHECKING
 
 from momlint.analysers.bridged.form import relay_of
+from momlint.analysers.bridged.scenarios import scenario_in
 from momlint.cli import topologies
 from momlint.cli.query import Query
 from momlint.flow.causes import Cause
 from momlint.flow.message import REASONS, Message
-from momlint.flow.topology import topologies_of
+from momlint.flow.topology import SourceLine, topologies_of
+from momlint.lint.corrections import Corrector, Trial
+from momlint.lint.near_misses import Clues
 
-if TYPE_CHECKING:
-    from momlint.lint.corrections import Trial
 
-
-def smallest_edits(query: Query, topic: str, obstacles: Sequence[Cause]) -> list[dict[str, object]]:
-    """Return the file, line and instruction of each smallest edit after which a message arrives."""
-    from momlint.lint.corrections import Corrector
-    from momlint.lint.near_misses import Clues
-
-    source, dest = query.arguments.source, query.arguments.dest or ""
+def smallest_edits(
+    query: Query, topic: str, source: str, dest: str, obstacles: Sequence[Cause]
+) -> list[tuple[SourceLine, str]]:
+    """Return the line and the instruction of each smallest edit after which a message arrives."""
+    arguments = query.arguments
+    colour = None if arguments.colour is None else topologies.colour(query.topology, arguments.colour)
 
     def delivers(trial: Trial) -> bool:
         for edited in topologies_of([trial.opened]):
             if edited.bridged and source in edited.brokers:
-                message = Message(relay_of(edited.topology), edited.brokers.index(source), topic)
-                return any(delivery.broker == dest for delivery in message.deliveries())
+                relay, colours = relay_of(edited.topology), edited.topology.colours
+                if colour is not None and colour < len(colours):
+                    relay = scenario_in(relay, colours[colour]).working
+                deliveries = Message(relay, edited.brokers.index(source), topic).deliveries()
+                return any(delivery.broker == dest for delivery in deliveries)
         return False
 
     lines = {(line.file, line.span.start.line) for line in (query.opened.line(cause.place) for cause in obstacles)}
     at_limit = any(cause.reason in (REASONS["hops"], REASONS["demand"]) for cause in obstacles[:1])
-    corrector = Corrector(
-        query.opened.opened, topologies.run_of(query.arguments.paths, query.arguments.reading).options
-    )
+    corrector = Corrector(query.opened.opened, topologies.run_of(arguments.paths, arguments.reading).options)
     answer = corrector.search(Clues([topic], [source, dest], lines), delivers, at_limit=at_limit)
-    return [{"file": found.edit.file, "line": found.edit.line[1], "edit": found.advice} for found in answer.corrections]
+    return [
+        (SourceLine(edit.file, edit.replacements[0].span, corrector.near_misses.text_at(edit.line)), advice)
+        for edit, advice in ((correction.edit, correction.advice) for correction in answer.corrections)
+    ]

@@ -7,6 +7,7 @@ from momlint.fixing.checker import Snapshot
 from momlint.fixing.deliveries import loses
 from momlint.fixing.trials import Trials
 from momlint.fixing.verification import UNUSED_SUPPRESSIONS, identity, is_better
+from momlint.inputs.opened import Opened
 from momlint.inputs.overview import gaps, real_location
 from momlint.lint.corrections import UNDELIVERED, Answer, Corrector
 from momlint.lint.near_misses import NearMiss
@@ -59,22 +60,29 @@ def _corrected(trials: Trials, state: Snapshot, corrector: Corrector, answer: An
     )
     if any(file == edit.file for file, _ in unread):
         raise Unpatchable(f"the file has settings that momlint does not model: {choices}")
+    # A misspelt setting carries nothing if no other setting has that word, or if MOM805 reports it as unused.
+    is_unused = edit.kind == "spelling" and (
+        corrector.near_misses.is_stray(*edit.replacements[0][1:])
+        or any((dead.code, dead.file, dead.span.start.line) == ("MOM805", *edit.line) for dead in state.findings)
+    )
     for variant in filter(None, (edit, edit.wider)):
         contents = {**state.contents, edit.file: _patched(trials, state, variant)}
         opened = trials.checker.open(trials.unit, contents)
-        # Only a misspelt topic stops arriving if nothing else in the deployment has that word.
-        is_stray = variant.kind == "spelling" and corrector.near_misses.is_stray(*variant.replacements[0][1:])
-        pairs = zip(state.opened.topologies, opened.topologies, strict=False)
-        bridged = [
-            (old.topology, new.topology) for old, new in pairs if old.topology and old.topology.protocol == "relay"
-        ]
-        if len(opened.topologies) == len(state.opened.topologies) and (
-            is_stray or not any(new is None or loses(old, new) for old, new in bridged)
-        ):
+        if is_unused or not _loses(state.opened, opened):
             after = trials.checker.check(trials.unit, contents, opened=opened)
-            if is_better(state.findings, after.findings, UNUSED_SUPPRESSIONS):
-                return after._replace(changes=(*state.changes, (edit.file, f"{variant.text} on line {edit.line[1]}")))
+            if not is_better(state.findings, after.findings, UNUSED_SUPPRESSIONS):
+                raise Unpatchable(f"the candidate fix would leave or add other findings: {choices}")
+            return after._replace(changes=(*state.changes, (edit.file, f"{variant.text} on line {edit.line[1]}")))
     raise Unpatchable(f"the candidate fix would stop messages that are delivered now: {choices}")
+
+
+def _loses(before: Opened, after: Opened) -> bool:
+    """Return whether a bridged topology of an input loses a delivery."""
+    return len(before.topologies) != len(after.topologies) or any(
+        new.topology is None or loses(old.topology, new.topology)
+        for old, new in zip(before.topologies, after.topologies, strict=True)
+        if old.topology is not None and old.topology.protocol == "relay"
+    )
 
 
 def _patched(trials: Trials, state: Snapshot, edit: NearMiss) -> bytes:

@@ -95,6 +95,10 @@ class NearMisses:
                     if len(word[0]) <= _LONGEST:
                         self._places[word[0]].append((file, _span(number, *word.span())))
 
+    def text_at(self, line: Line) -> str:
+        """Return a line with its secrets masked."""
+        return self._texts[line[0]][line[1] - 1].strip()
+
     def count(self, word: str) -> int:
         """Return how often a word occurs."""
         return len(self._places.get(word, ()))
