@@ -36,15 +36,17 @@ def is_near(written: str, meant: str, slips: int) -> bool:
 def is_slip(written: str, meant: str) -> bool:
     """Return whether a word is very probably a typing error for another, and not a related name.
 
-    They must be one edit apart. The names of a series do not count: they differ in a digit, in the letter at one end,
-    or in a final capital.
+    They must be one edit apart. The names of a series do not count: they differ in a digit, a final capital, or a
+    letter such as ``a`` or ``b`` at one end.
     """
     if max(len(written), len(meant)) < _SHORTEST or differ_in_number(written, meant) or not is_near(written, meant, 1):
         return False
     short, long = sorted((written.lower(), meant.lower()), key=len)
     if len(short) < len(long):
         return not (long.startswith(short) and max(written, meant, key=len)[-1].isupper())
-    return sorted(short) == sorted(long) or (len(long) > _SHORTEST and short[0] == long[0] and short[-1] == long[-1])
+    is_series = any({short[end], long[end]} <= {*"abcdxyz"} for end in (0, -1) if short[end] != long[end])
+    is_series |= written[-1] != meant[-1] and (written[-1] + meant[-1]).isupper()
+    return sorted(short) == sorted(long) or (len(long) > _SHORTEST and not is_series)
 
 
 def differ_in_number(first: str, second: str) -> bool:

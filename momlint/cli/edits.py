@@ -33,7 +33,7 @@ def smallest_edits(
         return False
 
     lines = {(line.file, line.span.start.line) for line in (query.opened.line(cause.place) for cause in obstacles)}
-    at_limit = any(cause.reason in (REASONS["hops"], REASONS["demand"]) for cause in obstacles[:1])
+    at_limit = any(cause.reason == REASONS["hops"] for cause in obstacles[:1])
     corrector = Corrector(query.opened.opened, topologies.run_of(arguments.paths, arguments.reading).options)
     answer = corrector.search(Clues([topic], [source, dest], lines), delivers, at_limit=at_limit)
     return [

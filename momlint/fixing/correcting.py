@@ -34,7 +34,7 @@ def apply_corrections(
             answer = corrector.of_finding(finding)
             try:
                 if answer.corrections:
-                    state = _corrected(trials, state, corrector, answer)
+                    state = _corrected(trials, state, answer)
                     break
             except Unpatchable as reason:
                 why[identity(finding)] = str(reason)
@@ -44,7 +44,7 @@ def apply_corrections(
     return state, refused
 
 
-def _corrected(trials: Trials, state: Snapshot, corrector: Corrector, answer: Answer) -> Snapshot:
+def _corrected(trials: Trials, state: Snapshot, answer: Answer) -> Snapshot:
     """Apply the only correction of an answer, or raise `Unpatchable`."""
     correction, *others = answer.corrections
     edit = correction.edit
@@ -62,7 +62,7 @@ def _corrected(trials: Trials, state: Snapshot, corrector: Corrector, answer: An
         raise Unpatchable(f"the file has settings that momlint does not model: {choices}")
     # A misspelt setting carries nothing if no other setting has that word, or if MOM805 reports it as unused.
     is_unused = edit.kind == "spelling" and (
-        corrector.near_misses.is_stray(*edit.replacements[0][1:])
+        not correction.replaces_name
         or any((dead.code, dead.file, dead.span.start.line) == ("MOM805", *edit.line) for dead in state.findings)
     )
     for variant in filter(None, (edit, edit.wider)):

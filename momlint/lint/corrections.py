@@ -35,8 +35,6 @@ _MAX_CHARACTERS = 1_500_000
 _MAX_TRIALS, _MAX_IN_GROUP = 120, 16
 #: An edit that adds one of these findings breaks or hides the input, so it proves nothing.
 _BREAKING: Final = ("MOM1", "MOM808", "MOM813", "MOM814", "MOM815", "MOM816", "MOM9")
-#: The reasons for which the finding is already at a hop limit.
-_LIMITS: Final = ("hop-limit-reached", "no-nearby-subscriber")
 
 
 class Trial(NamedTuple):
@@ -58,6 +56,8 @@ class Correction(NamedTuple):
     #: The number of routes that are still undelivered.
     remaining: int
     changes_requirement: bool
+    #: Whether the edit replaces a word that may be meant, because it occurs elsewhere or belongs to a series.
+    replaces_name: bool
 
     @property
     def advice(self) -> str:
@@ -65,6 +65,8 @@ class Correction(NamedTuple):
         edit = self.edit
         if self.causes:
             return f"to deliver the message, {edit.text}; that would cause {self.causes[0]}, so prevent it first"
+        if self.replaces_name and not self.changes_requirement:
+            return f"{edit.text}, unless `{edit.replacements[0].old}` is in use too"
         if edit.wider is not None:
             return f"{edit.text}; if the present direction is in use too, {edit.wider.text}"
         return edit.text + (", unless the present direction is in use too" if edit.kind == "direction" else "")
@@ -127,7 +129,7 @@ class Corrector:
             {(file, span.start.line) for file, span in places},
         )
         route = next(_routes(finding))
-        at_limit = reason_of(fields_of(finding.phrase).get("why", "")) in _LIMITS
+        at_limit = reason_of(fields_of(finding.phrase).get("why", "")) == "hop-limit-reached"
         return self.search(clues, lambda trial: route not in trial.undelivered, at_limit=at_limit)
 
     def search(self, clues: Clues, delivers: Callable[[Trial], bool], *, at_limit: bool = False) -> Answer:
@@ -162,7 +164,8 @@ class Corrector:
         if causes and wider:
             return wider
         edit = edit._replace(wider=wider.edit if wider else None)
-        return Correction(edit, causes, len(after.undelivered), edit.line in self.required)
+        replaces_name = edit.kind == "spelling" and not self.near_misses.is_stray(*edit.replacements[0][1:])
+        return Correction(edit, causes, len(after.undelivered), edit.line in self.required, replaces_name)
 
     def _trial(self, edit: NearMiss | None) -> Trial | None:
         """Check the input after an edit. Return None if it cannot be read, or the trials are used up."""
