@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from momlint.base.phrasing import counted
-from momlint.findings import Finding
 from momlint.fixing.candidates import BRIDGED_CODES, Candidate, candidates
 from momlint.fixing.checker import Snapshot
 from momlint.fixing.correcting import apply_corrections
@@ -20,6 +19,7 @@ from momlint.fixing.verification import (
     ignored_codes,
     is_better,
 )
+from momlint.lint.corrections import UNDELIVERED
 from momlint.source.patching import Unpatchable
 from momlint.source.writer import UnsupportedEdit
 
@@ -36,8 +36,8 @@ class BridgedFixer:
         self.trials = trials
         #: The reason why each finding is not fixed, by finding identity.
         self._why: dict[tuple[object, ...], str] = {}
-        #: The findings whose correction is ambiguous or unsafe. A wider filter would only hide their cause.
-        self._left_to_user: list[Finding] = []
+        #: Whether the user must choose the correction of a missing delivery. A wider filter would hide its cause.
+        self._is_ambiguous = False
         #: The arguments and the result of the latest trial, which is often the one that is then applied.
         self._last: tuple[Snapshot, int, tuple[Candidate, ...], Snapshot] | None = None
 
@@ -48,7 +48,7 @@ class BridgedFixer:
             before = state
             if not self.trials.safe:
                 state = apply_repairs(self.trials, state, self._why)
-                state, self._left_to_user = apply_corrections(self.trials, state, self._why)
+                state, self._is_ambiguous = apply_corrections(self.trials, state, self._why)
             for number in range(len(state.opened.topologies)):
                 state = self._fix_topology(state, number)
             if state is before:
@@ -92,7 +92,8 @@ class BridgedFixer:
             return None
         loaded = state.opened.topologies[number]
         pool = [one for one in candidates(loaded, state.findings) if one.is_safe or not self.trials.safe]
-        pool = [candidate for candidate in pool if state.findings[candidate.finding] not in self._left_to_user]
+        if self._is_ambiguous:
+            pool = [candidate for candidate in pool if state.findings[candidate.finding].code != UNDELIVERED]
         if not pool or loaded.topology is None:
             return None
         limit = max(_MIN_TRIALS, min(MAX_TRIALS, _WORK // (measure(loaded.topology).work + 1)))

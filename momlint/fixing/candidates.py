@@ -12,10 +12,12 @@ from collections.abc import Callable, Iterator, Sequence
 from functools import cached_property
 from typing import TYPE_CHECKING, NamedTuple
 
+from momlint.analysers.bridged.delivery import check_requirements
 from momlint.analysers.bridged.form import Arc, Need, Relay, relay_of
 from momlint.analysers.bridged.outcomes import Outcomes
 from momlint.analysers.bridged.patterns import Constrained, Sets, TooLarge, whole
 from momlint.analysers.bridged.repairs import repairs
+from momlint.analysers.bridged.requirement_findings import causes as causes_of
 from momlint.analysers.bridged.undelivered import Missing, missing
 from momlint.findings import Finding, Fix, Place, Span
 from momlint.fixing.writers import writer_for
@@ -181,7 +183,8 @@ class Sites:
         if outcomes is None:
             return
         try:
-            lacking = [one for one in missing(outcomes) if one.changes]
+            required, _ = causes_of(lost, outcomes) if (lost := check_requirements(self.relay).lost) else ([], [])
+            lacking = [message for message in (*missing(outcomes), *required) if message.changes]
             analysed = {one.need for one in lacking}
             wanting = {finding.data.get("broker") for finding in findings if finding.code == "MOM803"}
             for need in self.relay.wanted:

@@ -13,7 +13,7 @@ from momlint.fixing.deliveries import loses
 from momlint.fixing.verification import is_advisory, is_no_worse
 from momlint.inputs.model import first_file
 from momlint.inputs.opened import Opened
-from momlint.inputs.opening import open_unit
+from momlint.inputs.reopening import open_edited
 from momlint.lint import Options, lint_opened, merge
 from momlint.products.registry import kind_of
 
@@ -100,4 +100,4 @@ class Checker:
 
     def open(self, unit: Unit, contents: Mapping[str, bytes]) -> Opened:
         """Open a deployment or topology with `contents` in place of the files on disk."""
-        return open_unit(unit, self.options.workspace(contents), complete)
+        return open_edited(unit, self.options.workspace(contents), complete)

@@ -18,30 +18,29 @@ from momlint.source.template_variables import PLACEHOLDER
 _MAX_CORRECTIONS = 20
 
 
-def apply_corrections(
-    trials: Trials, state: Snapshot, why: dict[tuple[object, ...], str]
-) -> tuple[Snapshot, list[Finding]]:
-    """Return the state after the corrections, and the findings whose correction is left to the user.
+def apply_corrections(trials: Trials, state: Snapshot, why: dict[tuple[object, ...], str]) -> tuple[Snapshot, bool]:
+    """Return the state after the corrections, and whether the user must choose the edit for a remaining finding.
 
-    `why` receives the reason for each of those findings.
+    `why` receives the reason for each correction that is not applied.
     """
-    refused: list[Finding] = []
+    refused: dict[Finding, Answer] = {}
     for _ in range(_MAX_CORRECTIONS):
         findings = [finding for finding in state.findings if finding.code == UNDELIVERED and finding not in refused]
-        corrector = Corrector(state.opened, trials.checker.options) if findings else None
+        if not findings:
+            break
+        corrector = Corrector(state.opened, trials.checker.options)
         for finding in findings:
-            assert corrector is not None
             answer = corrector.of_finding(finding)
             try:
                 if answer.corrections:
                     state = _corrected(trials, state, answer)
                     break
             except Unpatchable as reason:
-                why[identity(finding)] = str(reason)
-                refused.append(finding)
+                why[identity(finding)], refused[finding] = str(reason), answer
         else:
             break
-    return state, refused
+    choices = [answer.corrections for finding, answer in refused.items() if finding in state.findings]
+    return state, any(len(several) > 1 or several[0].changes_requirement for several in choices)
 
 
 def _corrected(trials: Trials, state: Snapshot, answer: Answer) -> Snapshot:

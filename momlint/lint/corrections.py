@@ -17,8 +17,8 @@ from momlint.analysers.interface import FleetServices
 from momlint.base.errors import UsageError
 from momlint.base.phrasing import fields_of, phrase, reason_of
 from momlint.findings import Finding, Related, Severity
-from momlint.inputs.opening import open_unit
 from momlint.inputs.overview import real_location
+from momlint.inputs.reopening import open_edited
 from momlint.lint.checks import run_checks
 from momlint.lint.near_misses import TOPOLOGY_SWITCHES, Clues, Line, NearMiss, NearMisses
 from momlint.products.registry import PRODUCTS
@@ -43,6 +43,12 @@ class Trial(NamedTuple):
     opened: Opened
     undelivered: frozenset[object]
     faults: Counter[tuple[str, Line]]
+
+    @property
+    def brokers(self) -> set[str]:
+        """Return the configured brokers. An edit that removes one would also remove its requirements."""
+        topologies = (loaded.topology for loaded in self.opened.topologies if loaded.topology is not None)
+        return {broker.id for topology in topologies for broker in topology.brokers if not broker.external}
 
 
 class Correction(NamedTuple):
@@ -154,7 +160,7 @@ class Corrector:
 
     def _verified(self, edit: NearMiss, before: Trial, delivers: Callable[[Trial], bool]) -> Correction | None:
         after = self._trial(edit)
-        if after is None or not delivers(after):
+        if after is None or not after.brokers >= before.brokers or not delivers(after):
             return None
         wider = edit.wider and self._verified(edit.wider, before, delivers)
         wider = wider if wider and not wider.causes else None
@@ -174,7 +180,7 @@ class Corrector:
             contents = {file: "\n".join(lines).encode(errors="replace") for file, lines in texts.items()}
             unit = self._opened.deployment or self._opened.source.file
             try:
-                opened = open_unit(unit, self._options.workspace(contents))
+                opened = open_edited(unit, self._options.workspace(contents))
             except (OSError, UsageError):
                 self._trials[edit] = None  # The edit changed the name of a file or deployment.
             else:

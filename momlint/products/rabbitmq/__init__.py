@@ -57,8 +57,8 @@ RABBITMQ = Product(
             r"\b(src|dest)-uri\b(?:(?!-uri\b)(?s:.)){0,1000}?\b(?!\1)(?:src|dest)-uri\b", swap("src-uri", "dest-uri")
         ),
         Switch(
-            r"(?i:apply[-_]?to)[\"' \t=:]+(?P<at>queues|exchanges)\b",
-            {"queues": "all", "exchanges": "all"},
+            r"(?i:apply[-_]?to)[\"' \t=:]+(?P<at>queues)\b",
+            {"queues": "all"},
             reverses=False,
         ),
         Switch(r"(?i:key)[\"' \t=:]+[\w.-]*(?P<at>\*)[\"']", {"*": "#"}, reverses=False),

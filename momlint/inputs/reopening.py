@@ -1,0 +1,25 @@
+"""Opens an input again after a trial edit."""
+
+from __future__ import annotations
+
+from momlint.inputs.model import Unit, Workspace
+from momlint.inputs.opened import Opened
+from momlint.inputs.opening import Complete, open_unit
+from momlint.inputs.units import units_of
+
+
+def open_edited(unit: Unit, workspace: Workspace, complete: Complete | None = None) -> Opened:
+    """Open a unit with the contents of `workspace`. Raise `OSError` if a main file cannot be read.
+
+    A deployment stores what its addresses lead to. If the edit starts a link to another address, it is found again.
+    """
+    opened = open_unit(unit, workspace, complete)
+    if isinstance(unit, str):
+        return opened
+    brokers = (broker for part in opened.joined.values() for broker in part.network.brokers.values())
+    resolved = dict(unit.peers)
+    if all((broker.id, at.host, at.port) in resolved for broker in brokers for at in broker.addresses() if at.host):
+        return opened
+    files = [unit.described_by.file] if unit.described_by is not None else unit.files
+    found = [other for other in units_of(files, workspace) if not isinstance(other, str) and other.files == unit.files]
+    return open_unit(found[0], workspace, complete) if len(found) == 1 else opened
