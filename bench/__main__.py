@@ -35,6 +35,7 @@ SMALL: dict[str, list[list[str]]] = {
     "path_lengths": [["--graphs", "2"]],
     "plan": [["--colours", "10"]],
     "planned": [["--brokers", "192", "--degree", "4"]],
+    "planted": [["0", "30"]],
     "pubsub": [["--quick"]],
     "read": [["--megabytes", "3"]],
     "relayed": [["--edges", "50", "--exchanges", "20", "--rounds", "1"]],

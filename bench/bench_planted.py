@@ -12,7 +12,7 @@ from pathlib import Path
 from tests.bridged.planted import PRODUCTS, plant
 
 
-def main(first: int = 0, count: int = 300) -> None:
+def main(first: int = 10_000, count: int = 300) -> None:
     """Print the seeds that miss the planted line, and a table with a row for each product."""
     trials = []
     for seed in range(first, first + count):

@@ -32,7 +32,7 @@ def apply_corrections(trials: Trials, state: Snapshot, why: dict[tuple[object, .
         for finding in findings:
             answer = corrector.of_finding(finding)
             try:
-                if answer.corrections:
+                if answer.corrections and not _reverses_topology_link(state, answer.corrections[0].edit):
                     state = _corrected(trials, state, answer)
                     break
             except Unpatchable as reason:
@@ -41,6 +41,15 @@ def apply_corrections(trials: Trials, state: Snapshot, why: dict[tuple[object, .
             break
     choices = [answer.corrections for finding, answer in refused.items() if finding in state.findings]
     return state, any(len(several) > 1 or several[0].changes_requirement for several in choices)
+
+
+def _reverses_topology_link(state: Snapshot, edit: NearMiss) -> bool:
+    """Return whether an edit reverses a link of a topology file. Another fix makes such a link two-way instead."""
+    return edit.kind == "direction" and any(
+        source.file == edit.file and edit.file not in loaded.kinds
+        for loaded in state.opened.topologies
+        for source, _ in loaded.documents
+    )
 
 
 def _corrected(trials: Trials, state: Snapshot, answer: Answer) -> Snapshot:

@@ -28,6 +28,8 @@ _COMMENT: Final = re.compile(r"\s*(?:#|//|<!--|%)")
 _SHORTEST, _LONGEST = 3, 40
 #: A word that occurs more often than this is suspected only if it resembles a word of the message.
 _RARE = 2
+#: The maximum number of names that a rare word is compared with.
+_MAX_NAMES = 40
 _FROM_TO = r"\b(?:from|to): *[\"']?(?P<a>[\w./-]+)[\"']?[\s,]+(?:from|to): *[\"']?(?P<b>[\w./-]+)"
 TOPOLOGY_SWITCHES: Final = (Switch(_FROM_TO, {r"\g<a>": r"\g<b>", r"\g<b>": r"\g<a>"}),)
 
@@ -57,6 +59,8 @@ class NearMiss(NamedTuple):
     def text(self) -> str:
         """Return the edit as an instruction."""
         changes = dict(replacement[1:] for replacement in self.replacements)
+        if len(changes) == 2 and set(changes) == set(changes.values()):
+            return "swap " + " and ".join(f"`{word}`" for word in changes)
         return "change " + ", ".join(f"`{old}` to `{new}`" for old, new in changes.items())
 
     def applied(self, lines: Sequence[str]) -> list[str]:
@@ -151,7 +155,10 @@ class NearMisses:
             lower = word.lower()
             for key in (lower, *(lower[:index] + lower[index + 1 :] for index in range(len(lower)))):
                 alike[key].add(word)
-        pairs = {(old, new) for words in alike.values() if len(words) <= _LONGEST for old in words for new in words}
+        pairs = {(old, new) for words in alike.values() if len(words) <= _MAX_NAMES for old in words for new in words}
+        # A file is often named after its broker, and other settings repeat that name.
+        names = sorted({word for file in self._texts for word in _WORD.findall(file)} & self._places.keys())
+        pairs |= {(old, new) for new in names[:_MAX_NAMES] for old in self._places if self.count(old) == 1}
         return {
             (old, new)
             for old, new in pairs

@@ -8,10 +8,11 @@ why: >-
   limit, a filter that does not match, or a remapped topic. This rule also reports a queue's consumer that a producer
   cannot reach, and an ActiveMQ network whose default TTL is too low.
 remedy: >-
-  Widen a filter, raise a hop limit, add a link, or subscribe to the remapped topic.
+  Make the edit that the finding points to, such as a corrected word or direction. Otherwise widen a filter, raise a hop
+  limit, add a link, or subscribe to the remapped topic.
 mend: >-
-  Raises a hop limit, adds a filter, removes a deny entry, or makes a link two-way. It never adds a link, because that
-  may need new infrastructure.
+  Corrects a misspelt word or a direction if only one such edit delivers the message. Otherwise it raises a hop limit,
+  adds a filter, removes a deny entry, or makes a link two-way. It never adds a link or edits a requirement.
 bad: |
   momlint: 1
   brokers: {edge: , hub: , cloud: }
