@@ -131,7 +131,8 @@ class NearMisses:
         likely = {pair for pair in resembling if self._is_likely(*pair)}
         yield spellings(likely)
         yield spellings(self._rare_pairs - likely)
-        related, others = [], []
+        related: list[tuple[int, tuple[object, ...], NearMiss]] = []
+        others = related.copy()
         for edit, words in self._switched:
             is_related = edit.line in clues.lines or not topic_words.isdisjoint(words)
             (related if is_related else others).append((-len(broker_words & words), distance(edit), edit))
