@@ -329,13 +329,17 @@ class Editing:
         route = (*path, key)
         _, tree = self.loaded.documents[document]
         node = tree.find(route)
-        if not isinstance(node, SequenceNode) or not before or not after:
+        if not isinstance(node, SequenceNode):
+            return False
+        written = [item.text for item in node.items if isinstance(item, ScalarNode)]
+        has_queues = len(written) < len(node.items)
+        if not has_queues and not (before and after):
             return False
         self._find(document, route)
         for index, item in enumerate(node.items):
             if isinstance(item, ScalarNode) and item.text not in after:
                 self._drop(document, (*route, index))
-        self._new[document, route] += [yaml_name(one) for one in after if one not in before]
+        self._new[document, route] += [yaml_name(one) for one in after if one not in written]
         return True
 
     def _change_ends(self, link: Link, tail: str, head: str, *, one_way: bool) -> None:

@@ -67,10 +67,13 @@ class Removal:
             self._take(route_of(topology.links[index].place), "link")
         for topic in topology.topics:
             self.hollow.add(route_of(topic.place))
-            if number in topic.publishers:
-                self._take(route_of(topic.publisher_place(number)), "topic reference")
-            if number in topic.subscribers:
-                self._take(route_of(topic.subscriber_place(number)), "topic reference")
+            at, path = route_of(topic.place)
+            for key in ("publishers", "subscribers", "never"):
+                # A pattern stays, because it may match other brokers.
+                for index, item in _items(self.loaded.documents[at][1].find((*path, key))):
+                    written = _value(item, "broker") if isinstance(item, MappingNode) else item
+                    if isinstance(written, ScalarNode) and written.text == name:
+                        self._take((at, (*path, key, index)), "topic reference")
         for section, interests in (("subscription", topology.subscriptions), ("publication", topology.publications)):
             for one in interests or ():
                 if one.broker == number:

@@ -132,3 +132,21 @@ def test_names_are_read_back_as_they_are(name: str) -> None:
         (loaded,) = open_bytes(after.encode(), "x.yaml", Access(None)).topologies
         assert loaded.topology is not None
         assert (loaded.topology.brokers[-1].id, loaded.topology.brokers[-1].site) == (name, name)
+
+
+PATTERNS = """\
+momlint: 1
+brokers: {line1: , line2: , line3: , hub: }
+routing: {protocol: relay}
+topics:
+  t: {publishers: ["line*"], never: [line1, hub]}
+"""
+
+
+def test_removing_a_broker_keeps_the_patterns_that_match_it() -> None:
+    assert '{publishers: ["line*"], never: [hub]}' in edited(PATTERNS, lambda editing: editing.remove_broker("line1"))
+
+
+def test_narrowing_a_pattern_lists_its_other_brokers() -> None:
+    after = edited(PATTERNS, lambda editing: editing.change_topic("t", ["line1", "line2"], [], {}))
+    assert "{publishers: [line1, line2], never: [line1, hub]}" in after

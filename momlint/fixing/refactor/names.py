@@ -31,6 +31,8 @@ BROKER_ROUTES: tuple[Route, ...] = (
     ("links", "*", "alternatives", "*", "*"),
     ("topics", "*", "publishers", "*"),
     ("topics", "*", "subscribers", "*"),
+    ("topics", "*", "subscribers", "*", "broker"),
+    ("topics", "*", "never", "*"),
     ("routing", "tables", "@"),
     ("routing", "tables", "*", "@"),
     ("routing", "tables", "*", "*", "*"),
