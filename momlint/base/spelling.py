@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 from typing import Final
 
+WORD: Final = re.compile(r"[^\W_]+")
 _DIGITS: Final = re.compile(r"[0-9]+")
 #: Shorter words are often one edit apart by chance.
 _SHORTEST: Final = 5

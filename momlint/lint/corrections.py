@@ -16,7 +16,7 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 from momlint.analysers.interface import FleetServices
 from momlint.base.errors import UsageError
 from momlint.base.phrasing import fields_of, phrase, reason_of
-from momlint.findings import Finding, Related, Severity
+from momlint.findings import Finding, Place, Related, Severity
 from momlint.inputs.overview import real_location
 from momlint.inputs.reopening import open_edited
 from momlint.lint.checks import run_checks
@@ -35,6 +35,7 @@ _MAX_CHARACTERS = 1_500_000
 _MAX_TRIALS, _MAX_IN_GROUP = 120, 16
 #: An edit that adds one of these findings breaks or hides the input, so it proves nothing.
 _BREAKING: Final = ("MOM1", "MOM808", "MOM813", "MOM814", "MOM815", "MOM816", "MOM9")
+_REQUIREMENTS: Final = ("topics", "publications", "subscriptions", "queues", "failures", "specs")
 
 
 class Trial(NamedTuple):
@@ -105,15 +106,14 @@ class Corrector:
 
     @cached_property
     def required(self) -> set[Line]:
-        """Return the lines that declare topics, publications and subscriptions."""
+        """Return the lines of topology files that state what must hold."""
         lines: set[Line] = set()
         for loaded in self._opened.topologies:
-            if (topology := loaded.topology) is not None:
-                interests = (*(topology.publications or ()), *(topology.subscriptions or ()))
-                places = [interest.place for interest in interests if not interest.local]
-                for place in (*places, *(topic.place for topic in topology.topics)):
-                    file, (start, end) = real_location(self._opened, *loaded.locate(place.entry)[:2])
-                    lines.update((file, number) for number in range(start.line, end.line + 1))
+            for number, (source, document) in enumerate(loaded.documents):
+                for section in () if source.file in loaded.kinds else _REQUIREMENTS:
+                    if document.find((section,)) is not None:
+                        start, end = loaded.locate(Place(number, (section,)))[1]
+                        lines.update((source.file, line) for line in range(start.line, end.line + (end.column > 1)))
         return lines
 
     @cached_property
@@ -128,9 +128,12 @@ class Corrector:
 
     def of_finding(self, finding: Finding) -> Answer:
         """Return the smallest edits that deliver the message of a MOM803 finding."""
+        topic = finding.data.get("topic") or finding.data.get("queue")
+        if topic is None:
+            return Answer()  # The finding is about a default setting, and an edit could only hide it.
         places = [real_location(self._opened, at.file, at.span) for at in (finding, *finding.related)]
         clues = Clues(
-            [str(finding.data.get("topic", ""))],
+            [str(topic)],
             [str(finding.data[key]) for key in ("source", "broker") if key in finding.data],
             {(file, span.start.line) for file, span in places},
         )

@@ -13,7 +13,7 @@ from functools import cached_property
 from itertools import accumulate
 from typing import Final, Literal, NamedTuple, TypeAlias
 
-from momlint.base.spelling import differ_in_number, is_near
+from momlint.base.spelling import WORD, differ_in_number, is_near
 from momlint.findings import Position, Span
 from momlint.products.product import Switch
 from momlint.report.masking import mask_lines
@@ -21,7 +21,6 @@ from momlint.report.masking import mask_lines
 #: A file and a line number.
 Line: TypeAlias = tuple[str, int]
 
-_WORD: Final = re.compile(r"[^\W_]+")
 _COMPOUND: Final = re.compile(r"(?<![^\W_])[^\W_]++(?:[-_][^\W_]++)+")
 _COMMENT: Final = re.compile(r"\s*(?:#|//|<!--|%)")
 #: Shorter words resemble too many others, and longer ones are keys or hashes.
@@ -95,7 +94,7 @@ class NearMisses:
         self._places: dict[str, list[tuple[str, Span]]] = defaultdict(list)
         for file, lines in self._texts.items():
             for number, line in enumerate(lines, 1):
-                for word in (*_WORD.finditer(line), *_COMPOUND.finditer(line)):
+                for word in (*WORD.finditer(line), *_COMPOUND.finditer(line)):
                     if len(word[0]) <= _LONGEST:
                         self._places[word[0]].append((file, _span(number, *word.span())))
 
@@ -113,12 +112,12 @@ class NearMisses:
 
     def ranked(self, clues: Clues) -> Iterator[list[NearMiss]]:
         """Yield groups of equally small edits, the most likely group first. Each starts with its most likely edit."""
-        topic_words = {word for text in clues.topics for word in (*_WORD.findall(text), *_COMPOUND.findall(text))}
-        broker_words = {word for name in clues.brokers for word in _WORD.findall(name)}
+        topic_words = {word for text in clues.topics for word in (*WORD.findall(text), *_COMPOUND.findall(text))}
+        broker_words = {word for name in clues.brokers for word in WORD.findall(name)}
         files = {file for file, _ in clues.lines}
 
         def distance(edit: NearMiss) -> tuple[object, ...]:
-            named = len(broker_words.intersection(_WORD.findall(edit.file)))
+            named = len(broker_words.intersection(WORD.findall(edit.file)))
             return edit.line in self._required, edit.line not in clues.lines, -named, edit.file not in files, edit.line
 
         def spellings(pairs: Iterable[tuple[str, str]]) -> list[NearMiss]:
@@ -158,7 +157,7 @@ class NearMisses:
                 alike[key].add(word)
         pairs = {(old, new) for words in alike.values() if len(words) <= _MAX_NAMES for old in words for new in words}
         # A file is often named after its broker, and other settings repeat that name.
-        names = sorted({word for file in self._texts for word in _WORD.findall(file)} & self._places.keys())
+        names = sorted({word for file in self._texts for word in WORD.findall(file)} & self._places.keys())
         pairs |= {(old, new) for new in names[:_MAX_NAMES] for old in self._places if self.count(old) == 1}
         return {
             (old, new)
@@ -180,7 +179,7 @@ class NearMisses:
                     edit = NearMiss(kind, file, changes, wider if wider.replacements else None)
                     if changes and edit.line not in self._required:
                         last = changes[-1].span.end.line
-                        found.append((edit, {*_WORD.findall(" ".join([match[0], *lines[edit.line[1] - 1 : last]]))}))
+                        found.append((edit, {*WORD.findall(" ".join([match[0], *lines[edit.line[1] - 1 : last]]))}))
         return found
 
 

@@ -110,16 +110,23 @@ def test_an_edit_that_causes_a_forbidden_delivery_names_it() -> None:
 
 
 def test_baselines_and_suppressions_match_at_the_former_location() -> None:
-    bridge("alarms/# out", "telemtry/# out")
+    bridge("alarms/# out", "status/# out", "telemetry/# in")
     (former,) = undelivered(Options(engine="graph", finds_corrections=False))
     assert former.span.start.line != located()[1]
     assert undelivered(Options(engine="graph", baseline=of_findings([former], "."))) == []
     original = Path("edge.conf").read_text().splitlines(keepends=True)
-    for line in (former.span.start.line, 5):
+    for line in (former.span.start.line, 6):
         Path("edge.conf").write_text(
             "".join([*original[: line - 1], "# momlint: ignore[MOM803]\n", *original[line - 1 :]])
         )
         assert undelivered() == []
+
+
+def test_a_misspelt_filter_is_located_without_trial_edits() -> None:
+    bridge("alarms/# out", "telemtry/# out")
+    (finding,) = undelivered(Options(engine="graph", finds_corrections=False))
+    assert finding.span.start.line == 5
+    assert finding.stable_location[1].start.line < 5
 
 
 def test_why_gives_the_same_line(capsys: pytest.CaptureFixture[str]) -> None:

@@ -11,6 +11,7 @@ from momlint.analysers.bridged.patterns import Tokens
 from momlint.analysers.bridged.repairs import Change
 from momlint.analysers.bridged.undelivered import Missing, missing
 from momlint.base.phrasing import counted, joined, phrase
+from momlint.base.spelling import WORD, is_slip
 from momlint.findings import Affected, Draft, Place, RelatedDraft, Witness
 
 #: Limits on the number of findings, and on the related locations of one finding.
@@ -94,9 +95,10 @@ def _draft(outcomes: Outcomes, kind: str, cause: _Cause) -> Draft:
         )
     source = relay.names[first.source]
     why, help_, label = _describe(relay, kind, cause, changes)
+    misspelt = _misspelt_filter(relay, changes[0]) if kind == "filter" else None
     return Draft(
         "MOM803",
-        cause.place,
+        misspelt or cause.place,
         phrase("undelivered", broker=where, topic=name, source=source, why=why),
         help=help_,
         witness=Witness(source=source, destination=where, topic=name),
@@ -104,8 +106,25 @@ def _draft(outcomes: Outcomes, kind: str, cause: _Cause) -> Draft:
         related=related,
         label=label,
         data={"topic": name, "broker": where, "source": source},
+        anchor=misspelt and cause.place,
         undelivered=routes,
     )
+
+
+def _misspelt_filter(relay: Relay, change: Change) -> Place | None:
+    """Return the only filter of a link with a word that resembles a word of the blocked topic, or None.
+
+    This needs no trial edit, so it also works where `momlint.lint.corrections` makes none.
+    """
+    words = set(WORD.findall(relay.language.text(change.topic)))
+    places = {
+        entry.place
+        for entry in change.arc.entries
+        if entry.given is not None and not entry.deny
+        for written in set(WORD.findall(entry.given.filter)) - words
+        if any(is_slip(written, meant) for meant in words)
+    }
+    return places.pop() if len(places) == 1 else None
 
 
 def _all_changes(cause: _Cause) -> tuple[Change, ...]:

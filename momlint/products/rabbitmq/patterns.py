@@ -9,7 +9,7 @@ from collections.abc import Iterator
 from typing import Final
 
 from momlint.base.phrasing import phrase
-from momlint.base.spelling import is_slip
+from momlint.base.spelling import WORD, is_slip
 from momlint.network.locations import Token
 from momlint.products.builder import BrokerBuilder
 from momlint.source.template_variables import unknown_names
@@ -21,7 +21,6 @@ _GROUP: Final = re.compile(r"(?<!\\)\((\?(?:i?:|[i=!]))?((?:[^()\\]|\\.)*+)\)\??
 _ATOM: Final = re.compile(r"(\[\^?\]?(?:[^\]\\]|\\.)*+\]|\\.|.)(?:([*+?])|\{([0-9]{1,2})[0-9,]*\})?[?+]?")
 _CHARACTERS: Final = f"x1{string.ascii_letters}{string.digits}._-/:{string.punctuation} "
 _MAX_EXAMPLES: Final = 8
-_WORD: Final = re.compile(r"[A-Za-z0-9]+")
 #: The words of a pattern, after skipping its escapes, classes and counts.
 _LITERAL: Final = re.compile(r"\\.|\[[^]]*\]|\{[^}]*\}|([A-Za-z0-9]+)")
 
@@ -63,7 +62,7 @@ def respelt(pattern: re.Pattern[str], name: str) -> Iterator[str]:
     """Yield the patterns that match `name` once one misspelt word is corrected."""
     text = pattern.pattern
     for written in _LITERAL.finditer(text):
-        for meant in _WORD.findall(name) if written[1] else ():
+        for meant in WORD.findall(name) if written[1] else ():
             if is_slip(written[1], meant):
                 corrected = _compile(text[: written.start()] + meant + text[written.end() :])
                 if corrected is not None and corrected.search(name[:255]):
