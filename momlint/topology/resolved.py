@@ -182,7 +182,8 @@ class Topic:
     @property
     def is_plain(self) -> bool:
         """Return whether the entry only lists the publishing and subscribing brokers of one topic."""
-        return not (self.is_filter or self.arrives_as or self.never or self.queues) and self.max_hops is None
+        has_more = self.is_filter or self.arrives_as or self.never or self.queues or self.durable
+        return not has_more and self.max_hops is None
 
     def subscriber_places(self) -> Iterator[tuple[int, Place]]:
         """Yield each broker in ``subscribers`` with its location."""

@@ -70,3 +70,8 @@ def test_import_leaves_durability_unknown(tmp_path: Path, capsys: pytest.Capture
     requirement = 'topics:\n  t: {publishers: ["b.example*"], subscribers: [a], durable: true}\n'
     report = momlint.check_text(imported + requirement, ignore=["MOM805"])
     assert [finding.reason for finding in report.findings] == ["durability-unknown"]
+
+
+def test_a_route_that_never_delivers_is_not_durable() -> None:
+    text = topology([(1, 0, True)], 1).replace("  b0:", "  b0: {external: true}").replace('"t/#"', "t")
+    assert "MOM803" in {finding.code for finding in momlint.check_text(text).findings}

@@ -271,3 +271,30 @@ def test_pipeline(source: str, target: str, general: str, expected: str | None, 
         "topology.yaml": "deployment: deploy\n",
     }
     assert verdict(tmp_path, files, "t") == expected
+
+
+def operator_site(name: str, *objects: tuple[str, str]) -> str:
+    """Return a RabbitMQ cluster with the exchange `x`, and objects given by their kind and further fields."""
+    head = "apiVersion: rabbitmq.com/v1beta1\nkind: %s\nmetadata: {name: %s, namespace: " + name + "}\nspec:\n"
+    documents = [head % ("RabbitmqCluster", "rabbit") + "  replicas: 1\n"]
+    for kind, fields in (("Exchange", "type: topic"), *objects):
+        lines = ["name: x", "rabbitmqClusterReference: {name: rabbit}", *fields.splitlines()]
+        documents.append(head % (kind, "x") + "".join(f"  {line}\n" for line in lines))
+    return "---\n".join(documents)
+
+
+@pytest.mark.parametrize(
+    ("line", "is_lost"),
+    [("expires: 0", False), ("expires: 60000", True), ("messageTTL: 60000", True), ("ackMode: no-ack", True)],
+)
+def test_rabbitmq_topology_operator(line: str, is_lost: bool, tmp_path: Path) -> None:
+    secret = "---\napiVersion: v1\nkind: Secret\nmetadata: {name: up, namespace: b}\n"
+    secret += 'stringData: {uri: "amqp://rabbit.a.svc"}\n'
+    federation = ("Federation", f"uriSecret: {{name: up}}\n{line}")
+    policy = ("Policy", 'pattern: "^x$"\napplyTo: exchanges\ndefinition: {federation-upstream: x}')
+    files = {
+        "deploy/a.yaml": operator_site("a"),
+        "deploy/b.yaml": operator_site("b", federation, policy) + secret,
+        "topology.yaml": "deployment: deploy\n",
+    }
+    assert verdict(tmp_path, files, "x.k", "rabbit.a", "rabbit.b") == (f"MOM820 {line}" if is_lost else KEPT)
