@@ -155,6 +155,19 @@ specs: [{name: "one\nCTLSPEC FALSE", ctl: 'src = "node" & colour = "via" -> AF l
     assert [answer.holds for answer in run(nusmv(), render_smv(export))] == [True, True, True, False, True]
 
 
+def test_a_colour_with_an_unknown_name_is_still_rendered(tmp_path: Path) -> None:
+    path = tmp_path / "topology.yaml"
+    path.write_text(with_spec(PLANT + COLOURS.replace("[hub]", "[hbu]"), "colour = hub-down -> AG loc != standby"))
+    assert "colour = hub-down" in render_smv(export_of(path))
+
+
+def test_encodings_accept_a_single_broker(tmp_path: Path) -> None:
+    path = tmp_path / "topology.yaml"
+    path.write_text(with_spec("momlint: 1\nbrokers: {a: }\nrouting: {protocol: relay}\n", "AG loc = a"))
+    assert z3_answers(render_smt2(export_of(path))) == [True, True]
+    assert [answer.holds for answer in run(nusmv(), render_smv(export_of(path)))] == [True, True, True]
+
+
 @pytest.mark.slow
 def test_encodings_show_that_a_growing_topic_loops(tmp_path: Path) -> None:
     (tmp_path / "topology.yaml").write_text(GROWING)

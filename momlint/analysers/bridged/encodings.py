@@ -18,7 +18,7 @@ from momlint.report.masking import mask
 
 #: The identifiers of ``relay.smv.j2``. A broker or colour with such a name gets another constant.
 _IDENTIFIERS = re.compile(
-    r"node|name|via|demand|stopped|declared|checked|subscribed|too_long|(?:probe|for)_\w*|at_probe"
+    r"node|name|via|demand|stopped|declared|checked|subscribed|too_long|unused|(?:probe|for)_\w*|at_probe"
     r"|(?:hops|seen|offers|sends|renames|matches)_\d+"
 )
 
@@ -149,11 +149,12 @@ def _rules(export: Export, identities: dict[str, int]) -> Iterator[_Rule]:
 
 def _cases(export: Export, claim: Claim) -> Iterator[tuple[Table, Table]]:
     """Yield the messages of a claim that have the same targets, with those targets."""
+    columns = ("node", "name") if claim.arrives else ("node",)
     by_places: dict[frozenset[tuple[int, int]], list[Start]] = defaultdict(list)
     for start, places in claim.cases:
         by_places[places].append(start)
     for places, starts in by_places.items():
-        yield export.table(Start._fields, starts), export.table(("node", "name"), places)
+        yield export.table(Start._fields, starts), export.table(columns, places)
 
 
 def _matching(export: Export, text: str) -> Table:

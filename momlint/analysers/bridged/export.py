@@ -63,7 +63,10 @@ class Link:
 
 
 class Claim(NamedTuple):
-    """A required or forbidden delivery. Each case is a message and the (broker, name) pairs that count as arrival."""
+    """A required or forbidden delivery. Each case is a message and the (broker, name) pairs that count as arrival.
+
+    A forbidden delivery ignores the names.
+    """
 
     title: str
     arrives: bool
@@ -207,7 +210,7 @@ class Export:
                     start = self._add(colour, REQUIREMENTS, demanding, source, found.example)
                     connected = _connected(scenario, source)
                     for number, (broker, _, queue) in enumerate(requirement.subscribers):
-                        if broker in connected and (queue or broker != source):
+                        if broker in connected and (queue or broker != source or requirement.topic.arrives_as):
                             places = [(at, found.called(name)) for at, name in followed.accepted.get(number, ())]
                             where = f"queue {queue.name} at " if queue else ""
                             title = f"{requirement.topic.name} reaches {where}{self.relay.names[broker]}"
@@ -225,7 +228,7 @@ class Export:
             for found in classes.split(source, [Constrained((whole(requirement.published(relay, source)),), ())]):
                 start = self._add(colour, demand, relay, source, found.example)
                 for broker in (broker for broker in requirement.never if broker != source):
-                    places = [(at, found.called(name)) for at, name in found.steps if relay.owners[at] == broker]
+                    places = [(at, ()) for at, owner in enumerate(relay.owners) if owner == broker]
                     title = f"{requirement.topic.name} never reaches {relay.names[broker]}"
                     self._claim(title, start, places, arrives=False)
 

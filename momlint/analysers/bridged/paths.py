@@ -19,7 +19,7 @@ from momlint.analysers.bridged.form import Relay, relay_of
 from momlint.analysers.bridged.graph import MAX_STATES, Copy, Guards, sends
 from momlint.analysers.bridged.patterns import Constrained, Constraint, Sets, Tokens, TooLarge, begins, whole
 from momlint.analysers.bridged.requirements import requirements_of
-from momlint.analysers.bridged.scenarios import Scenario, colours_of
+from momlint.analysers.bridged.scenarios import Scenario, scenario_in
 from momlint.analysers.temporal.formula import (
     TRUE,
     Atom,
@@ -86,7 +86,8 @@ class PathModel:
         adds_dollars &= any(_names_dollar_topic(formula) for _, formula in valid)
         self.relay = relay_of(topology, dollars=True) if adds_dollars else relay
         self.sets = Sets(self.relay.language)
-        self.scenarios = colours_of(self.relay) if self.names.colours else [Scenario(self.relay, ())]
+        colours = topology.colours if topology.colours_declared else ()
+        self.scenarios = [scenario_in(self.relay, colour) for colour in colours] or [Scenario(self.relay, ())]
         #: The valid specifications, each with its formula.
         self.formulas: list[tuple[Spec, Formula]] = []
         for spec, formula in valid:
