@@ -64,3 +64,5 @@ MOM815: W unresolved-peer
 MOM816: N incomplete-input
 MOM817: W ambiguous-policy
 MOM818: W competing-shovels
+MOM819: E forbidden-delivery
+MOM820: E lost-in-outage
