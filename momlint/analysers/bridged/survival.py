@@ -50,9 +50,10 @@ class Survival:
         if not self.requirements and not self._subscriptions:
             return []
         sources = _sources(scenario.relay)
-        self.disconnected += sum(
-            (publishers & ~sources[broker]).bit_count() for publishers, broker in self._routes(scenario)
-        )
+        working = bit_set(scenario.down) ^ (1 << len(sources)) - 1
+        if sources.count(working) < working.bit_count():
+            routes = self._routes(scenario)
+            self.disconnected += sum((publishers & ~sources[broker]).bit_count() for publishers, broker in routes)
         drafts = [*requirement_drafts(self._violations(scenario, sources.__getitem__))]
         if self._subscriptions:
             after = self._outcomes.of(scenario.working)
