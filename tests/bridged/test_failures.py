@@ -226,3 +226,9 @@ def test_fix_keeps_a_path_that_a_colour_needs() -> None:
     Path("t.yaml").unlink()
     run("fix", "d")
     assert {name: Path(name).read_text() for name in files} != files
+
+
+def test_the_verdict_counts_scenarios_and_disconnected_routes() -> None:
+    text = SHOPS + SALES + "failures: {colours: {normal: [], down: [east], cut: [up], gone: [shop]}}"
+    proof = lint_bytes(text.encode(), "t.yaml", Options()).proof
+    assert (proof.required_routes, proof.scenarios, proof.disconnected) == (1, 3, 1)
