@@ -22,6 +22,7 @@ from momlint.inputs.lookup import deployments_at
 from momlint.inputs.model import Deployment
 from momlint.inputs.opened import Opened
 from momlint.inputs.opening import open_unit
+from momlint.products.mqtt.samples import SAMPLE
 from momlint.report.masking import mask
 from momlint.run.reading import Reading
 from momlint.topology import Topology
@@ -91,7 +92,9 @@ def _topics(opened: Opened) -> Iterator[str]:
         names = [broker.id for broker in part.brokers]
         for flow in (*flows, *omitted):
             entry = _entry(flow, names, everyone)
-            if mask(entry) != entry:
+            if SAMPLE.search(entry):
+                complain("momlint: note: skipped a flow whose topic has a placeholder without a value")
+            elif mask(entry) != entry:
                 complain("momlint: note: skipped a flow whose topic or broker name may hold a secret")
             elif flow in omitted:
                 yield "  # This flow works too, but `topics` takes each key only once:\n"

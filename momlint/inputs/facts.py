@@ -68,6 +68,7 @@ def read_facts(loaded: LoadedTopology, parts: Sequence[Part], peers: Sequence[tu
     """Match the entries of ``brokers`` to the brokers of `parts`, by name or in a manifest by ``config``."""
     configured = _configured(loaded, parts)
     implied = {name for part in parts for name in part.names} - configured.keys()
+    routers = {name for part in parts if part.joined.routed for name in part.configured}
     hosts = declared_hosts(loaded.checked)
     versions: dict[str, Version] = {}
     others: list[str] = []
@@ -77,8 +78,8 @@ def read_facts(loaded: LoadedTopology, parts: Sequence[Part], peers: Sequence[tu
         drafts.append(Draft("MOM102", place, message, help_))
 
     for number, name, entry in broker_entries(loaded.checked):
-        if entry is not None:
-            for key, message in _misplaced(name, entry, is_configured=name in configured):
+        if entry is not None and (entry.external or name in configured or name in implied):
+            for key, message in _misplaced(name, entry, is_configured=name in configured, is_router=name in routers):
                 reject(Place(number, ("brokers", name, key), "key"), message, f"remove `{key}`")
             version = read_version(entry.version, version_place(number, name), reject, "the topology file")
             versions.update({node.broker: version for node in configured.get(name, ()) if version.numbers})
@@ -88,7 +89,13 @@ def read_facts(loaded: LoadedTopology, parts: Sequence[Part], peers: Sequence[tu
         if name in implied:
             address = read_address(name, TOP)
             hosts.setdefault((address.host, address.port), name)
-        elif entry is None or not (entry.external or entry.config):
+        elif entry is not None and entry.config:
+            reject(
+                Place(number, ("brokers", name, "config"), "key"),
+                phrase("key-with-deployment", key="config"),
+                "remove `config`",
+            )
+        elif entry is None or not entry.external:
             message = phrase("broker-not-in-deployment", name=name, hint=did_you_mean(name, [*configured, *implied]))
             help_ = "`momlint inspect` lists the brokers; add `external: true` to a broker that runs elsewhere"
             drafts.append(Draft("MOM104", Place(number, ("brokers", name), "key"), message, help_))
@@ -127,12 +134,14 @@ def _configured(loaded: LoadedTopology, parts: Sequence[Part]) -> dict[str, list
     return dict(nodes)
 
 
-def _misplaced(name: str, entry: BrokerEntry, *, is_configured: bool) -> Iterator[tuple[str, str]]:
+def _misplaced(name: str, entry: BrokerEntry, *, is_configured: bool, is_router: bool) -> Iterator[tuple[str, str]]:
     """Yield each key of a broker that cannot apply, with a message."""
     for key in ("config", "kind"):
         if getattr(entry, key) is not None:
             yield key, phrase("key-with-deployment", key=key)
     if is_configured and entry.external:
         yield "external", phrase("broker-not-external", name=name)
-    if not is_configured and entry.external and entry.version is not None:
+    if not is_configured and entry.version is not None:
         yield "version", phrase("version-without-config", name=name)
+    if is_router and entry.version is not None:
+        yield "version", phrase("idle-key", key="version", why=phrase("routers-have-no-versions"))

@@ -100,7 +100,9 @@ def gaps(opened: Opened, topologies: Sequence[LoadedTopology], found: Sequence[P
     lines = cache(lambda file: mask_lines(sources[file].lines) if file in sources else ())
     for problem in (*opened.source.problems, *(one for loaded in topologies for one in loaded.problems), *found):
         # A refusal that is only a note concerns another version of the broker.
-        if (problem.code in _FAILED and problem.severity is not Severity.NOTE) or problem.code in _PARTIAL:
+        is_failure = problem.code in _FAILED and problem.severity is not Severity.NOTE
+        is_idle_key = problem.code == "MOM102" and problem.severity is Severity.WARNING
+        if is_failure or (problem.code in _PARTIAL and not is_idle_key):
             file, span = real_location(opened, problem.file or opened.source.file, problem.span)
             yield replace(mask_problem(problem, lines(problem.file or opened.source.file)), file=file, span=span)
 

@@ -10,7 +10,7 @@ from momlint.base.access import Access, Refused
 from momlint.base.phrasing import phrase
 from momlint.base.records import dataclass
 from momlint.compat.wording import rewritten
-from momlint.findings import Draft, Place, Position, Problem, Related, RelatedDraft, Span
+from momlint.findings import Draft, Place, Position, Problem, Related, RelatedDraft, Severity, Span
 from momlint.source import Document, ScalarNode, Source, inside
 from momlint.source.collector import collector_paused
 from momlint.topology.files import directory, is_address, is_pattern, join, read_file
@@ -94,6 +94,7 @@ class LoadedTopology:
             file,
             _printable(draft.label),
             draft.data,
+            Severity.WARNING if draft.warned else None,
         )
 
 

@@ -16,6 +16,7 @@ from momlint.topology.resolve_bridged import resolve_bridged
 from momlint.topology.resolve_brokers import Brokers
 from momlint.topology.resolve_context import Context
 from momlint.topology.resolve_fields import reject_bridged_fields, reject_routed_fields
+from momlint.topology.resolve_idle import report_idle_keys
 from momlint.topology.resolve_links import Links
 from momlint.topology.resolve_recovery import Recovery
 from momlint.topology.resolve_requirements import (
@@ -118,6 +119,7 @@ class Resolver:
             reject_idle_takeover(context, topology)
         elif not context.is_routing_unread():
             reject_bridged_fields(context, has_routers=has_routers)
+        report_idle_keys(context, is_bridged=protocol == "relay", has_routers=has_routers)
         _report_imported_findings(context)
         if protocol != "relay" and any(one.code in ("MOM813", "MOM815", "MOM816") for one in context.drafts):
             context.incomplete.add("links")  # The imported routers may have more links.

@@ -60,6 +60,5 @@ class Context:
         if any(draft.place.path in unread for checked in self.documents for draft in checked.drafts):
             return True
         has_protocol = any("routing.protocol" in checked.order for checked in self.documents)
-        return not has_protocol and any(
-            one and one.config for _, model in self.models for one in (model.brokers or {}).values()
-        )
+        has_config = any(entry and entry.config for _, model in self.models for entry in (model.brokers or {}).values())
+        return not has_protocol and (has_config or any(model.deployment for _, model in self.models))

@@ -73,7 +73,7 @@ def test_each_deployment_gets_a_document(run: Run) -> None:
 
 
 def test_a_topology_file_gets_a_section_to_add(run: Run) -> None:
-    text = "momlint: 1\nbrokers: {a: , b: }\nlinks: [{from: a, to: b, topics: [{filter: t}]}]\nrouting: {protocol: relay}\n"
+    text = "momlint: 1\nbrokers: {a: , b: }\nlinks: [{from: a, to: b}]\nrouting: {protocol: relay}\n"
     write({"topology.yaml": text})
     write({"topology.yaml": text + run("init", "--requirements", "topology.yaml").out})
     assert verdict(check()).startswith("Proved: 1 required route delivers")

@@ -19,14 +19,15 @@ from tests.inputs.support import check, mosquitto, run, verdict, write
 
 def router(name: str, peer: str | None) -> str:
     connector = f"connector {{\n  host: {peer}\n  port: 55672\n  role: inter-router\n}}\n" if peer else ""
-    return f"router {{\n  mode: interior\n  id: {name}\n}}\nlistener {{\n  port: 55672\n  role: inter-router\n}}\n{connector}"
+    listener = "listener {\n  port: 55672\n  role: inter-router\n}\n"
+    return f"router {{\n  mode: interior\n  id: {name}\n}}\n{listener}{connector}"
 
 
 #: Every kind of input is the chain a, b, c. In the bridged ones, `t/#` flows from a to c. With configuration files, c
-#: also connects to the address `far.example`, and b accepts anonymous clients only in Mosquitto 1.
+#: also connects to the address `far.example`, and b has an option that Mosquitto 2.0 lacks.
 FILES = {
     "mqtt/a.conf": mosquitto("b:1883"),
-    "mqtt/b.conf": mosquitto("c:1883").replace("allow_anonymous true\n", ""),
+    "mqtt/b.conf": mosquitto("c:1883") + "global_max_clients 10\n",
     "mqtt/c.conf": mosquitto("far.example:1883"),
     "qpid/a.conf": router("a", "b"),
     "qpid/b.conf": router("b", "c"),
@@ -34,6 +35,10 @@ FILES = {
     "two/dev/a.conf": mosquitto("dev.example:1883"),
     "two/prod/a.conf": mosquitto(),
     "more.yaml": "topics: {t/x: {publishers: [a], subscribers: [c]}}\n",
+    "failures.txt": "at 5 fail a--b\n",
+    "momlint.toml": 'rules = ["gold.yaml"]\n',
+    "gold.yaml": "{code: OWN1, id: gold, title: T, severity: error, why: W, remedy: R, check: stays-within, "
+    "with: {topics: {tags: [gold]}, brokers: {tags: [gold]}}}\n",
     "routes.csv": "broker,to,via,colours\na,c,c,normal\n",
 }
 CHAIN = "[{from: a, to: b, topics: [{filter: t/#}]}, {from: b, to: c, topics: [{filter: t/#}]}]"
@@ -56,9 +61,11 @@ DEMAND = "subscriptions: [{at: c, filter: t/#}, {at: c, filter: t/+}]"
 COLOUR = "colours: {normal: [], down: [b]}"
 FINDING = "findings: [{code: %s, at: %s, message: %s, help: %s}]"
 ROUTE = BETWEEN + ", failures: {colours: {normal: [], down: [a--b]}, recovery: {a: [%s]}}"
-PUBSUB = "{messages: {m: {topic: t}}, clients: {p: {start: s, steps: []}}, properties: [{name: n, never: p is s}]}"
+PUBSUB = """{messages: {m: {topic: t}}, clients: {p: {start: s, steps: [{from: s, to: e, do: publish m}]}},
+    properties: [{name: n, never: [e]}]}"""
 SITES = "sites: {root: {brokers: [r]}, leaf: {parent: root, brokers: [l]}}"
 CLIENTS = "clients: {p: {site: leaf, publishes: [t]}, s: {site: root, subscribes: [t]}}"
+DELIVERY = "delivery: {routing: flooding, order: fifo}"
 
 #: Additions to an input. `<<x>>` is the part whose presence must matter, and `<<x|y>>` two values that must differ.
 CASES = {
@@ -81,7 +88,7 @@ CASES = {
     "brokers.guard.once": TWICE + ", brokers: {a: {guard: {<<once: true>>}}}",
     "brokers.config": "brokers: {d: {<<config: two/dev/a.conf>>}}",
     "brokers.kind": "brokers: {a: {<<kind: nats>>}}",
-    "brokers.version": "brokers: {b: {<<version: '1.6'>>}}",
+    "brokers.version": "brokers: {b: {version: <<'2.1'|'2.0'>>}}",
     "brokers.hosts": "brokers: {a: {<<hosts: [far.example]>>}}",
     "brokers.prefix": TOPIC + ", brokers: {a: {<<prefix: p/>>}}",
     "brokers.external": "brokers: {c: {<<external: true>>}}",
@@ -91,7 +98,8 @@ CASES = {
     "links.from": "links: [{id: p, from: <<a|b>>, to: c}]",
     "links.to": "links: [{id: p, from: a, to: <<b|c>>}]",
     "links.cost": "links: [{between: [a, c], <<cost: 9>>}]",
-    "links.latency_ms": "links: [{between: [a, c], <<latency_ms: 9>>}]",
+    "links.latency_ms": TOPIC[:-2] + ", max_latency_ms: 5}}, links: [{between: [a, c], <<latency_ms: 9>>}]",
+    "links.durable": TOPIC[:-2] + ", durable: true}}, links: [{from: a, to: c, durable: <<false|true>>}]",
     "links.availability": "links: [{between: [a, c], <<availability: 0.5>>}]",
     "links.connection": ECHO.replace("k}]", "<<k|m>>}]") + ", routing: {guard: {split_horizon: connection}}",
     "links.echo": ECHO.replace("k},", "k, <<echo: true>>},") + ", routing: {guard: {split_horizon: connection}}",
@@ -106,7 +114,7 @@ CASES = {
     "links.counter": "links: [{from: c, to: a, max_hops: 1, <<counter: own>>}]",
     "links.unguarded": "links: [{from: c, to: a, <<unguarded: true>>}], routing: {guard: {visited: broker}}",
     "links.forgets": "links: [{from: c, to: a, <<forgets: true>>}], routing: {guard: {visited: broker}}",
-    "links.demand_hops": DEMAND + ", links: [{id: p, from: a, to: b, <<demand_hops: 1>>}]",
+    "links.demand_hops": DEMAND + ", links: [{from: a, to: c, <<demand_hops: 1>>}]",
     "links.per_subscription": DEMAND + ", links: [{from: a, to: c, demand_hops: 1, <<per_subscription: true>>}]",
     "links.alternatives": "links: [{from: c, to: x, <<alternatives: {x: [a]}>>}], brokers: {x: {external: true}}",
     "links.syntax": "links: [{from: c, to: a, topics: [{filter: t.*}], <<syntax: amqp>>}]",
@@ -122,7 +130,7 @@ CASES = {
     "topics.durable": TOPIC[:-2] + ", <<durable: true>>}}",
     "topics.max_latency_ms": TOPIC[:-2] + ", <<max_latency_ms: 1>>}}, brokers: {b: {processing_ms: 5}}",
     "topics.max_hops": TOPIC[:-2] + ", <<max_hops: 1>>}}",
-    "topics.tags": TOPIC[:-2] + ", <<tags: [gold]>>}}",
+    "topics.tags": TOPIC[:-2] + ", <<tags: [gold]>>}}, brokers: {a: {tags: [gold]}}",
     "queues": "<<queues: {q: {producers: [a], consumers: [c]}}>>",
     "queues.producers": "queues: {q: {producers: [<<a|z>>], consumers: [c]}}",
     "queues.consumers": "queues: {q: {producers: [a], consumers: [<<c|z>>]}}",
@@ -154,7 +162,8 @@ CASES = {
     "failures.tolerate.brokers": TOPIC + ", failures: {tolerate: {<<brokers: 1>>}}",
     "failures.tolerate.groups": TOPIC + ", groups: {rack: [b]}, failures: {tolerate: {<<groups: 1>>}}",
     "failures.colours": f"{TOPIC}, failures: {{<<{COLOUR}>>}}",
-    "failures.takeover": TOPIC + ", failures: {colours: {normal: [], down: [c]}, <<takeover: {c: a}>>}",
+    "failures.takeover": "topics: {t/x: {publishers: [b], subscribers: [c]}}, "
+    "failures: {colours: {normal: [], down: [c, a--b]}, <<takeover: {c: a}>>}",
     "failures.recovery": ROUTE % "<<{to: c, via: b, colours: [down]}>>",
     "failures.recovery.to": ROUTE % "{to: <<b|c>>, via: b, colours: [down]}",
     "failures.recovery.via": ROUTE % "{to: c, via: <<b|c>>, colours: [down]}",
@@ -177,12 +186,12 @@ CASES = {
     "specs.ltl": "specs: [{ltl: <<G loc != b|G TRUE>>}]",
     "pubsub": f"<<pubsub: {PUBSUB}>>",
     "sites": f"<<{SITES}>>",
-    "clients": f"{SITES}, <<{CLIENTS}>>",
-    "delivery": f"{SITES}, {CLIENTS}, <<delivery: {{order: total}}>>",
+    "clients": f"{SITES}, {DELIVERY}, <<{CLIENTS}>>",
+    "delivery": f"{SITES}, {CLIENTS}, <<{DELIVERY}>>",
     "simulation": TOPIC + ", <<simulation: {traffic: [{topic: t/x, packet_bits: 8, interval: 1}]}>>",
 }
-#: The keys inside these sections belong to models that never read brokers or links, so the kind of input can affect only
-#: the section as a whole. tests/clients, tests/sites and tests/simulation check what each key does.
+#: The keys inside these sections belong to models that never read brokers or links, so the kind of input can affect
+#: only the section as a whole. tests/clients, tests/sites and tests/simulation check what each key does.
 INNER_KEYS = {
     "pubsub": "messages messages.topic messages.retained broker broker.workers broker.list broker.notify "
     "broker.on_error broker.qos broker.session clients clients.start clients.count clients.offline clients.crash "
@@ -199,12 +208,17 @@ INNER_KEYS = {
 #: These keys may be mere labels, so an output that only shows them is enough.
 LABELS = {
     *("name", "brokers.address", "brokers.site", "brokers.tags", "brokers.processing_ms", "brokers.availability"),
-    *("links.availability", "topics.tags"),
+    "links.availability",
 }
-TRACES = ("trace --from a --topic t/x", "trace --from a --to c", "trace --from c --to a")
+TRACES = (
+    "trace --from a --topic t/x",
+    "trace --from a --to c",
+    "trace --from x --topic t/x",
+    "trace --from a --topic u",
+)
 OTHER_COMMANDS = {
-    **dict.fromkeys(LABELS, ("render --to graphml", "view --svg", "view")),
-    "simulation": ("simulate --failures failures.txt",),
+    **dict.fromkeys(LABELS, ("render --to graphml", "view")),
+    "simulation": ("simulate --protocol ospf --until 20 --failures failures.txt",),
 }
 
 
@@ -270,8 +284,8 @@ def test_the_tables_list_every_key() -> None:
 @pytest.mark.parametrize("key", CASES)
 def test_a_key_takes_effect_or_is_reported(key: str, tmp_path: Any, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.chdir(tmp_path)
-    write({**FILES, "failures.txt": ""})
+    write(FILES)
     outcomes = {kind: outcome(kind, key) for kind in KINDS}
     assert "ignored" not in outcomes.values(), outcomes
-    # A case that is always rejected would test nothing.
-    assert "effect" in outcomes.values() or key == "momlint", outcomes
+    # A case that is always rejected would test nothing, unless the key has no valid use.
+    assert "effect" in outcomes.values() or key in ("momlint", "publications.local"), outcomes
