@@ -6,7 +6,7 @@ import re
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 from functools import partial
-from typing import NamedTuple
+from typing import TYPE_CHECKING, NamedTuple
 
 from momlint.base.components import connected
 from momlint.base.loading import load
@@ -15,7 +15,6 @@ from momlint.base.versions import CURRENT, Version
 from momlint.findings import Problem
 from momlint.formats.model import Project
 from momlint.inputs.brokers import BROKERS, PROJECTS, read_loose, read_projects, read_service
-from momlint.inputs.description import Description, Share
 from momlint.inputs.joining import Part
 from momlint.inputs.model import Deployment, LooseFile, Package, Workspace
 from momlint.inputs.opened import Opened
@@ -33,6 +32,9 @@ from momlint.source.suppressions import find_suppressions
 from momlint.source.utf8 import as_utf8
 from momlint.topology.load import LoadedTopology, load_configuration
 
+if TYPE_CHECKING:
+    from momlint.inputs.description import Description
+
 
 class _Read(NamedTuple):
     """A deployment's brokers, their preferred names by id, and its projects."""
@@ -47,6 +49,8 @@ def open_deployment(deployment: Deployment, workspace: Workspace, *, skip_option
     description: Description | None = None
     versions: Mapping[str, Version] = {}
     if deployment.described_by is not None:
+        from momlint.inputs.description import Description
+
         description = Description(deployment.described_by, workspace, facts_only=deployment.is_supplement)
         workspace = description.workspace
     read_again = partial(_read, deployment, workspace, skip_optional=skip_optional)
@@ -99,8 +103,8 @@ def _open(
 ) -> Opened:
     brokers, _, projects = read
     plain = _parts(deployment, read, assumption)
-    shares = description.shares(plain) if description else [Share(part.joined, None) for part in plain]
-    parts = [share.joined for share in shares]
+    shares = description.shares(plain) if description else [(part.joined, None) for part in plain]
+    parts = [joined for joined, _ in shares]
     origins = {name: origin for project in projects for name, origin in project.origins.items()}
     origins.update(item for broker in brokers for item in broker.origins.items())
     read_only = {*origins, *(file for project in projects for file in project.texts)}

@@ -163,8 +163,8 @@ def _claims(summary: Summary, proof: Proof) -> Iterator[str]:
     elif proof.bridged:
         yield "no message loops and no duplicates"
     if proof.with_subscriptions:
-        failures = proof.scenarios and not proof.required_routes
-        where = f" in normal operation and in {counted(proof.scenarios, 'failure scenario')}" if failures else ""
+        has_failures = proof.scenarios and not proof.required_routes
+        where = f" in normal operation and in {counted(proof.scenarios, 'failure scenario')}" if has_failures else ""
         yield f"every declared subscription receives its messages{where}"
     if proof.engines and proof.estates and summary.pairs:
         routes = counted(summary.pairs, "publisher-to-subscriber route" if summary.topics else "broker-to-broker route")

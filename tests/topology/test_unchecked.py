@@ -71,7 +71,8 @@ def test_a_wrong_kind_is_one_error() -> None:
 def test_the_registry_alone_defines_the_kinds(monkeypatch: pytest.MonkeyPatch) -> None:
     assert {offer.label for offer in offers("brokers:\n  a:\n    kind: ", Names())} == set(PRODUCTS)
     monkeypatch.setitem(PRODUCTS, "new", PRODUCTS["mosquitto"])
-    assert findings(BRIDGED.replace("a: ,", "a: {kind: new},")) == []
+    idle = ("MOM102", "`kind` has no effect, because the broker has no `config`")
+    assert findings(BRIDGED.replace("a: ,", "a: {kind: new},")) == [idle]
     assert "new" in schema_of("estate")["$defs"]["BrokerEntry"]["properties"]["kind"]["anyOf"][0]["enum"]
 
 

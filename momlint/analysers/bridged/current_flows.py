@@ -53,15 +53,16 @@ def current_flows(topology: Topology, taken: Iterable[str] = ()) -> tuple[list[F
     for topic in finder.other_topics():
         finder.add(topic)
     used, reserved = set(taken), {flow.key for flow in finder.flows}
-    flows, omitted = [], []
+    flows: list[Flow] = []
+    omitted: list[Flow] = []
     for flow in finder.flows:
         narrower = (key for key in _narrower(flow.key, topology.syntax) if key not in reserved)
-        key = flow.key if flow.key not in used else next((key for key in narrower if key not in used), None)
-        if key is None:
+        free = flow.key if flow.key not in used else next((key for key in narrower if key not in used), None)
+        if free is None:
             omitted.append(flow)
         else:
-            used.add(key)
-            flows.append(flow._replace(key=key))
+            used.add(free)
+            flows.append(flow._replace(key=free))
     # On a link that forwards on demand, a flow may rely on a subscriber that no other flow has.
     while relay.has_demand_links and (lost := _undelivered_keys(relay, flows)):
         flows = [flow for flow in flows if flow.key not in lost]
