@@ -50,7 +50,7 @@ def requirements(path: str, name: str | None, reading: Reading) -> None:
     documents = []
     for opened in units or topologies.open_all([path], reading):
         complain(*(f"momlint: note: {gap}" for gap in unread_input([opened], topologies_of([opened]))))
-        if topics := "".join(_topics(opened)):
+        if topics := "".join(_topics(opened, is_selected=len(found) > 1)):
             documents.append(f"{_header(path, opened, found)}topics:\n{topics}")
     if not documents:
         raise UsageError(f"{path}: no message gets from one broker to another; `momlint inspect` shows the links")
@@ -81,10 +81,13 @@ def _header(path: str, opened: Opened, found: Sequence[Deployment]) -> str:
     return f"momlint: 1\ndeployment: {written}\n"
 
 
-def _topics(opened: Opened) -> Iterator[str]:
-    """Yield the entries of ``topics`` for all topologies of an input."""
+def _topics(opened: Opened, *, is_selected: bool) -> Iterator[str]:
+    """Yield the entries of ``topics`` for all topologies of an input. `is_selected` says that ``name`` selects it."""
     parts = [part.topology for part in topologies_of([opened])]
     everyone = {broker.id: None for part in parts for broker in part.brokers if broker.part_of is None}
+    if is_selected and (deployment := opened.deployment) and len(deployment.loose) + len(deployment.packages) > 1:
+        # A file that loses its link becomes another deployment, and a pattern would then silently skip its broker.
+        everyone = {}
     taken = {topic.name for part in parts for topic in part.topics}
     for part in parts:
         flows, omitted = _flows(part, taken)
@@ -133,7 +136,9 @@ def _patterns(names: Sequence[str], everyone: Collection[str]) -> Iterator[str]:
     """Yield the names, with a pattern in place of each complete series such as ``line1`` and ``line2``."""
     series: dict[str, list[str]] = defaultdict(list)
     for name in sorted(names):
-        series[re.sub(r"\d+", "*", name)].append(name)
-    for pattern, members in series.items():
+        series[re.sub(r"\d+", "0", name)].append(name)
+    for members in series.values():
+        pieces = zip(*(re.split(r"(\d+)", member) for member in members), strict=True)
+        pattern = "".join(piece[0] if len({*piece}) == 1 else "*" for piece in pieces)
         is_complete = len(members) > 1 and len(matching_names(pattern, everyone)) == len(members)
         yield from [pattern] if is_complete else members

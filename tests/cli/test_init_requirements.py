@@ -72,6 +72,13 @@ def test_each_deployment_gets_a_document(run: Run) -> None:
     assert run("init", "--requirements", "deploy", "--estate", "test").code == 2
 
 
+def test_a_file_that_leaves_a_selected_deployment_fails_the_check(run: Run) -> None:
+    write({"hub.conf": mosquitto(), **{f"line{n}.conf": mosquitto("hub:1883") for n in (1, 2, 3)}}, "prod")
+    write({"hub.conf": mosquitto()}, "dev")
+    write({"topology.yaml": run("init", "--requirements").out, "prod/line3.conf": mosquitto("cloud.example:1883")})
+    assert run("check", "--engine", "graph").code == 1
+
+
 def test_a_topology_file_gets_a_section_to_add(run: Run) -> None:
     text = "momlint: 1\nbrokers: {a: , b: }\nlinks: [{from: a, to: b}]\nrouting: {protocol: relay}\n"
     write({"topology.yaml": text})

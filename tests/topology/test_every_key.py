@@ -99,7 +99,8 @@ CASES = {
     "links.to": "links: [{id: p, from: a, to: <<b|c>>}]",
     "links.cost": "links: [{between: [a, c], <<cost: 9>>}]",
     "links.latency_ms": TOPIC[:-2] + ", max_latency_ms: 5}}, links: [{between: [a, c], <<latency_ms: 9>>}]",
-    "links.durable": TOPIC[:-2] + ", durable: true}}, links: [{from: a, to: c, durable: <<false|true>>}]",
+    "links.durable": "topics: {u: {publishers: [a], subscribers: [c], durable: true}}, "
+    "links: [{from: a, to: c, topics: [{filter: u}], durable: <<false|true>>}]",
     "links.availability": "links: [{between: [a, c], <<availability: 0.5>>}]",
     "links.connection": ECHO.replace("k}]", "<<k|m>>}]") + ", routing: {guard: {split_horizon: connection}}",
     "links.echo": ECHO.replace("k},", "k, <<echo: true>>},") + ", routing: {guard: {split_horizon: connection}}",
