@@ -8,6 +8,7 @@ from collections.abc import Sequence
 from momlint.fixing.candidates import Candidate
 from momlint.fixing.checker import Snapshot
 from momlint.fixing.deliveries import loses
+from momlint.fixing.templates import refuse_templated
 from momlint.fixing.trials import Trials
 from momlint.source.patching import Unpatchable
 from momlint.source.template_variables import unknown_names
@@ -28,6 +29,8 @@ def apply_candidates(trials: Trials, state: Snapshot, number: int, several: Sequ
         old, new = rewriting.patches(file).text.text, made[file].decode("utf-8", "replace")
         if lost := (Counter(unknown_names(old)) - Counter(unknown_names(new))).keys() - {"topic", "payload"}:
             raise Unpatchable(f"the fix would overwrite the placeholder `{min(lost)}`")
+    for file, data in made.items():
+        refuse_templated(rewriting.patches(file).text.text, data.decode("utf-8-sig"))
     if trials.checker.empties(trials.unit, made):
         raise Unpatchable("the fix would remove the last broker setting of a file; edit or delete the file yourself")
     contents = {**state.contents, **made}

@@ -10,6 +10,7 @@ from momlint.analysers.routed.recovery.quoting import yaml_name
 from momlint.findings import Finding
 from momlint.fixing.checker import Checker, Snapshot
 from momlint.fixing.route_proposals import ROW_CODES
+from momlint.fixing.templates import refuse_templated
 from momlint.fixing.verification import first_regression, is_better
 from momlint.inputs.model import first_file
 from momlint.source.patching import Unpatchable, comments
@@ -60,9 +61,11 @@ class Trials:
     def _patched(self, rewriting: Rewriting) -> dict[str, bytes]:
         """Return the patched files.
 
-        Raise `Unpatchable` if patching fails, or would remove a user's comment in safe mode.
+        Raise `Unpatchable` if patching fails, would edit a template, or would remove a user's comment in safe mode.
         """
         made = rewriting.made()
+        for file, data in made.items():
+            refuse_templated(rewriting.patches(file).text.text, data.decode("utf-8-sig"))
         for file, data in made.items() if self.safe else ():
             before, after = comments(rewriting.patches(file).text.text), comments(data.decode("utf-8-sig"))
             if any("momlint:" not in one for one in Counter(before) - Counter(after)):
