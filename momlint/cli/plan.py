@@ -147,7 +147,7 @@ def _check_options(arguments: Arguments, ending: str, *, parallel: bool) -> None
 
 def _in_place(arguments: Arguments, form: Form) -> int:
     """Write the ``failures`` section into each topology at the path, and return the exit code."""
-    found = discover.discover([arguments.path], most=arguments.reading.max_bytes)
+    found = discover.discover([arguments.path], most=arguments.reading.max_bytes, root=arguments.reading.root)
     if found.failures:
         raise UsageError(found.failures[0])
     if len(found.files) > 1 and (arguments.output is not None or arguments.topology is not None):

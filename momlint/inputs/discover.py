@@ -17,6 +17,7 @@ from momlint.base.phrasing import phrase
 from momlint.base.read_cache import keep_content, real_path
 from momlint.inputs.ignored import HOW_TO_CHECK, IGNORED, ignored_configs
 from momlint.inputs.kinds import TOPOLOGY, TOPOLOGY_SUFFIXES, UNREAD, classify, has_topology_name, may_be_input
+from momlint.inputs.model import Workspace
 from momlint.inputs.walking import Walk, slashed
 from momlint.products.registry import PRODUCTS, kind_of, may_be_native
 
@@ -59,14 +60,16 @@ def discover(
     estates_only: bool = False,
     most: int = MAX_MEGABYTES * MEGABYTE,
     gitignore: bool = True,
+    root: str | None = None,
 ) -> Found:
     """Find the inputs among `paths`: files, folders, globs or `STDIN`. Results use ``/`` as the separator.
 
     `excluded` applies to what a folder or glob contains, and with `force` also to named files. `estates_only` skips
     named files that are not inputs. At most `most` bytes of each file are inspected. With `gitignore`, the search of
-    a folder skips the files that Git ignores.
+    a folder skips the files that Git ignores. A symbolic link is opened only if its target is below `root`, which
+    defaults to the searched folder.
     """
-    search = _Search(excluded, most, gitignore=gitignore)
+    search = _Search(excluded, most, root, gitignore=gitignore)
     for path in paths:
         if path == STDIN:
             search.kinds[STDIN] = TOPOLOGY
@@ -144,7 +147,10 @@ def looked_at(paths: Sequence[str]) -> Iterator[str]:
 
 
 class _Search:
-    def __init__(self, excluded: Callable[[str], bool], most: int, *, gitignore: bool = False) -> None:
+    def __init__(
+        self, excluded: Callable[[str], bool], most: int, root: str | None, *, gitignore: bool = False
+    ) -> None:
+        self.root = root
         self.gitignore = gitignore
         self.excluded = excluded
         self.most = most
@@ -152,8 +158,14 @@ class _Search:
         self.kinds: dict[str, str] = {}
         self.ignored: set[str] = set()
 
-    def add_file(self, path: str, data: bytes | None = None, *, inputs_only: bool) -> bool:
+    def add_file(self, path: str, data: bytes | None = None, *, inputs_only: bool, folder: str | None = None) -> bool:
         """Add a file to the inputs, and return whether it was added or a note explains why it was skipped."""
+        if data is None and self._leads_outside(path, folder):
+            if inputs_only and not has_topology_name(path):
+                self.found.notes.append(f"{slashed(path)}: skipped: it links to a file outside the root; see `--root`")
+                return False
+            self.kinds[slashed(path)] = TOPOLOGY  # Checking the file reports the refusal.
+            return True
         try:
             kind = kind_on_disk(path, self.most) if data is None else _kind(path, data, self.most)
         except OSError:
@@ -167,9 +179,15 @@ class _Search:
             return False
         return True
 
+    def _leads_outside(self, path: str, folder: str | None) -> bool:
+        """Return whether a file that was found in `folder`, or named, is a link that leaves the root."""
+        return os.path.islink(path) and not Workspace(self.root, (folder,) if folder else ()).access(path).has(path)
+
     def add_folder(self, path: str) -> None:
         walk = Walk(self.excluded, gitignore=self.gitignore)
-        added = [self.add_file(*file, inputs_only=True) for file in _read_ahead(walk.files(path), self.most)]
+        added = [
+            self.add_file(*file, inputs_only=True, folder=path) for file in _read_ahead(walk.files(path), self.most)
+        ]
         self.found.failures += walk.failures
         if any(added):
             self.ignored.update(ignored_configs(walk.ignored, self.excluded))
@@ -178,8 +196,9 @@ class _Search:
 
     def _why_empty(self, folder: str, walk: Walk) -> str:
         def has_inputs(other: Walk) -> bool:
-            search = _Search(self.excluded, self.most)
-            return any(search.add_file(one.path, inputs_only=True) and search.kinds for one in other.files(folder))
+            search = _Search(self.excluded, self.most, self.root)
+            added = (search.add_file(entry.path, inputs_only=True, folder=folder) for entry in other.files(folder))
+            return any(is_added and search.kinds for is_added in added)
 
         if walk.ignored and has_inputs(Walk(self.excluded)):
             return f"Git ignores every input in this folder, so nothing is checked; {HOW_TO_CHECK}"
@@ -214,7 +233,8 @@ def _read_ahead(entries: Iterable[os.DirEntry[str]], most: int) -> Iterator[tupl
     batch, size = [], 0
     for entry in entries:
         try:
-            data = None if entry.name.lower().endswith(TOPOLOGY_SUFFIXES) else read_start(entry, most)
+            is_deferred = entry.is_symlink() or entry.name.lower().endswith(TOPOLOGY_SUFFIXES)
+            data = None if is_deferred else read_start(entry, most)
         except OSError:
             data = None  # `add_file` decides whether the error matters.
         batch.append((entry.path, data))

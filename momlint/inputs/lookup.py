@@ -102,7 +102,9 @@ def _search(written: str, loaded: LoadedTopology, workspace: Workspace) -> list[
 
 def deployments_at(path: str, workspace: Workspace) -> list[Deployment]:
     """Return the deployments in a folder or file, as if it had no manifests. Raise `OSError` if the search fails."""
-    found = discover([path], workspace.excludes, most=workspace.max_bytes, gitignore=workspace.gitignore)
+    found = discover(
+        [path], workspace.excludes, most=workspace.max_bytes, gitignore=workspace.gitignore, root=workspace.root
+    )
     if found.failures and found.kinds:
         raise OSError(found.failures[0])
     return deployments_of(dict(sorted(found.kinds.items())), (), workspace)

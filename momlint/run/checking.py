@@ -115,7 +115,9 @@ class Run:
         arguments, most = self.arguments, self.options.max_bytes
         excluded = exclusion(arguments.exclude, self.settings)
         inputs_only = arguments.estates_only or arguments.changed
-        search = partial(discover.discover, excluded=excluded, most=most, gitignore=self.options.gitignore)
+        search = partial(
+            discover.discover, excluded=excluded, most=most, gitignore=self.options.gitignore, root=self.options.root
+        )
         found = search(paths_of(arguments), force=arguments.force_exclude, estates_only=inputs_only)
         self._changed_inputs = found.files
         if arguments.changed:

@@ -55,7 +55,7 @@ def config_of(arguments: Arguments) -> Config:
         return config.load(named)
     if arguments.changed:
         # A fragment is not recognised as an input, but needs the same configuration as the file that includes it.
-        paths = discover.discover(paths, estates_only=True).files or paths
+        paths = discover.discover(paths, estates_only=True, root=arguments.root or os.curdir).files or paths
         return next((found for found in map(config.find, paths) if found.file is not None), config.Config())
     return config.find(stdin_filename or "." if paths[0] == discover.STDIN else paths[0])
 

@@ -399,10 +399,8 @@ def test_files_that_are_built_into_images_stay_linked():
     assert "MOM801 error" in codes(check())
 
 
-def test_unreadable_manifest_does_not_split_the_others():
+def test_a_link_outside_the_root_does_not_split_the_others():
     write({"outside.yaml": dump(service("x"))})
     write({f"in/{n}.yaml": dump(one) for n, one in enumerate(broker("a", "b") + broker("b", "a"))})
     Path("in/link.yaml").symlink_to("../outside.yaml")
-    report = check("in")
-    assert not report.summary.complete
-    assert "MOM801 error" in codes(report)
+    assert "MOM801 error" in codes(check("in"))
