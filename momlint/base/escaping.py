@@ -1,7 +1,7 @@
 """Escapes untrusted text for output. This module imports nothing from momlint.
 
 File, broker and setting names come from the input. Terminals interpret control characters, and CI systems interpret
-commands at the start of a line. All output therefore passes through `printable`, and no line starts with a raw name.
+commands in a log. All output therefore passes through `printable`, and no line starts with a raw name.
 """
 
 from __future__ import annotations
@@ -11,12 +11,19 @@ import re
 # C0, DEL and C1 controls, line and paragraph separators, and the marks that reorder text on screen ("trojan
 # source"), and lone surrogates, which no encoding can write.
 _UNPRINTABLE = re.compile("[\x00-\x1f\x7f-\x9f\u2028\u2029\u200e\u200f\u061c\u202a-\u202e\u2066-\u2069\ud800-\udfff]")
+#: The bracket of ``##[error]`` or ``##vso[task.complete]``. CI runners find these commands anywhere in a line.
+_COMMAND = re.compile(r"(##[A-Za-z]*)\[")
 _SHORT_ESCAPES = {"\n": "\\n", "\r": "\\r", "\t": "\\t"}
 
 
 def printable(text: str) -> str:
     r"""Return `text` on one line, with control characters shown as escapes such as ``\x1b``."""
-    return _UNPRINTABLE.sub(_escape, text)
+    return without_commands(_UNPRINTABLE.sub(_escape, text))
+
+
+def without_commands(text: str, bracket: str = "\\[") -> str:
+    """Replace the opening bracket of each CI command in `text` with `bracket`."""
+    return _COMMAND.sub(lambda match: match[1] + bracket, text) if "##" in text else text
 
 
 def plain_path(path: str) -> str:
@@ -36,7 +43,7 @@ def json_printable(document: str) -> str:
 
     Newlines are kept, because `json.dumps` writes them only between values.
     """
-    return _UNPRINTABLE.sub(lambda match: _json_escape(match.group()), document)
+    return without_commands(_UNPRINTABLE.sub(lambda match: _json_escape(match.group()), document), "\\u005b")
 
 
 def _json_escape(char: str) -> str:

@@ -9,6 +9,8 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import TYPE_CHECKING, NamedTuple
 
+from momlint.base.escaping import without_commands
+
 if TYPE_CHECKING:
     from momlint.findings import Span
 
@@ -103,7 +105,7 @@ def _window(line: str, start: int, stop: int, width: int, mark: str) -> tuple[st
     text = before_cut + "".join(_shown(char) for char in line[left:right]) + after_cut
     pad = len(before_cut) + _columns(line[left:start])
     marks = _columns(line[start : min(stop, right)])
-    return text.rstrip(), " " * pad + mark * max(1, marks)
+    return without_commands(text.rstrip(), "\ufffd"), " " * pad + mark * max(1, marks)
 
 
 def _shown(char: str) -> str:

@@ -10,12 +10,13 @@ import base64
 import hashlib
 import json
 from collections.abc import Iterator, Sequence
-from dataclasses import replace
+from dataclasses import fields, is_dataclass, replace
 from functools import cache
 from itertools import pairwise
 from typing import TYPE_CHECKING, Any
 
 from momlint.base import resources
+from momlint.base.escaping import json_printable, printable
 from momlint.base.rendering import template
 from momlint.report.masking import mask, mask_lines
 from momlint.report.wording import verdict_lines
@@ -27,8 +28,6 @@ if TYPE_CHECKING:
     from momlint.view.form import Delivery, Picture, State, Way
     from momlint.view.gathering import PageContent
 
-#: Lines of context before and after a finding.
-_AROUND = 3
 #: The maximum number of characters shown of a source line.
 _LONGEST = 400
 #: The maximum numbers of affected topics and trace lines per finding.
@@ -41,7 +40,7 @@ def page(gathered: PageContent, title: str) -> str:
     """Render a self-contained HTML page."""
     styles, script = resources.read_text("templates", "view.css"), _script()
     return template("view.html.j2").render(
-        title=title,
+        title=printable(title),
         version=__version__,
         styles=styles,
         script=script,
@@ -56,7 +55,7 @@ def studio_page(data: dict[str, Any]) -> tuple[str, str]:
     styles = "\n".join(resources.read_text("templates", name) for name in ("view.css", "studio.css"))
     script = _script() + resources.read_text("templates", "studio.js")
     text = template("studio.html.j2").render(
-        title=data["title"], version=__version__, styles=styles, script=script, data=in_script(data)
+        title=printable(data["title"]), version=__version__, styles=styles, script=script, data=in_script(data)
     )
     policy = (
         f"default-src 'none'; style-src '{_hash(styles)}'; script-src '{_hash(script)}'; connect-src 'self'; "
@@ -78,20 +77,35 @@ def svg(picture: Picture, state: int = 0, way: Way | None = None) -> str:
     hops = zip(pairwise(way.stops), way.cables, strict=False) if way and picture.kind == "relayed" else ()
     return template("view.svg.j2").render(
         standbys=[(boxes[tail], boxes[head]) for (tail, head), link in hops if link < 0],
-        picture=_masked(picture),
+        picture=_printable(_masked(picture)),
         failed_links=set(failed.links) if failed else set(),
         failed_brokers=set(failed.brokers) if failed else set(),
         on_way=set(way.stops[:-1] if way.refused else way.stops) if way else set(),
         cables=set(way.cables[:-1] if way.refused else way.cables) if way else set(),
-        says=mask(way.says) if way else "",
-        state=failed,
+        says=printable(mask(way.says)) if way else "",
+        state=_printable(failed),
     )
+
+
+def _printable(value: Any) -> Any:
+    """Escape the control characters and CI commands in every string of a picture."""
+    if isinstance(value, str):
+        return printable(value)
+    if isinstance(value, list):
+        return [_printable(item) for item in value]
+    if isinstance(value, tuple) and hasattr(value, "_make"):
+        return value._make(map(_printable, value))
+    if is_dataclass(value) and not isinstance(value, type):
+        return replace(
+            value, **{field.name: _printable(getattr(value, field.name)) for field in fields(value) if field.init}
+        )
+    return value
 
 
 def in_script(value: object) -> str:
     """Serialise `value` as JSON that is safe inside an HTML script element."""
     text = json.dumps(value, separators=(",", ":"), ensure_ascii=True, allow_nan=False)
-    return text.replace("<", "\\u003c").replace(">", "\\u003e").replace("&", "\\u0026")
+    return json_printable(text).replace("<", "\\u003c").replace(">", "\\u003e").replace("&", "\\u0026")
 
 
 def data_of(gathered: PageContent, title: str) -> dict[str, Any]:
@@ -238,13 +252,13 @@ def _finding(
 
 
 def _lines(report: Report, spots: Sequence[tuple[str, int]]) -> dict[str, dict[int, str]]:
-    """Return the source lines that the page shows, by file and line number."""
+    """Return the lines of brokers, links and findings, by file and number. Other lines could hold secrets."""
     wanted: dict[str, set[int]] = {}
     for file, line in spots:
         wanted.setdefault(file, set()).add(line)
     for finding in report.findings:
         for file, line in _shown_lines(finding):
-            wanted.setdefault(file, set()).update(range(line - _AROUND, line + _AROUND + 1))
+            wanted.setdefault(file, set()).add(line)
     found: dict[str, dict[int, str]] = {}
     for file in sorted(wanted):
         text = mask_lines(report.sources.get(file, ()))

@@ -15,6 +15,7 @@ from typing import Any
 
 import pytest
 
+from momlint.base.escaping import printable
 from momlint.lint import Options
 from momlint.view.gathering import gather
 from momlint.view.page import data_of, in_script, page, svg
@@ -50,7 +51,7 @@ def test_names_of_all_kinds_stay_text(tmp_path: Path) -> None:
     assert names.count("script") == 2
     assert "img" not in names
     assert not [key for _, attributes in found.elements for key in attributes if key.startswith("on")]
-    assert found.texts["title"] == [EVIL]
+    assert found.texts["title"] == [printable(EVIL)]
     (topology,) = found.data["estates"]
     assert [broker["id"] for broker in topology["brokers"]] == [EVIL, "b"]
     assert found.data["findings"]

@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import re
 
+from momlint.base.escaping import without_commands
+
 #: The characters that separate names in a cell, in addition to white space.
 _SEPARATORS = str.maketrans(dict.fromkeys(";,|", " "))
 _TOKEN = re.compile(r"""[\s;,|]*(?:"((?:[^"\\]|\\.)*)"|'([^']*)'|([^\s;,|]+))""", re.DOTALL)
@@ -50,7 +52,7 @@ def yaml_name(name: str) -> str:
     """Return a name as a single-line YAML scalar, in double quotes if necessary."""
     if _YAML_PLAIN.fullmatch(name) and name not in _YAML_NULL:
         return name
-    return '"' + "".join(_yaml_character(character) for character in name) + '"'
+    return '"' + without_commands("".join(map(_yaml_character, name)), "\\x5b") + '"'
 
 
 def _yaml_character(character: str) -> str:
