@@ -27,6 +27,7 @@ from momlint.network.lowering import Lowered
 from momlint.network.protocols import Routing
 from momlint.source import Source
 from momlint.source.continuation import continuation
+from momlint.source.credentials import mark_origins
 from momlint.source.decoding import Text, decode
 from momlint.source.suppressions import find_suppressions
 from momlint.source.utf8 import as_utf8
@@ -107,6 +108,7 @@ def _open(
     parts = [joined for joined, _ in shares]
     origins = {name: origin for project in projects for name, origin in project.origins.items()}
     origins.update(item for broker in brokers for item in broker.origins.items())
+    mark_origins({name: text for broker in brokers for name, text in broker.texts}, origins)
     read_only = {*origins, *(file for project in projects for file in project.texts)}
     topologies = []
     for index, (joined, documents) in enumerate(shares):

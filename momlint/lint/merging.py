@@ -7,6 +7,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
+from momlint.base.credentials import credentials_of
 from momlint.findings import (
     Finding,
     Problem,
@@ -46,9 +47,10 @@ def merge(results: Iterable[FileResult], options: Options) -> Report:
         matched_rules.update(result.matched_rules)
         findings.update(result.findings)
         # A worker drops the text of a file without findings, but another deployment may have some in it.
-        report.sources.update(
-            {file: lines or report.sources.get(file, lines) for file, lines in result.sources.items()}
-        )
+        for file, lines in result.sources.items():
+            earlier = report.sources.get(file, lines)
+            credentials_of(lines).update(credentials_of(earlier))
+            report.sources[file] = lines or earlier
         suppressions.update(result.suppressions)
         report.sections += result.sections
         report.certificates += result.certificates

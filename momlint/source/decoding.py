@@ -9,7 +9,9 @@ from functools import cached_property
 from itertools import accumulate
 from operator import add
 
+from momlint.base.credentials import Credentials, SourceLines
 from momlint.base.phrasing import phrase
+from momlint.base.read_cache import once_per_run
 from momlint.findings import Position, Problem, Span
 
 #: Matches a line ending. Form feeds, U+0085, U+2028 and U+2029 do not end a line (YAML 1.2, section 5.4).
@@ -73,7 +75,7 @@ class Text:
         lines = LINE_BREAK.split(self.text) if "\r" in self.text else self.text.split("\n")
         if not lines[-1]:
             del lines[-1]
-        return lines
+        return SourceLines(lines, _credentials(len(self.text), hash(self.text)))
 
     @cached_property
     def starts(self) -> list[int]:
@@ -96,6 +98,12 @@ class Text:
     def line(self, number: int) -> str:
         """Return the line with this 0-based number, or an empty string past the end of the file."""
         return self.lines[number] if number < len(self.lines) else ""
+
+
+@once_per_run
+def _credentials(_length: int, _hash: int) -> Credentials:
+    """Return the record that equal texts share, because several readers may decode one file."""
+    return Credentials()
 
 
 def decode(data: bytes) -> tuple[Text, list[Problem], bool]:

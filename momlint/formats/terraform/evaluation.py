@@ -13,6 +13,7 @@ from momlint.base.phrasing import phrase
 from momlint.formats.filesystem import exists
 from momlint.formats.known_products import Products
 from momlint.formats.strings import Located, concatenate
+from momlint.formats.terraform.credentials import EvaluatedStrings
 from momlint.formats.terraform.expressions import parse_template
 from momlint.formats.terraform.files import ModuleFiles
 from momlint.formats.terraform.functions import FUNCTIONS, OPERATORS
@@ -57,6 +58,7 @@ class Run:
     opened: set[str] = field(default_factory=set)
     used: set[Scalar] = field(default_factory=set)
     consumed: set[Scalar] = field(default_factory=set)
+    strings: EvaluatedStrings = field(default_factory=EvaluatedStrings)
 
     def reference(self, name: str) -> Any:
         """Return a value that only ``--var`` can supply."""
@@ -100,6 +102,8 @@ class Scope:
             budget.depth -= 1
         if expression.kind in ("tuple", "object", "comprehension", "call", "template"):
             budget.spend_on(value, expression.at)
+        if isinstance(value, str) and expression.kind in ("constant", "call", "template"):
+            self.run.strings.add(value, expression.at, (self.run.files.open(file).text for file in self.run.opened))
         return value
 
     def render(self, at: Scalar, template: Any, names: Any) -> Any:

@@ -2,6 +2,7 @@
 
 `mask` takes a message or a name, `mask_lines` takes a file, and `mask_report` takes the result of a check. Secrets are
 recognised by their context (a setting name, a URL, a PEM header), without parsing, so malformed files are masked too.
+`mask_lines` also masks the credentials that readers have evaluated (see `momlint.source.credentials`).
 """
 
 from momlint.report.masking.reports import mask_finding, mask_problem, mask_report

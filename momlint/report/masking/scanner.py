@@ -6,7 +6,7 @@ Scanning takes linear time: each pattern either consumes the text that it inspec
 from __future__ import annotations
 
 import re
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterator
 
 from momlint.report.masking.commands import PASSWORD_COMMANDS
 from momlint.report.masking.manifests import manifest_secrets
@@ -34,11 +34,10 @@ _PATTERNS = (
 _PLACEHOLDERS = re.compile(r"\$\{[\w.]++\}(?::\$\{[\w.]++\})?")
 _VARIABLE = re.compile(r"\$\{?([A-Za-z_][\w.]*+)")
 _NAME = re.compile(r"[\w.-]++")
-_LINE_CONTENT = re.compile(r"\S(?:[^\n]*\S)?")
 
 
 def scan(text: str, *, prose: bool) -> list[Range]:
-    """Return the offsets of the secrets in `text`: sorted, disjoint and each within one line."""
+    """Return the offsets of the secrets in `text`. They may overlap."""
     settings = Settings(text, prose=prose)
     found = [*settings.values(SECRET_NAME.finditer(settings.lower)), *_url_credentials(text), *manifest_secrets(text)]
     for literal, pattern in _PATTERNS:
@@ -48,8 +47,7 @@ def scan(text: str, *, prose: bool) -> list[Range]:
     variables = {name for start, end in found for name in _VARIABLE.findall(text, start, end)}
     if variables:
         found += settings.values(match for match in _NAME.finditer(text) if match[0] in variables)
-    literal_values = (one for one in found if not _PLACEHOLDERS.fullmatch(text, *one))
-    return [line.span() for one in _merged(literal_values) for line in _LINE_CONTENT.finditer(text, *one)]
+    return [secret for secret in found if not _PLACEHOLDERS.fullmatch(text, *secret)]
 
 
 def _url_credentials(text: str) -> Iterator[Range]:
@@ -57,13 +55,3 @@ def _url_credentials(text: str) -> Iterator[Range]:
     for url in _URL.finditer(text):
         if not _HOST_THEN_PATH.match(url[1]) and (user := _USER_INFO.match(text, *url.span(1))):
             yield user.span()
-
-
-def _merged(ranges: Iterable[Range]) -> list[Range]:
-    merged: list[Range] = []
-    for start, end in sorted(ranges):
-        if merged and start <= merged[-1][1]:
-            merged[-1] = (merged[-1][0], max(end, merged[-1][1]))
-        else:
-            merged.append((start, end))
-    return merged

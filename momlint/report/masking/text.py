@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from functools import cached_property
 from itertools import accumulate
 from typing import Any, overload
 
+from momlint.base.credentials import credentials_of
 from momlint.report.masking.commands import PASSWORD_COMMANDS
 
 #: Replaces a secret in a message, whatever its length.
@@ -16,6 +18,7 @@ _HINTS = (
     "@", "$", "pas", "pw", "secret", "token", "key", "psk", "jwt", "seed", "cookie", "credential", "salt", "jaas",
     "auth", "user", "sig", "eyj", "binarydata", "://", *(literal for literal, _ in PASSWORD_COMMANDS),
 )  # fmt: skip
+_LINE_CONTENT = re.compile(r"\S(?:[^\n]*\S)?")
 
 
 def find_secrets(text: str, *, prose: bool = False) -> list[tuple[int, int]]:
@@ -28,7 +31,18 @@ def find_secrets(text: str, *, prose: bool = False) -> list[tuple[int, int]]:
         return []
     from momlint.report.masking.scanner import scan  # compiling its patterns would slow down every start
 
-    return scan(text, prose=prose)
+    return [line.span() for secret in merged(scan(text, prose=prose)) for line in _LINE_CONTENT.finditer(text, *secret)]
+
+
+def merged(ranges: Iterable[tuple[int, int]]) -> list[tuple[int, int]]:
+    """Sort `ranges`, and join those that touch."""
+    joined: list[tuple[int, int]] = []
+    for start, end in sorted(ranges):
+        if joined and start <= joined[-1][1]:
+            joined[-1] = (joined[-1][0], max(end, joined[-1][1]))
+        else:
+            joined.append((start, end))
+    return joined
 
 
 def substitute(text: str, ranges: Iterable[tuple[int, int]], replacement: Callable[[str], str]) -> str:
@@ -75,7 +89,7 @@ class MaskedLines(Sequence[str]):
 
     @cached_property
     def text(self) -> str:
-        """Return the masked lines, joined by line feeds."""
+        """Return the lines, joined by line feeds, without the secrets that patterns find."""
         return substitute(self.original_text, find_secrets(self.original_text), lambda secret: "*" * len(secret))
 
     @cached_property
@@ -85,9 +99,18 @@ class MaskedLines(Sequence[str]):
 
     @cached_property
     def _lines(self) -> Sequence[str]:
-        if self.text == self.original_text:
+        text = substitute(self.text, merged(self._evaluated()), lambda secret: re.sub(r"[^\n]", "*", secret))
+        if text == self.original_text:
             return self.original
-        return [self.text[start : start + len(line)] for start, line in zip(self.starts, self.original, strict=False)]
+        return [text[start : start + len(line)] for start, line in zip(self.starts, self.original, strict=False)]
+
+    def _evaluated(self) -> Iterator[tuple[int, int]]:
+        """Yield the positions of the credentials that readers have evaluated."""
+        credentials = credentials_of(self.original)
+        yield from credentials.ranges
+        for value in filter(self.original_text.__contains__, credentials.values):
+            word = rf"(?:(?<![^\W_])|(?<=\\[nt])){re.escape(value)}(?![^\W_])"
+            yield from (match.span() for match in re.finditer(word, self.original_text))
 
     def __len__(self) -> int:
         return len(self.original)

@@ -4,26 +4,24 @@ from __future__ import annotations
 
 import contextlib
 import os
-import re
 import shutil
 import subprocess
 import sys
 import tempfile
 import time
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from pathlib import Path
 
 from momlint.base.clock import with_timer_paused
 from momlint.base.phrasing import phrase
 from momlint.base.read_cache import once_per_run
-from momlint.report.masking.text import MASK, find_secrets
+from momlint.formats.kubernetes.rendering.errors import reason
 
 MAX_SECONDS = 20
 MAX_OUTPUT = 20_000_000
 #: Applies on Linux only.
 MAX_MEMORY = 1_000_000_000
 _POLL_SECONDS = 0.05
-_MAX_REASON = 240
 
 
 class RenderError(Exception):
@@ -58,7 +56,7 @@ def _run_once(command: tuple[str, ...], files: tuple[tuple[str, bytes], ...]) ->
             if _execute([program, *command[1:]], home) == 0:
                 return (home / "output").read_bytes()
             errors = (home / "errors").read_text("utf-8", "replace").replace(f"{home / 'input'}{os.sep}", "")
-            return RenderError(phrase("program-failed", name=name, why=_reason(errors, (data for _, data in files))))
+            return RenderError(phrase("program-failed", name=name, why=reason(errors, (data for _, data in files))))
     except OSError as error:
         return RenderError(
             phrase("program-not-run", name=name, why=error.strerror), f"check the installation of `{name}`"
@@ -106,17 +104,3 @@ def _limit_memory(pid: int) -> None:
         if inherited == resource.RLIM_INFINITY or inherited > MAX_MEMORY:
             with contextlib.suppress(ProcessLookupError):  # It has already finished.
                 resource.prlimit(pid, resource.RLIMIT_DATA, (MAX_MEMORY, MAX_MEMORY))
-
-
-def _reason(errors: str, inputs: Iterable[bytes]) -> str:
-    """Shorten an error message. Remove the data structures and the secrets that it quotes."""
-    if re.search("out of memory|cannot allocate memory", errors):
-        return phrase("out-of-memory")
-    reason = errors.split("Error: ", 1)[-1].partition("\n\n")[0][:10_000]
-    for data in inputs:
-        text = data.decode("utf-8", "replace")
-        for secret in {text[start:end].strip("\"'") for start, end in find_secrets(text)}:
-            if secret and secret in reason:
-                reason = re.sub(rf"(?<![\w/]){re.escape(secret)}(?![\w/])", MASK, reason)
-    reason = re.split(r"\{|\[(?!no)", " ".join(reason.split()))[0]
-    return reason[:_MAX_REASON].strip() or phrase("no-reason-given")

@@ -7,6 +7,7 @@ from collections.abc import Sequence
 from itertools import pairwise
 
 from momlint.base.loading import load
+from momlint.formats.scripts.shell.credentials import mark_command, mark_text
 from momlint.formats.scripts.shell.state import Call, Shell
 from momlint.formats.scripts.shell.strings import Str
 from momlint.formats.scripts.shell.syntax import Status
@@ -28,6 +29,9 @@ def call(shell: Shell, words: Sequence[Str]) -> Status:
     shell.spend(len(guards) // 10)
     record = Call(words, shell.stdin, shell.state, guards)
     line = " ".join([record.program, *(word.text for word in words[1:])])
+    mark_command(words, shell.scripts)
+    if shell.stdin:
+        mark_text(shell.stdin, shell.scripts)
     shell.calls.append(record)
     shell.trace.append(line)
     scripts = shell.products.scripts

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import posixpath
+import re
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
@@ -10,6 +11,7 @@ from typing import NamedTuple
 
 from momlint.base.phrasing import phrase
 from momlint.formats.filesystem import below, container_path
+from momlint.formats.scripts.shell.credentials import mark_text
 from momlint.formats.scripts.shell.disk import ABRIDGED, REMOTE, Disk
 from momlint.formats.scripts.shell.strings import UNKNOWN, UNSET, Str
 from momlint.formats.scripts.shell.syntax import Statement, Status
@@ -17,6 +19,8 @@ from momlint.source.values import Invalid
 
 #: The work that one evaluation may do. A statement, a word and a processed line each take about one step.
 MAX_STEPS = 200_000
+#: Only the values of these variables are worth scanning for credentials.
+_CREDENTIAL_NAME = re.compile("pass|pw|secret|token|key|cookie", re.IGNORECASE)
 
 
 class Variable(NamedTuple):
@@ -217,6 +221,8 @@ class Shell(ABC):
 
     def assign(self, name: str, value: Str, key: str = "0", *, export: bool = False) -> None:
         """Set a variable or one of its elements."""
+        if _CREDENTIAL_NAME.search(name):
+            mark_text(value, self.scripts, name)
         old = self.state.variables.get(name, Variable({}))
         exported = export or old.exported or self.state.exports_all
         self.define(name, old._replace(items={**old.items, key: value}, exported=exported))
@@ -246,6 +252,8 @@ class Shell(ABC):
             return
         path = self.state.path(name)
         self.writers[path] = self.at
+        if content and len(content.pieces) > 1:
+            mark_text(content, self.scripts)
         if append and content:
             if old := self.state.read(name, self.disk):
                 content = old.join([old, content])

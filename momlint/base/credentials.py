@@ -1,0 +1,34 @@
+"""Attaches the credentials that readers have evaluated to the lines of a file, so that every excerpt can mask them."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Sequence
+
+
+class Credentials:
+    """The credentials in one file.
+
+    `ranges` are offsets in its lines, joined by line feeds. `values` are secret wherever they appear as a word.
+    """
+
+    def __init__(self) -> None:
+        self.ranges: set[tuple[int, int]] = set()
+        self.values: set[str] = set()
+
+    def update(self, other: Credentials) -> None:
+        """Add the credentials that another reader found in the same file."""
+        self.ranges |= other.ranges
+        self.values |= other.values
+
+
+class SourceLines(list[str]):
+    """The lines of a file, with its credentials."""
+
+    def __init__(self, lines: Iterable[str], credentials: Credentials) -> None:
+        super().__init__(lines)
+        self.credentials = credentials
+
+
+def credentials_of(lines: Sequence[str]) -> Credentials:
+    """Return the credentials of `lines`. A plain sequence has none."""
+    return lines.credentials if isinstance(lines, SourceLines) else Credentials()

@@ -1,0 +1,75 @@
+"""Traces an evaluated credential back to the source that it came from.
+
+A pattern cannot recognise a password that is a function's argument, or that a line break separates from its setting.
+The evaluated text shows that it is one. Readers record it here, and `momlint.report.masking` masks it in excerpts.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterable, Iterator, Mapping
+from urllib.parse import unquote
+
+from momlint.base.credentials import credentials_of
+from momlint.report.masking.text import find_secrets
+from momlint.source.decoding import Text
+from momlint.source.origin import Origin
+
+#: A shorter value matches too many unrelated words, so it is masked only at its own position.
+MIN_VALUE = 3
+#: Locating a credential takes time in proportion to its text. Further credentials of a text are masked by value.
+_MAX_LOCATED = 50
+#: The number of source characters that one character of a value can take, with escapes and folded lines.
+_MAX_GROWTH = 12
+_REFERENCE = re.compile(r"\$[\w{(]|\{\{|<%")
+
+
+def mark(text: Text, start: int, end: int) -> None:
+    """Record that the characters of `text` from `start` to `end` are a credential."""
+    if "\r" in text.text:
+        start, end = (offset - text.text.count("\r\n", 0, offset) for offset in (start, end))
+    credentials_of(text.lines).ranges.add((start, end))
+
+
+def mark_written(value: str, text: Text, start: int, end: int) -> bool:
+    """Mark each occurrence of `value` between two offsets of `text`, and return whether there is one."""
+    matches = list(re.compile(re.escape(value)).finditer(text.text, start, end)) if value else []
+    for match in matches:
+        mark(text, *match.span())
+    return bool(matches)
+
+
+def mark_value(value: str, texts: Iterable[Text]) -> None:
+    """Record that `value` is a credential wherever one of `texts` has it, also without URL encoding."""
+    forms = {form for form in (value, unquote(value)) if len(form) >= MIN_VALUE and any(map(str.isalnum, form))}
+    for text in texts:
+        credentials_of(text.lines).values.update(forms)
+
+
+def passwords(text: str) -> Iterator[tuple[int, int]]:
+    """Yield the secrets in an evaluated text, without placeholders and without the user names in URLs."""
+    for first, end in find_secrets(text):
+        start = max(first, text.find(":", first, end) + 1) if text.startswith("@", end) else first
+        if start < end and not re.fullmatch(r"\$\{[^}]*\}|\{\{[^}]*\}\}", text[start:end]):
+            yield start, end
+
+
+def mark_origins(texts: Mapping[str, Text], origins: Mapping[str, Origin]) -> None:
+    """Mark the source of each credential in the embedded and generated `texts`."""
+    contributing = {name: text for origin in origins.values() for name, text in origin.texts.items()}
+    for name, text in texts.items():
+        for number, (start, end) in enumerate(passwords(text.text) if name in origins else ()):
+            value = text.text[start:end]
+            if number < _MAX_LOCATED:
+                file, span = name, text.span(start, end)
+                while file in origins:
+                    file, span = origins[file].locate(span)
+                source = contributing.get(file)
+                if source is not None:
+                    starts = source.starts
+                    first, last = (starts[min(line, len(starts)) - 1] + column - 1 for line, column in span)
+                    if mark_written(value, source, first, last):
+                        continue
+                    if last - first <= _MAX_GROWTH * len(value) and not _REFERENCE.search(source.text, first, last):
+                        mark(source, first, last)
+            mark_value(value, contributing.values())
