@@ -44,7 +44,8 @@ class FailureDifference:
 
     def _changes(self, scenario: Scenario) -> Iterator[FlowChange]:
         difference = Difference(self._in_old(scenario).working, scenario.working, self._renamed)
-        failure = FailureScenario(tuple(one.name for one in scenario.failed), scenario.colour and scenario.colour.name)
+        colour = None if scenario.colour is None else scenario.colour.name
+        failure = FailureScenario(tuple(element.name for element in scenario.failed), colour)
         for origin in self._renamed.values():
             yield from (change._replace(failure=failure) for change in difference.changes(origin))
 
