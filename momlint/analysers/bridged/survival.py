@@ -74,10 +74,10 @@ class Survival:
         return drafts
 
     def _new(self, drafts: Iterable[Draft], scenario: Scenario) -> list[Draft]:
-        """Name the scenario in the findings whose cause is new. Their edits are not verified for other scenarios."""
+        """Name the scenario in the findings whose cause is new."""
         new = [draft for draft in drafts if _cause(draft) not in self._causes]
         self._causes.update(map(_cause, new))
-        return [named(replace(draft, repair=None), scenario) for draft in new]
+        return [named(draft, scenario) for draft in new]
 
     def _violations(self, scenario: Scenario, connected: Callable[[int], int] | None) -> Verdict:
         """Return the verdict of a scenario, without the routes that fail in the same way in normal operation."""
