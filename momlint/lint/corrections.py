@@ -131,7 +131,8 @@ class Corrector:
         topic = finding.data.get("topic") or finding.data.get("queue")
         if topic is None:
             return Answer()  # The finding is about a default setting, and an edit could only hide it.
-        places = [real_location(self._opened, at.file, at.span) for at in (finding, *finding.related)]
+        reported = [(finding.file, finding.span), *((at.file, at.span) for at in finding.related)]
+        places = [real_location(self._opened, *place) for place in reported]
         clues = Clues(
             [str(topic)],
             [str(finding.data[key]) for key in ("source", "broker") if key in finding.data],

@@ -89,11 +89,18 @@ def test_a_bridge_fault_is_reported_at_its_line(line: str, expected: set[tuple[s
     assert set(told(tmp_path, both(north), PUBLISHED)) == expected
 
 
-@pytest.mark.parametrize("line", ["topic plants/# out 1", "topic plant/# in 1", 'topic plant/# out 1 "" site/'])
-def test_the_example_manifest_with_a_fault(line: str, tmp_path: Path) -> None:
+@pytest.mark.parametrize(
+    ("line", "place"),
+    [
+        ("topic plants/# out 1", ("mosquitto.conf", 4)),
+        ("topic plant/# in 1", ("mosquitto.conf", 4)),
+        ('topic plant/# out 1 "" site/', ("estate.yaml", 5)),
+    ],
+)
+def test_the_example_manifest_with_a_fault(line: str, place: tuple[str, int], tmp_path: Path) -> None:
     """The manifest declares no publications. Messages published at hq itself do not satisfy its subscription."""
     files = both(NORTH.replace("topic plant/# out 1", line))
-    assert told(tmp_path, files) == [("MOM803", "estate.yaml", 5)]
+    assert told(tmp_path, files) == [("MOM803", *place)]
     at_home = MANIFEST.replace('filter: "plant/#"', 'filter: "plant/#", local: true')
     assert told(tmp_path, files, at_home) == []
 
