@@ -1,0 +1,107 @@
+"""Compares momlint's report on a generated deployment with the walker."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Iterator
+from pathlib import Path
+from typing import Any
+
+import momlint
+from momlint.report import render
+from tests.requirements.expected import CODES, Expected, Stage, code_of
+from tests.requirements.files import write
+from tests.requirements.model import Deployment
+from tests.requirements.walker import Scenario, Violation, broker_of, levels, on_standby, tolerated_failures
+
+Finding = dict[str, Any]
+
+COMPARED = (*CODES.values(), "MOM502")
+#: Advice on filters and single points of failure, which does not change the verdict.
+_ADVICE = ("MOM501", "MOM805", "MOM812")
+_STAGES: tuple[Stage, ...] = ("normal", "colour", "tolerate", "standby")
+
+
+def disagreements(deployment: Deployment, expected: Expected, folder: Path, engine: str | None) -> list[str]:
+    """Check a deployment in a folder, and describe each difference from the walker."""
+    report = momlint.check(write(deployment, folder), engine=engine)
+    findings = [finding for finding in json.loads(render("json", report).text)["findings"]]
+    findings = [finding for finding in findings if finding["code"] not in _ADVICE]
+    compared = [finding for finding in findings if _code(finding) in COMPARED]
+    stages: dict[str, Stage] = {}
+    for finding in sorted(compared, key=lambda finding: _STAGES.index(_stage(finding))):
+        stages.setdefault(_code(finding), _stage(finding))
+    verdict = render("text", report).text.splitlines()[-1].partition(":")[0]
+    results = {
+        **{code: (stages.get(code), expected.stages.get(code)) for code in COMPARED},
+        "verdict": (verdict, verdict_of(expected)),
+        "required routes": (report.proof.required_routes, expected.required_routes),
+        "disconnected routes": (report.proof.disconnected, expected.disconnected),
+    }
+    return [
+        *(f"{name}: momlint has {ours}, the walker {theirs}" for name, (ours, theirs) in results.items() if ours != theirs),
+        *(f"unexpected {finding['code']}: {finding['message']}" for finding in findings if finding not in compared),
+        *(f"false {finding['code']}: {finding['message']}" for finding in compared if not _is_real(deployment, finding)),
+    ]
+
+
+def verdict_of(expected: Expected) -> str:
+    """Return the words that begin the verdict. Warnings alone give "Not proved"."""
+    errors = [code for code, stage in expected.stages.items() if code not in ("MOM802", "MOM804") and stage != "standby"]
+    return "Failed" if errors else "Not proved" if expected.stages else "Proved"
+
+
+def _code(finding: Finding) -> str:
+    return "MOM801" if finding["code"] == "MOM807" else str(finding["code"])
+
+
+def _stage(finding: Finding) -> Stage:
+    witness = finding.get("witness", {})
+    if "colour" in witness:
+        return "colour"
+    if witness.get("cut"):
+        return "tolerate"
+    return "standby" if "standby" in finding.get("data", {}) else "normal"
+
+
+def _scenario(deployment: Deployment, finding: Finding) -> Scenario | None:
+    """Return the scenario that a finding names, or None if the topology file does not cover it."""
+    witness, data = finding["witness"], finding.get("data", {})
+    if "standby" in data:
+        return on_standby(deployment, data["connection"].rpartition(".")[2], data["standby"])
+    if "colour" in witness:
+        return Scenario(deployment, deployment.colours[witness["colour"]])
+    failed = tuple(name.rpartition(".")[2] for name in witness.get("cut", ()))
+    is_covered = not failed or set(failed) in map(set, tolerated_failures(deployment))
+    return Scenario(deployment, failed) if is_covered else None
+
+
+def _violations(scenario: Scenario, witness: Finding) -> Iterator[Violation]:
+    """Yield the faults of the witness's topic, or of all topics if it names none."""
+    if "topic" not in witness:
+        yield from scenario.violations()
+        return
+    deployment, topic = scenario.deployment, levels(witness["topic"])
+    for broker in deployment.brokers:
+        yield from scenario.flow_violations(broker, topic)
+    for entry in deployment.entries:
+        for publisher in deployment.named(entry.publishers):
+            yield from scenario.entry_violations(entry, publisher, topic)
+
+
+def _is_real(deployment: Deployment, finding: Finding) -> bool:
+    """Return whether the walker finds the fault with the witness's scenario, topic, source and destination."""
+    scenario, witness = _scenario(deployment, finding), finding["witness"]
+    if scenario is None:
+        return False
+    source = witness.get("source") or finding.get("data", {}).get("source")
+
+    def names(reported: str | None, broker: str) -> bool:
+        return reported in (None, broker, scenario.home(broker))
+
+    return any(
+        code_of(violation, scenario, _stage(finding)) == _code(finding)
+        and names(source, violation.source)
+        and names(witness.get("destination"), broker_of(violation.destination))
+        for violation in _violations(scenario, witness)
+    )

@@ -1,0 +1,121 @@
+"""Makes small random deployments with requirements and failures."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from random import Random
+
+from tests.requirements.model import Connection, Deployment, Entry, Kind, Line, Queue
+from tests.requirements.walker import Scenario
+
+_KINDS: tuple[Kind, ...] = ("compose",) * 4 + ("loose",) * 3 + ("yaml",) * 3
+_BROKERS = ("hub1", "hub2", "edge1", "edge2", "cloud")
+_PATTERNS = ("#", "#", "#", "a/#", "a/#", "a/#", "b/#", "a/+", "a/b", "+/b", "+/#", "a/+/#", "p/#")
+_KEYS = ("a/#", "a/#", "a/+", "a/b", "a/b/#", "b/#", "b/a", "+/b", "#", "p/#", "p/a/+")
+_PREFIXES = (("", "p/"), ("", "p/"), ("", "q/"), ("p/", ""), ("p/", "q/"), ("p/", "p/"))
+
+
+def deployment_of(seed: int) -> Deployment:
+    """Return the deployment of a seed."""
+    rng = Random(seed)
+    kind = rng.choice(_KINDS)
+    # Most random networks loop, so most seeds try again until normal operation is free of faults.
+    for _ in range(rng.choice((1, 6, 6))):
+        deployment = _network(rng, kind)
+        if not Scenario(replace(deployment, entries=(Entry("#", ("*",)),))).violations():
+            break
+    return _with_entries(rng, _with_failures(rng, deployment))
+
+
+def _network(rng: Random, kind: Kind) -> Deployment:
+    brokers = rng.sample(_BROKERS, rng.choice((3, 4, 4, 5)))
+    pairs = [rng.sample([broker, rng.choice(brokers[:index])], 2) for index, broker in enumerate(brokers) if index]
+    pairs += [rng.sample(brokers, 2) for _ in range(rng.choice((0, 1, 1, 2)))]
+    remapping = rng.sample(range(len(pairs)), rng.choice((0, 0, 1, 1, 2)))
+    connections = []
+    for index, (owner, remote) in enumerate(pairs):
+        others = [broker for broker in brokers if broker not in (owner, remote)]
+        standbys = rng.sample(others, min(len(others), rng.choice((0, 1, 1, 2))))
+        lines = _lines(rng, kind, remaps=index in remapping)
+        max_hops = rng.choice((None, None, None, 1, 2, 3)) if kind == "yaml" else None
+        echoes = kind != "yaml" and rng.random() < 0.05
+        connections.append(Connection(f"link{index}", owner, (remote, *standbys), lines, max_hops, echoes))
+    deployment = Deployment(kind, tuple(sorted(brokers)), tuple(connections))
+    if kind == "yaml":
+        no_transit = tuple(broker for broker in brokers if rng.random() < 0.07)
+        return replace(deployment, visited=rng.random() < 0.3, no_transit=no_transit)
+    return deployment
+
+
+def _lines(rng: Random, kind: Kind, *, remaps: bool) -> tuple[Line, ...]:
+    patterns = dict.fromkeys(rng.choices(_PATTERNS, k=rng.choice((1, 1, 2, 3))))
+    lines = [Line(pattern, rng.choice(("out", "in", "both", "both"))) for pattern in patterns]
+    index = rng.randrange(len(lines))
+    if remaps and kind == "yaml" and rng.random() < 0.4:
+        lines[index] = replace(lines[index], fixed_topic=rng.choice(("a/b", "b", "q/a")))
+    elif remaps:
+        local, remote = rng.sample(rng.choice(_PREFIXES), 2)
+        lines[index] = replace(lines[index], local_prefix=local, remote_prefix=remote)
+    if kind == "yaml" and rng.random() < 0.15:
+        lines.insert(0, Line(rng.choice(("a/b", "b/#", "a/b/#")), lines[0].direction, deny=True))
+    return tuple(lines)
+
+
+def _with_failures(rng: Random, deployment: Deployment) -> Deployment:
+    brokers, connections = deployment.brokers, [connection.name for connection in deployment.connections]
+    primaries = [connection.addresses[0] for connection in deployment.connections if connection.addresses[1:]]
+    groups = {"rack": tuple(rng.sample([*brokers, *connections], 2))} if rng.random() < 0.3 else {}
+    elements = [*brokers, *primaries * 3, *connections, *list(groups) * 4]
+    colours: dict[str, tuple[str, ...]] = {"normal": ()} if rng.random() < 0.5 else {}
+    for number in range(rng.choice((1, 2, 2, 3))):
+        failed = tuple(sorted(set(rng.choices(elements, k=rng.choice((1, 1, 1, 2))))))
+        outages = [Scenario(replace(deployment, groups=groups), names).failed for names in (failed, *colours.values())]
+        if outages[0] not in outages[1:]:
+            colours[f"outage{number}"] = failed
+    takeover = {
+        broker: tuple(rng.sample([other for other in brokers if other != broker], rng.choice((1, 1, 2))))
+        for broker in brokers
+        if rng.random() < 0.2
+    }
+    promises = [{"links": 1}, {"brokers": 1}, {"brokers": 1}, {"links": 1, "brokers": 1}, {"links": 2}, {"brokers": 2}]
+    tolerate = rng.choice([*promises, *[{"groups": 1}] * 4 * len(groups)]) if rng.random() < 0.25 else {}
+    return replace(deployment, groups=groups, colours=colours, takeover=takeover, tolerate=tolerate)
+
+
+def _with_entries(rng: Random, deployment: Deployment) -> Deployment:
+    """Add requirements. Most hold in normal operation, so that failures decide the verdict."""
+    normal, entries = Scenario(deployment), {}
+    for number in range(rng.choice((1, 2, 2, 3))):
+        must_hold = rng.random() < 0.85
+        for _ in range(25):
+            entry = _entry(rng, normal, delivers=number == 0 or rng.random() < 0.5)
+            if entry.key in entries or not (entry.never or normal.routes(entry)):
+                continue
+            faults = {violation.fault for violation in normal.violations_of(entry)}
+            if not faults or (not must_hold and ("undelivered" not in faults or rng.random() < 0.15)):
+                entries[entry.key] = entry
+                break
+    fallback = Entry("a/b", deployment.brokers[:1], deployment.brokers[1:2])
+    if not any(entry.subscribers for entry in entries.values()):
+        entries[fallback.key] = fallback
+    return replace(deployment, entries=tuple(entries.values()))
+
+
+def _entry(rng: Random, normal: Scenario, *, delivers: bool) -> Entry:
+    deployment, key = normal.deployment, rng.choice(_KEYS)
+    publishers = _broker_list(rng, deployment.brokers)
+    others = tuple(broker for broker in deployment.brokers if broker not in deployment.named(publishers))
+    subscribers: tuple[str | Queue, ...] = _broker_list(rng, deployment.brokers) if delivers else ()
+    allowed = [broker for broker in others if broker not in deployment.named(subscribers)]
+    never = (rng.choice(allowed),) if allowed and (not delivers or rng.random() < 0.25) else ()
+    if not delivers:
+        return Entry(key, publishers, never=never)
+    names = ("p/" + key, "q/" + key, "+/" + key, key.removeprefix("p/"), "#", "q/#", "a/b")
+    arrives_as = rng.choice(names) if rng.random() < 0.3 else ""
+    return Entry(key, publishers, subscribers, never, arrives_as, rng.choice((None, None, 1, 1, 2)))
+
+
+def _broker_list(rng: Random, brokers: tuple[str, ...]) -> tuple[str, ...]:
+    if rng.random() < 0.25:
+        return (rng.choice([*(broker[:-1] + "*" for broker in brokers), "*" + rng.choice(brokers)[-1]]),)
+    return tuple(rng.sample(brokers, rng.choice((1, 1, 2))))
