@@ -12,7 +12,7 @@ from momlint.report import render
 from tests.requirements.expected import CODES, Expected, Stage, code_of
 from tests.requirements.files import write
 from tests.requirements.model import Deployment
-from tests.requirements.walker import Scenario, Violation, broker_of, levels, on_standby, tolerated_failures
+from tests.requirements.walker import Scenario, Topic, Violation, broker_of, levels, on_standby, tolerated_failures
 
 Finding = dict[str, Any]
 
@@ -25,30 +25,34 @@ _STAGES: tuple[Stage, ...] = ("normal", "colour", "tolerate", "standby")
 def disagreements(deployment: Deployment, expected: Expected, folder: Path, engine: str | None) -> list[str]:
     """Check a deployment in a folder, and describe each difference from the walker."""
     report = momlint.check(write(deployment, folder), engine=engine)
-    findings = [finding for finding in json.loads(render("json", report).text)["findings"]]
-    findings = [finding for finding in findings if finding["code"] not in _ADVICE]
-    compared = [finding for finding in findings if _code(finding) in COMPARED]
-    stages: dict[str, Stage] = {}
-    for finding in sorted(compared, key=lambda finding: _STAGES.index(_stage(finding))):
-        stages.setdefault(_code(finding), _stage(finding))
-    verdict = render("text", report).text.splitlines()[-1].partition(":")[0]
+    findings = json.loads(render("json", report).text)["findings"]
+    differences = [difference for finding in findings for difference in _objections(deployment, finding)]
+    for code, stage in expected.stages.items():
+        if not any(_code(finding) == code and _STAGES.index(_stage(finding)) <= _STAGES.index(stage) for finding in findings):
+            differences.append(f"missing {code} ({stage})")
+    verdict = verdict_of(expected)
+    if verdict == "Proved" and any(finding["code"] == "MOM802" for finding in findings):
+        verdict = "Not proved"
     results = {
-        **{code: (stages.get(code), expected.stages.get(code)) for code in COMPARED},
-        "verdict": (verdict, verdict_of(expected)),
+        "verdict": (render("text", report).text.splitlines()[-1].partition(":")[0], verdict),
         "required routes": (report.proof.required_routes, expected.required_routes),
         "disconnected routes": (report.proof.disconnected, expected.disconnected),
     }
-    return [
-        *(f"{name}: momlint has {ours}, the walker {theirs}" for name, (ours, theirs) in results.items() if ours != theirs),
-        *(f"unexpected {finding['code']}: {finding['message']}" for finding in findings if finding not in compared),
-        *(f"false {finding['code']}: {finding['message']}" for finding in compared if not _is_real(deployment, finding)),
-    ]
+    return differences + [f"{name}: {ours}, not {theirs}" for name, (ours, theirs) in results.items() if ours != theirs]
 
 
 def verdict_of(expected: Expected) -> str:
     """Return the words that begin the verdict. Warnings alone give "Not proved"."""
-    errors = [code for code, stage in expected.stages.items() if code not in ("MOM802", "MOM804") and stage != "standby"]
-    return "Failed" if errors else "Not proved" if expected.stages else "Proved"
+    has_errors = any(code != "MOM804" and stage != "standby" for code, stage in expected.stages.items())
+    return "Failed" if has_errors else "Not proved" if expected.stages else "Proved"
+
+
+def _objections(deployment: Deployment, finding: Finding) -> Iterator[str]:
+    code = finding["code"]
+    if _code(finding) not in (*COMPARED, "MOM802", *_ADVICE):
+        yield f"unexpected {code}: {finding['message']}"
+    elif code not in _ADVICE and not _is_real(deployment, finding):
+        yield f"false {code}: {finding['message']}"
 
 
 def _code(finding: Finding) -> str:
@@ -76,12 +80,17 @@ def _scenario(deployment: Deployment, finding: Finding) -> Scenario | None:
     return Scenario(deployment, failed) if is_covered else None
 
 
+def _topic(deployment: Deployment, witness: Finding) -> Topic:
+    """Return the levels of a witness's topic. On RabbitMQ, they follow the name of the exchange."""
+    return tuple(witness["topic"].split(".")[1:]) if deployment.kind == "rabbitmq" else levels(witness["topic"])
+
+
 def _violations(scenario: Scenario, witness: Finding) -> Iterator[Violation]:
     """Yield the faults of the witness's topic, or of all topics if it names none."""
     if "topic" not in witness:
         yield from scenario.violations()
         return
-    deployment, topic = scenario.deployment, levels(witness["topic"])
+    deployment, topic = scenario.deployment, _topic(scenario.deployment, witness)
     for broker in deployment.brokers:
         yield from scenario.flow_violations(broker, topic)
     for entry in deployment.entries:
@@ -94,6 +103,12 @@ def _is_real(deployment: Deployment, finding: Finding) -> bool:
     scenario, witness = _scenario(deployment, finding), finding["witness"]
     if scenario is None:
         return False
+    if _code(finding) in ("MOM801", "MOM802"):
+        # The witness of a loop is its cycle, so the topic may be one that a link has remapped.
+        is_loop, topic = _code(finding) == "MOM801", _topic(deployment, witness)
+        if is_loop and not any(violation.fault == "loop" for violation in scenario.violations()):
+            return False
+        return any(scenario.walk(broker, topic, guarded=is_loop).loops for broker in witness["walk"])
     source = witness.get("source") or finding.get("data", {}).get("source")
 
     def names(reported: str | None, broker: str) -> bool:

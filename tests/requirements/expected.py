@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 from typing import Literal
 
-from tests.requirements.model import Deployment
+from tests.requirements.model import Deployment, Queue
 from tests.requirements.walker import Scenario, Violation, on_standby, tolerated_failures
 
 Stage = Literal["normal", "colour", "tolerate", "standby"]
@@ -13,7 +13,6 @@ Stage = Literal["normal", "colour", "tolerate", "standby"]
 #: The code of each fault. MOM801 also stands for MOM807, a loop in which the topic grows.
 CODES = {
     "loop": "MOM801",
-    "guarded cycle": "MOM802",
     "undelivered": "MOM803",
     "duplicate": "MOM804",
     "forbidden": "MOM819",
@@ -23,7 +22,7 @@ CODES = {
 
 @dataclass
 class Expected:
-    #: The first stage in which each rule is violated.
+    #: The first stage in which each rule must be reported.
     stages: dict[str, Stage] = field(default_factory=dict)
     required_routes: int = 0
     #: The required routes that a colour disconnects, summed over the colours.
@@ -55,20 +54,35 @@ def expected_of(deployment: Deployment) -> Expected:
             for standby in connection.addresses[1:]
         ],
     }
-    expected = Expected(required_routes=sum(len(normal.routes(entry)) for entry in deployment.entries))
-    for colour in colours:
-        routes = [route for entry in deployment.entries for route in colour.routes(entry)]
-        expected.disconnected += sum(colour.is_disconnected(*route) for route in routes)
+    expected = Expected(required_routes=sum(publisher != subscriber for publisher, subscriber in _routes(normal)))
+    expected.disconnected = sum(colour.is_disconnected(*route) for colour in colours for route in _routes(colour))
     # A route that fails in normal operation is one MOM803, and no failure causes it.
     broken = {_route(violation) for violation in normal.violations() if violation.fault == "undelivered"}
+    looping: set[str] = set()
     for stage, group in scenarios.items():
         for scenario in group:
-            for violation in scenario.violations():
-                code = code_of(violation, scenario, stage)
-                if code and not (code == "MOM502" and _route(violation) in broken):
-                    expected.stages.setdefault(code, stage)
+            violations = scenario.violations()
+            for loop in (violation for violation in violations if violation.fault == "loop"):
+                looping.update(filter(None, scenario.walk(loop.source, loop.topic).connections))
+            codes = {code_of(found, scenario, stage) for found in violations if _route(found) not in broken}
+            if broken:
+                codes.add("MOM803")
+            if "MOM804" in codes and looping and not _duplicates_without(scenario, looping):
+                codes.remove("MOM804")
+            for code in filter(None, codes):
+                expected.stages.setdefault(code, stage)
     return expected
 
 
+def _duplicates_without(scenario: Scenario, connections: set[str]) -> bool:
+    """Return whether a duplicate remains without some connections. A loop's finding covers the others."""
+    rest = Scenario(scenario.deployment, (*scenario.failed, *connections))
+    return any(violation.fault == "duplicate" for violation in rest.violations())
+
+
+def _routes(scenario: Scenario) -> list[tuple[str, str | Queue]]:
+    return [route for entry in scenario.deployment.entries for route in scenario.routes(entry)]
+
+
 def _route(violation: Violation) -> tuple[object, ...]:
-    return violation.key, violation.source, violation.destination
+    return violation.fault, violation.key, violation.source, violation.destination

@@ -6,7 +6,10 @@ import json
 from pathlib import Path
 from typing import Any
 
-from tests.requirements.model import Connection, Deployment, Entry, Line
+from tests.requirements.model import Connection, Deployment, Entry, Line, Queue
+
+#: The names of the federated exchange and of each broker's queue.
+EXCHANGE, QUEUE = "events", "work"
 
 
 def write(deployment: Deployment, folder: Path) -> Path:
@@ -22,6 +25,9 @@ def files_of(deployment: Deployment) -> dict[str, str]:
     files: dict[str, str] = {}
     if deployment.kind == "yaml":
         network = _network(deployment)
+    elif deployment.kind == "rabbitmq":
+        network = {"deployment": "."}
+        files = {f"{broker}.json": _definitions(deployment, broker) for broker in deployment.brokers}
     else:
         network = {"deployment": "."}
         files = {f"{broker}.conf": _mosquitto(deployment, broker) for broker in deployment.brokers}
@@ -67,6 +73,34 @@ def _mosquitto(deployment: Deployment, broker: str) -> str:
     return "\n".join(lines) + "\n"
 
 
+def _routing_key(pattern: str) -> str:
+    return pattern.replace("/", ".").replace("+", "*")
+
+
+def _definitions(deployment: Deployment, broker: str) -> str:
+    upstreams = [
+        {
+            "component": "federation-upstream",
+            "name": connection.name,
+            "value": {"uri": f"amqp://{connection.addresses[0]}", "max-hops": connection.max_hops},
+        }
+        for connection in deployment.connections
+        if connection.owner == broker
+    ]
+    policy = {"name": "federate", "pattern": f"^{EXCHANGE}$", "apply-to": "exchanges"}
+    binding = {"source": EXCHANGE, "destination": QUEUE, "destination_type": "queue"}
+    keys = [_routing_key(queue.binding) for queue in deployment.queues if queue.broker == broker]
+    sections: dict[str, list[dict[str, Any]]] = {
+        "exchanges": [{"name": EXCHANGE, "type": "topic", "durable": True}],
+        "queues": [{"name": QUEUE, "durable": True} for _ in keys],
+        "bindings": [{**binding, "routing_key": key} for key in keys],
+        "parameters": upstreams,
+        "policies": [{**policy, "definition": {"federation-upstream-set": "all"}}] if upstreams else [],
+    }
+    definitions = {name: [{"vhost": "/", **item} for item in items] for name, items in sections.items()}
+    return json.dumps({"vhosts": [{"name": "/"}], **definitions}, indent=1) + "\n"
+
+
 def _network(deployment: Deployment) -> dict[str, Any]:
     guard = {"split_horizon": "connection", "visited": "broker" if deployment.visited else "none"}
     links = [_link(connection, direction) for connection in deployment.connections for direction in ("out", "in")]
@@ -103,16 +137,23 @@ def _requirements(deployment: Deployment) -> dict[str, Any]:
     failures = {"colours": deployment.colours, "takeover": deployment.takeover, "tolerate": deployment.tolerate}
     return {
         "groups": deployment.groups,
-        "topics": {entry.key: _entry(entry) for entry in deployment.entries},
+        "topics": {_key(deployment, entry): _entry(entry) for entry in deployment.entries},
         "failures": _stated(failures),
     }
+
+
+def _key(deployment: Deployment, entry: Entry) -> str:
+    return f"{EXCHANGE}.{_routing_key(entry.key)}" if deployment.kind == "rabbitmq" else entry.key
 
 
 def _entry(entry: Entry) -> dict[str, Any]:
     return _stated(
         {
             "publishers": entry.publishers,
-            "subscribers": entry.subscribers,
+            "subscribers": [
+                {"broker": subscriber.broker, "queue": QUEUE} if isinstance(subscriber, Queue) else subscriber
+                for subscriber in entry.subscribers
+            ],
             "never": entry.never,
             "arrives_as": entry.arrives_as,
             "max_hops": entry.max_hops,

@@ -6,9 +6,9 @@ from dataclasses import replace
 from random import Random
 
 from tests.requirements.model import Connection, Deployment, Entry, Kind, Line, Queue
-from tests.requirements.walker import Scenario
+from tests.requirements.walker import Scenario, broker_of
 
-_KINDS: tuple[Kind, ...] = ("compose",) * 4 + ("loose",) * 3 + ("yaml",) * 3
+_KINDS: tuple[Kind, ...] = ("compose",) * 4 + ("loose",) * 3 + ("yaml",) * 3 + ("rabbitmq",) * 2
 _BROKERS = ("hub1", "hub2", "edge1", "edge2", "cloud")
 _PATTERNS = ("#", "#", "#", "a/#", "a/#", "a/#", "b/#", "a/+", "a/b", "+/b", "+/#", "a/+/#", "p/#")
 _KEYS = ("a/#", "a/#", "a/+", "a/b", "a/b/#", "b/#", "b/a", "+/b", "#", "p/#", "p/a/+")
@@ -31,6 +31,8 @@ def _network(rng: Random, kind: Kind) -> Deployment:
     brokers = rng.sample(_BROKERS, rng.choice((3, 4, 4, 5)))
     pairs = [rng.sample([broker, rng.choice(brokers[:index])], 2) for index, broker in enumerate(brokers) if index]
     pairs += [rng.sample(brokers, 2) for _ in range(rng.choice((0, 1, 1, 2)))]
+    if kind == "rabbitmq":
+        return _federation(rng, brokers, pairs)
     remapping = rng.sample(range(len(pairs)), rng.choice((0, 0, 1, 1, 2)))
     connections = []
     for index, (owner, remote) in enumerate(pairs):
@@ -45,6 +47,17 @@ def _network(rng: Random, kind: Kind) -> Deployment:
         no_transit = tuple(broker for broker in brokers if rng.random() < 0.07)
         return replace(deployment, visited=rng.random() < 0.3, no_transit=no_transit)
     return deployment
+
+
+def _federation(rng: Random, brokers: list[str], pairs: list[list[str]]) -> Deployment:
+    links = [(owner, remote) for owner, remote in pairs]
+    links += [(remote, owner) for owner, remote in pairs if rng.random() < 0.5]
+    connections = tuple(
+        Connection(f"link{index}", owner, (remote,), (Line("#", "in"),), rng.choice((1, 2, 2, 3)))
+        for index, (owner, remote) in enumerate(dict.fromkeys(links))
+    )
+    queues = tuple(Queue(broker, rng.choice(_PATTERNS)) for broker in brokers if rng.random() < 0.7)
+    return Deployment("rabbitmq", tuple(sorted(brokers)), connections, visited=True, queues=queues)
 
 
 def _lines(rng: Random, kind: Kind, *, remaps: bool) -> tuple[Line, ...]:
@@ -72,11 +85,13 @@ def _with_failures(rng: Random, deployment: Deployment) -> Deployment:
         outages = [Scenario(replace(deployment, groups=groups), names).failed for names in (failed, *colours.values())]
         if outages[0] not in outages[1:]:
             colours[f"outage{number}"] = failed
-    takeover = {
-        broker: tuple(rng.sample([other for other in brokers if other != broker], rng.choice((1, 1, 2))))
-        for broker in brokers
-        if rng.random() < 0.2
-    }
+    # The consumers of a queue can move only to a broker that has one.
+    adopters = [queue.broker for queue in deployment.queues] or brokers
+    takeover = {}
+    for broker in brokers:
+        others = [other for other in adopters if other != broker]
+        if others and rng.random() < 0.2:
+            takeover[broker] = tuple(rng.sample(others, min(len(others), rng.choice((1, 1, 2)))))
     promises = [{"links": 1}, {"brokers": 1}, {"brokers": 1}, {"links": 1, "brokers": 1}, {"links": 2}, {"brokers": 2}]
     tolerate = rng.choice([*promises, *[{"groups": 1}] * 4 * len(groups)]) if rng.random() < 0.25 else {}
     return replace(deployment, groups=groups, colours=colours, takeover=takeover, tolerate=tolerate)
@@ -110,8 +125,11 @@ def _entry(rng: Random, normal: Scenario, *, delivers: bool) -> Entry:
     never = (rng.choice(allowed),) if allowed and (not delivers or rng.random() < 0.25) else ()
     if not delivers:
         return Entry(key, publishers, never=never)
+    if deployment.queues and rng.random() < 0.7:
+        subscribers = tuple(rng.sample(deployment.queues, min(len(deployment.queues), rng.choice((1, 1, 2)))))
+        never = tuple(broker for broker in never if broker not in map(broker_of, subscribers))
     names = ("p/" + key, "q/" + key, "+/" + key, key.removeprefix("p/"), "#", "q/#", "a/b")
-    arrives_as = rng.choice(names) if rng.random() < 0.3 else ""
+    arrives_as = rng.choice(names) if deployment.kind != "rabbitmq" and rng.random() < 0.3 else ""
     return Entry(key, publishers, subscribers, never, arrives_as, rng.choice((None, None, 1, 1, 2)))
 
 

@@ -40,10 +40,9 @@ class Connection:
 
 @dataclass(frozen=True)
 class Queue:
-    """A RabbitMQ queue with one binding."""
+    """A RabbitMQ queue with one binding. Each broker has at most one, and all have the same name."""
 
     broker: str
-    name: str
     binding: str
 
 

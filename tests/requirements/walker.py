@@ -2,8 +2,11 @@
 
 The walker uses the documented behaviour of the brokers and of the topology file. It imports nothing from momlint.
 
-It tries topics level by level, with every word of the deployment and one other word. It stops extending a topic when no
-filter reads the next level, because all longer topics then take the same paths.
+RabbitMQ forwards only on demand, but a binding travels upstream under the same hop limits as a message travels down.
+Every path to a queue therefore has demand, and the walker treats a federation link as a bridge for all topics.
+
+The walker tries topics level by level, with every word of the deployment and one other. It stops extending a topic when
+no filter reads the next level, because all longer topics then take the same paths.
 """
 
 from __future__ import annotations
@@ -81,6 +84,7 @@ class Walk:
 
     topic: Topic
     loops: bool = False
+    connections: set[str | None] = field(default_factory=set)
     #: The number of copies and the fewest hops for each broker and name, including the published message.
     copies: Counter[tuple[str, Topic]] = field(default_factory=Counter)
     hops: dict[tuple[str, Topic], int] = field(default_factory=dict)
@@ -142,7 +146,7 @@ class Scenario:
         if matching[0].fixed_topic:
             return levels(matching[0].fixed_topic)
         stripped, added = link.prefixes(matching[0])
-        return levels(added + "/".join(topic).removeprefix(stripped))
+        return levels(added + "/".join(topic).removeprefix(stripped)) if stripped or added else topic
 
     def _next_copies(self, copy: Copy, hop: int, guarded: bool) -> Iterator[Copy]:
         if hop > 1 and copy.broker in self.deployment.no_transit:
@@ -154,7 +158,7 @@ class Scenario:
                 continue
             if link.target in visited or (guarded and connection.max_hops and hop > connection.max_hops):
                 continue
-            if topic := self.forwarded(link, copy.topic):
+            if (topic := self.forwarded(link, copy.topic)) is not None:
                 yield Copy(link.target, topic, connection.name, visited)
 
     def walk(self, source: str, topic: Topic, *, guarded: bool = True) -> Walk:
@@ -172,6 +176,7 @@ class Scenario:
                 earlier.add(frozenset(in_flight))
             following: Counter[Copy] = Counter()
             for copy, count in in_flight.items():
+                walk.connections.add(copy.came_by)
                 walk.copies[copy.broker, copy.topic] += count
                 walk.hops.setdefault((copy.broker, copy.topic), hops)
                 if len(copy.topic) > len(topic) + MAX_GROWTH:
@@ -181,8 +186,8 @@ class Scenario:
                     following[successor] += count
             in_flight, hops = following, hops + 1
         # A fixed topic may equal one extension of another copy's name, so it reads that name like a filter.
-        if topic[-1] == REST:
-            for fixed, (_, name) in product([name for _, name in walk.hops if name[-1] != REST], walk.hops):
+        if REST in topic:
+            for fixed, (_, name) in product([name for _, name in walk.hops if REST not in name], walk.hops):
                 matches("/".join(fixed), name)
         self._walks[source, topic, guarded] = walk
         return walk
@@ -191,7 +196,7 @@ class Scenario:
         """Return an entry's publishers and subscribers in pairs, without the exempt ones."""
         queues = [queue for queue in entry.subscribers if isinstance(queue, Queue)]
         pairs = product(self.deployment.named(entry.publishers), [*self.deployment.named(entry.subscribers), *queues])
-        return [pair for pair in pairs if pair[0] != pair[1] and self.home(pair[0]) and self.home(broker_of(pair[1]))]
+        return [pair for pair in pairs if self.home(pair[0]) and self.home(broker_of(pair[1]))]
 
     def is_disconnected(self, publisher: str, subscriber: str | Queue) -> bool:
         return not self.connects(self.home(publisher) or "", self.home(broker_of(subscriber)) or "")
@@ -207,7 +212,7 @@ class Scenario:
             hops = [
                 count
                 for (broker, name), count in walk.hops.items()
-                if broker == home and _accepts(entry, subscriber, topic, name)
+                if broker == home and self._accepts(entry, subscriber, topic, (broker, name))
             ]
             if not hops:
                 faults.append(("undelivered", subscriber))
@@ -217,6 +222,15 @@ class Scenario:
         faults += [("forbidden", broker) for broker in self.deployment.named(entry.never) if broker in reached]
         return [Violation(fault, publisher, topic, destination, entry.key) for fault, destination in faults]
 
+    def _accepts(self, entry: Entry, subscriber: str | Queue, published: Topic, arrival: tuple[str, Topic]) -> bool:
+        broker, name = arrival
+        if isinstance(subscriber, Queue) and not any(matches(binding, name) for binding in self._bindings(broker)):
+            return False
+        return matches(entry.arrives_as, name) if entry.arrives_as else name == published
+
+    def _bindings(self, broker: str) -> list[str]:
+        return [queue.binding for queue in self.deployment.queues if queue.broker == broker]
+
     def flow_violations(self, source: str, topic: Topic) -> list[Violation]:
         """Return the loop or the duplicates of one message."""
         if not self._may_publish(source, topic):
@@ -224,10 +238,18 @@ class Scenario:
         walk = self.walk(source, topic)
         if walk.loops:
             return [Violation("loop", source, topic)]
-        found = [Violation("duplicate", source, topic, broker) for (broker, _), count in walk.copies.items() if count > 1]
-        if self.deployment.kind == "yaml" and self.walk(source, topic, guarded=False).loops:
-            found.append(Violation("guarded cycle", source, topic))
-        return found
+        repeated = [arrival for arrival, count in walk.copies.items() if count > 1]
+        return [Violation("duplicate", source, topic, broker) for broker, name in repeated if self._wants(broker, name)]
+
+    def _wants(self, broker: str, name: Topic) -> bool:
+        """Return whether a client may subscribe to a name. A federated exchange without queues may gain any."""
+        if self.deployment.kind != "yaml":
+            return any(matches(binding, name) for binding in self._bindings(broker) or ["#"])
+        return any(
+            broker in map(self.home, self.deployment.named(entry.subscribers))
+            and matches(entry.arrives_as or entry.key, name)
+            for entry in self.deployment.entries
+        )
 
     def _may_publish(self, source: str, topic: Topic) -> bool:
         """With ``deployment``, every broker may publish every topic. Otherwise ``topics`` is complete."""
@@ -240,22 +262,21 @@ class Scenario:
 
     def violations_of(self, entry: Entry) -> set[Violation]:
         publishers = self.deployment.named(entry.publishers)
-        return {found for name in publishers for found in _for_all_topics(partial(self.entry_violations, entry, name))}
+        return {found for name in publishers for found in self._all(partial(self.entry_violations, entry, name))}
 
     def violations(self) -> set[Violation]:
         """Return the faults of all messages."""
-        found = {found for name in self.links for found in _for_all_topics(partial(self.flow_violations, name))}
+        found = {found for name in self.links for found in self._all(partial(self.flow_violations, name))}
         return found.union(*map(self.violations_of, self.deployment.entries))
+
+    def _all(self, check: Callable[[Topic], list[Violation]]) -> Iterator[Violation]:
+        if self.deployment.kind == "rabbitmq":
+            yield from check(())  # A routing key may be empty.
+        yield from _for_all_topics(check)
 
 
 def broker_of(subscriber: str | Queue) -> str:
     return subscriber.broker if isinstance(subscriber, Queue) else subscriber
-
-
-def _accepts(entry: Entry, subscriber: str | Queue, published: Topic, name: Topic) -> bool:
-    if isinstance(subscriber, Queue) and not matches(subscriber.binding, name):
-        return False
-    return matches(entry.arrives_as, name) if entry.arrives_as else name == published
 
 
 def _for_all_topics(check: Callable[[Topic], list[Violation]], start: Topic = ()) -> Iterator[Violation]:
