@@ -134,9 +134,16 @@ def _filter(line: Line, direction: str) -> dict[str, Any]:
 
 
 def _requirements(deployment: Deployment) -> dict[str, Any]:
-    failures = {"colours": deployment.colours, "takeover": deployment.takeover, "tolerate": deployment.tolerate}
+    # Mosquitto's connections go by their own names in loose files, and by their qualified names in Compose projects.
+    is_qualified = deployment.kind in ("compose", "rabbitmq")
+    qualified = {link.name: f"{link.owner}.{link.name}" for link in deployment.connections if is_qualified}
+    groups, colours = (
+        {name: [qualified.get(member, member) for member in members] for name, members in section.items()}
+        for section in (deployment.groups, deployment.colours)
+    )
+    failures = {"colours": colours, "takeover": deployment.takeover, "tolerate": deployment.tolerate}
     return {
-        "groups": deployment.groups,
+        "groups": groups,
         "topics": {_key(deployment, entry): _entry(entry) for entry in deployment.entries},
         "failures": _stated(failures),
     }

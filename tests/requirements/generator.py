@@ -13,6 +13,13 @@ _BROKERS = ("hub1", "hub2", "edge1", "edge2", "cloud")
 _PATTERNS = ("#", "#", "#", "a/#", "a/#", "a/#", "b/#", "a/+", "a/b", "+/b", "+/#", "a/+/#", "p/#")
 _KEYS = ("a/#", "a/#", "a/+", "a/b", "a/b/#", "b/#", "b/a", "+/b", "#", "p/#", "p/a/+")
 _PREFIXES = (("", "p/"), ("", "p/"), ("", "q/"), ("p/", ""), ("p/", "q/"), ("p/", "p/"))
+_NO_FAULT = ("", "normal")
+#: The fault that a deployment's first requirement should have, and where it should first appear.
+_AIMS = (
+    *[_NO_FAULT] * 3,
+    *[(fault, "normal") for fault in ("undelivered", "forbidden", "late", "late")],
+    *[(fault, "colour") for fault in ("undelivered", "undelivered", "forbidden", "late", "late", "late", "late")],
+)
 
 
 def deployment_of(seed: int) -> Deployment:
@@ -98,26 +105,41 @@ def _with_failures(rng: Random, deployment: Deployment) -> Deployment:
 
 
 def _with_entries(rng: Random, deployment: Deployment) -> Deployment:
-    """Add requirements. Most hold in normal operation, so that failures decide the verdict."""
-    normal, entries = Scenario(deployment), {}
-    for number in range(rng.choice((1, 2, 2, 3))):
-        must_hold = rng.random() < 0.85
-        for _ in range(25):
-            entry = _entry(rng, normal, delivers=number == 0 or rng.random() < 0.5)
-            if entry.key in entries or not (entry.never or normal.routes(entry)):
+    """Add requirements. One aims at a fault, and the others hold in normal operation if possible."""
+    normal = Scenario(deployment)
+    colours = [Scenario(deployment, failed) for failed in deployment.colours.values() if failed]
+    entries: dict[str, Entry] = {}
+    for fault, stage in [rng.choice(_AIMS), *[_NO_FAULT] * rng.choice((1, 1, 2))]:
+        for _ in range(60 if fault else 25):
+            needs_subscribers = fault != "forbidden" and not any(entry.subscribers for entry in entries.values())
+            entry = _entry(rng, deployment, delivers=needs_subscribers or rng.random() < 0.5)
+            entry = replace(entry, max_hops=rng.choice((1, 1, 2))) if fault == "late" else entry
+            if entry.key in entries or not (entry.never or any(pair[0] != pair[1] for pair in normal.routes(entry))):
                 continue
-            faults = {violation.fault for violation in normal.violations_of(entry)}
-            if not faults or (not must_hold and ("undelivered" not in faults or rng.random() < 0.15)):
+            faults = _faults(normal, entry)
+            if stage == "colour" and not faults:
+                is_met = any(fault in _faults(colour, entry) for colour in colours)
+            else:
+                is_met = stage == "normal" and (fault in faults if fault else not faults)
+            if is_met:
                 entries[entry.key] = entry
                 break
-    fallback = Entry("a/b", deployment.brokers[:1], deployment.brokers[1:2])
     if not any(entry.subscribers for entry in entries.values()):
-        entries[fallback.key] = fallback
+        entries["a/b"] = Entry("a/b", deployment.brokers[:1], deployment.brokers[1:2])
     return replace(deployment, entries=tuple(entries.values()))
 
 
-def _entry(rng: Random, normal: Scenario, *, delivers: bool) -> Entry:
-    deployment, key = normal.deployment, rng.choice(_KEYS)
+def _faults(scenario: Scenario, entry: Entry) -> set[str]:
+    """Return the kinds of an entry's faults, except on the routes that a failure disconnects."""
+    return {
+        violation.fault
+        for violation in scenario.violations_of(entry)
+        if not (scenario.failed and scenario.is_disconnected(violation.source, violation.destination))
+    }
+
+
+def _entry(rng: Random, deployment: Deployment, *, delivers: bool) -> Entry:
+    key = rng.choice(_KEYS)
     publishers = _broker_list(rng, deployment.brokers)
     others = tuple(broker for broker in deployment.brokers if broker not in deployment.named(publishers))
     subscribers: tuple[str | Queue, ...] = _broker_list(rng, deployment.brokers) if delivers else ()
