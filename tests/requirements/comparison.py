@@ -28,16 +28,20 @@ def disagreements(deployment: Deployment, expected: Expected, folder: Path, engi
     findings = json.loads(render("json", report).text)["findings"]
     differences = [difference for finding in findings for difference in _objections(deployment, finding)]
     for code, stage in expected.stages.items():
-        if not any(_code(finding) == code and _STAGES.index(_stage(finding)) <= _STAGES.index(stage) for finding in findings):
+        if not any(
+            _code(finding) == code and _STAGES.index(_stage(finding)) <= _STAGES.index(stage) for finding in findings
+        ):
             differences.append(f"missing {code} ({stage})")
     verdict = verdict_of(expected)
     if verdict == "Proved" and any(finding["code"] == "MOM802" for finding in findings):
         verdict = "Not proved"
-    results = {
+    results: dict[str, tuple[object, object]] = {
         "verdict": (render("text", report).text.splitlines()[-1].partition(":")[0], verdict),
         "required routes": (report.proof.required_routes, expected.required_routes),
-        "disconnected routes": (report.proof.disconnected, expected.disconnected),
     }
+    # A colour cannot be said to disconnect a route that fails in normal operation.
+    if expected.stages.get("MOM803") != "normal":
+        results["disconnected routes"] = report.proof.disconnected, expected.disconnected
     return differences + [f"{name}: {ours}, not {theirs}" for name, (ours, theirs) in results.items() if ours != theirs]
 
 
@@ -105,10 +109,12 @@ def _is_real(deployment: Deployment, finding: Finding) -> bool:
         return False
     if _code(finding) in ("MOM801", "MOM802"):
         # The witness of a loop is its cycle, so the topic may be one that a link has remapped.
-        is_loop, topic = _code(finding) == "MOM801", _topic(deployment, witness)
+        is_loop = _code(finding) == "MOM801"
         if is_loop and not any(violation.fault == "loop" for violation in scenario.violations()):
             return False
-        return any(scenario.walk(broker, topic, guarded=is_loop).loops for broker in witness["walk"])
+        if finding["code"] == "MOM807":
+            return True  # Its topic is one name on the cycle, which may be too short to make many passes.
+        return any(scenario.walk(name, _topic(deployment, witness), guarded=is_loop).loops for name in witness["walk"])
     source = witness.get("source") or finding.get("data", {}).get("source")
 
     def names(reported: str | None, broker: str) -> bool:

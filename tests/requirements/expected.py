@@ -65,6 +65,12 @@ def expected_of(deployment: Deployment) -> Expected:
             for loop in (violation for violation in violations if violation.fault == "loop"):
                 looping.update(filter(None, scenario.walk(loop.source, loop.topic).connections))
             codes = {code_of(found, scenario, stage) for found in violations if _route(found) not in broken}
+            # If a colour has the same failures, its MOM803 covers the routes that are still connected.
+            lost = [found for found in violations if found.fault == "undelivered" and _route(found) not in broken]
+            if any(colour.failed == scenario.failed for colour in colours) and not any(
+                scenario.is_disconnected(found.source, found.destination) for found in lost
+            ):
+                codes.discard("MOM502")
             if broken:
                 codes.add("MOM803")
             if "MOM804" in codes and looping and not _duplicates_without(scenario, looping):

@@ -35,7 +35,10 @@ def files_of(deployment: Deployment) -> dict[str, str]:
         network["brokers"] = {broker: {"version": "2.0"} for broker in deployment.brokers}
     if deployment.kind == "compose":
         services = {
-            broker: {"image": "eclipse-mosquitto:2.0.20", "volumes": [f"./{broker}.conf:/mosquitto/config/mosquitto.conf"]}
+            broker: {
+                "image": "eclipse-mosquitto:2.0.20",
+                "volumes": [f"./{broker}.conf:/mosquitto/config/mosquitto.conf"],
+            }
             for broker in deployment.brokers
         }
         files["compose.yaml"] = _yaml({"services": services})
@@ -130,7 +133,9 @@ def _link(connection: Connection, direction: str) -> dict[str, Any]:
 def _filter(line: Line, direction: str) -> dict[str, Any]:
     prefixes = (line.local_prefix, line.remote_prefix)
     strip, add = prefixes if direction == "out" else prefixes[::-1]
-    return _stated({"filter": strip + line.pattern, "strip": strip, "add": add, "to": line.fixed_topic, "deny": line.deny})
+    return _stated(
+        {"filter": strip + line.pattern, "strip": strip, "add": add, "to": line.fixed_topic, "deny": line.deny}
+    )
 
 
 def _requirements(deployment: Deployment) -> dict[str, Any]:

@@ -3,35 +3,63 @@
 from __future__ import annotations
 
 from dataclasses import replace
+from itertools import permutations, product
 from random import Random
 
 from tests.requirements.model import Connection, Deployment, Entry, Kind, Line, Queue
-from tests.requirements.walker import Scenario, broker_of
+from tests.requirements.walker import Scenario, broker_of, levels, matches
 
 _KINDS: tuple[Kind, ...] = ("compose",) * 4 + ("loose",) * 3 + ("yaml",) * 3 + ("rabbitmq",) * 2
 _BROKERS = ("hub1", "hub2", "edge1", "edge2", "cloud")
 _PATTERNS = ("#", "#", "#", "a/#", "a/#", "a/#", "b/#", "a/+", "a/b", "+/b", "+/#", "a/+/#", "p/#")
 _KEYS = ("a/#", "a/#", "a/+", "a/b", "a/b/#", "b/#", "b/a", "+/b", "#", "p/#", "p/a/+")
 _PREFIXES = (("", "p/"), ("", "p/"), ("", "q/"), ("p/", ""), ("p/", "q/"), ("p/", "p/"))
-_NO_FAULT = ("", "normal")
+_PROBES = ("a/b", "a/a", "b/a", "p/a/b")
 #: The fault that a deployment's first requirement should have, and where it should first appear.
-_AIMS = (
-    *[_NO_FAULT] * 3,
-    *[(fault, "normal") for fault in ("undelivered", "forbidden", "late", "late")],
-    *[(fault, "colour") for fault in ("undelivered", "undelivered", "forbidden", "late", "late", "late", "late")],
-)
+_AIMS = (*[("", "normal")] * 8, *product(("undelivered", "forbidden", "late"), ("normal", "colour")))
 
 
 def deployment_of(seed: int) -> Deployment:
     """Return the deployment of a seed."""
     rng = Random(seed)
     kind = rng.choice(_KINDS)
-    # Most random networks loop, so most seeds try again until normal operation is free of faults.
+    fault, stage = rng.choice(_AIMS)
+    if stage == "colour":
+        for _ in range(150):
+            deployment = _with_failures(rng, _network(rng, kind))
+            if (entry := _broken_by_a_colour(rng, deployment, fault)) and not _has_copy_faults(deployment):
+                return _with_entries(rng, deployment, {entry.key: entry}, "")
+    # Most random networks loop, so most seeds try again until normal operation is free of loops and duplicates.
     for _ in range(rng.choice((1, 6, 6))):
         deployment = _network(rng, kind)
-        if not Scenario(replace(deployment, entries=(Entry("#", ("*",)),))).violations():
+        if not _has_copy_faults(deployment):
             break
-    return _with_entries(rng, _with_failures(rng, deployment))
+    return _with_entries(rng, _with_failures(rng, deployment), {}, fault)
+
+
+def _has_copy_faults(deployment: Deployment) -> bool:
+    """Return whether one of some common topics loops or is duplicated in normal operation."""
+    normal = Scenario(deployment)
+    walks = (normal.walk(broker, levels(topic)) for broker in deployment.brokers for topic in _PROBES)
+    return any(walk.loops or max(walk.copies.values()) > 1 for walk in walks)
+
+
+def _broken_by_a_colour(rng: Random, deployment: Deployment, fault: str) -> Entry | None:
+    """Return an entry that holds in normal operation and has a fault in a colour, if a probe finds one."""
+    normal, topic = Scenario(deployment), rng.choice(_PROBES)
+    keys = [topic, *(key for key in _KEYS if matches(key, levels(topic)))]
+    for colour in (Scenario(deployment, failed) for failed in deployment.colours.values() if failed):
+        for source, target in permutations(deployment.brokers, 2):
+            hops = normal.walk(source, levels(topic)).hops.get((target, levels(topic)))
+            entry = Entry(topic, (source,), (target,), max_hops=hops if fault == "late" else None)
+            if fault == "forbidden":
+                entry = Entry(topic, (source,), never=(target,))
+            found = colour.entry_violations(entry, source, levels(topic))
+            if any(violation.fault == fault for violation in found) and fault in _faults(colour, entry):
+                entry = replace(entry, key=rng.choice(keys))
+                if not _faults(normal, entry):
+                    return entry
+    return None
 
 
 def _network(rng: Random, kind: Kind) -> Deployment:
@@ -104,27 +132,20 @@ def _with_failures(rng: Random, deployment: Deployment) -> Deployment:
     return replace(deployment, groups=groups, colours=colours, takeover=takeover, tolerate=tolerate)
 
 
-def _with_entries(rng: Random, deployment: Deployment) -> Deployment:
-    """Add requirements. One aims at a fault, and the others hold in normal operation if possible."""
+def _with_entries(rng: Random, deployment: Deployment, entries: dict[str, Entry], aim: str) -> Deployment:
+    """Add requirements to `entries`. The first has the fault `aim` in normal operation and the rest hold, if possible."""
     normal = Scenario(deployment)
-    colours = [Scenario(deployment, failed) for failed in deployment.colours.values() if failed]
-    entries: dict[str, Entry] = {}
-    for fault, stage in [rng.choice(_AIMS), *[_NO_FAULT] * rng.choice((1, 1, 2))]:
-        for _ in range(60 if fault else 25):
+    for fault in (aim, "", "")[: rng.choice((1, 2, 2, 3))]:
+        for _ in range(25):
             needs_subscribers = fault != "forbidden" and not any(entry.subscribers for entry in entries.values())
             entry = _entry(rng, deployment, delivers=needs_subscribers or rng.random() < 0.5)
-            entry = replace(entry, max_hops=rng.choice((1, 1, 2))) if fault == "late" else entry
             if entry.key in entries or not (entry.never or any(pair[0] != pair[1] for pair in normal.routes(entry))):
                 continue
             faults = _faults(normal, entry)
-            if stage == "colour" and not faults:
-                is_met = any(fault in _faults(colour, entry) for colour in colours)
-            else:
-                is_met = stage == "normal" and (fault in faults if fault else not faults)
-            if is_met:
+            if fault in faults if fault else not faults:
                 entries[entry.key] = entry
                 break
-    if not any(entry.subscribers for entry in entries.values()):
+    if not entries:
         entries["a/b"] = Entry("a/b", deployment.brokers[:1], deployment.brokers[1:2])
     return replace(deployment, entries=tuple(entries.values()))
 

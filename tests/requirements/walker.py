@@ -29,6 +29,8 @@ ALPHABET = (*WORDS, "other")
 MAX_LEVELS = 7
 #: A copy that gains this many levels grows for ever, because a deployment has few prefixes and short filters.
 MAX_GROWTH = 7
+#: A copy that loses this many levels is on a cycle that strips a prefix, so a longer topic makes any number of passes.
+MAX_LOSS = 5
 
 
 class LevelNeededError(Exception):
@@ -108,6 +110,8 @@ class Scenario:
         self.failed = frozenset(member for name in failed for member in deployment.groups.get(name, (name,)))
         self.links: dict[str, list[Link]] = {broker: [] for broker in deployment.brokers}
         self._forwarded: dict[tuple[str, bool, Topic], Topic | None] = {}
+        lines = [line for connection in deployment.connections for line in connection.lines]
+        self._fixed_topics = {levels(line.fixed_topic) for line in lines if line.fixed_topic}
         self._walks: dict[tuple[str, Topic, bool], Walk] = {}
         for connection in deployment.connections:
             owner = connection.owner
@@ -179,6 +183,7 @@ class Scenario:
                 walk.connections.add(copy.came_by)
                 walk.copies[copy.broker, copy.topic] += count
                 walk.hops.setdefault((copy.broker, copy.topic), hops)
+                walk.loops |= len(copy.topic) <= len(topic) - MAX_LOSS and copy.topic not in self._fixed_topics
                 if len(copy.topic) > len(topic) + MAX_GROWTH:
                     walk.loops = True
                     continue
