@@ -131,6 +131,20 @@ def test_takeover_moves_the_publishers(topic: str, failures: str, code: str) -> 
     assert [finding.code for finding in faults(f"{text}failures: {{{failures}, takeover: {{east: west}}}}")] == [code]
 
 
+@pytest.mark.parametrize("failures", ["colours: {c: [east]}", "tolerate: {brokers: 1}"])
+def test_takeover_must_not_move_publishers_to_a_forbidden_broker(failures: str) -> None:
+    text = f'{SHOPS}topics: {{"#": {{publishers: [east], never: [west]}}}}\n'
+    found = [faults(f"{text}failures: {{{failures}, takeover: {{east: {target}}}}}") for target in ("hq", "west")]
+    leaks = [[finding.data["broker"] for finding in findings if finding.code == "MOM819"] for findings in found]
+    assert leaks == [[], ["west"]]
+
+
+def test_clients_that_move_to_one_broker_keep_their_own_routes() -> None:
+    text = f'{SHOPS}topics: {{"sale/#": {{publishers: [east, west], subscribers: [hq]}}}}\n'
+    text += "failures: {colours: {c: [east, west--hq]}, takeover: {east: west}}"
+    assert lint_bytes(text.encode(), "t.yaml", Options()).proof.disconnected == 2
+
+
 def test_a_takeover_must_be_able_to_move_clients() -> None:
     for failures in ("takeover: {east: west}", "takeover: {east: east}, colours: {down: [east]}"):
         assert coloured(f"{SHOPS}{SALES}failures: {{{failures}}}") == [("MOM102", None)]

@@ -12,7 +12,7 @@ from momlint.analysers.bridged.form import Need, Relay
 from momlint.analysers.bridged.outcomes import REDUCE_FROM, Outcomes
 from momlint.analysers.bridged.patterns import Sets, Tokens, exactly, whole
 from momlint.analysers.bridged.repairs import Change, RepairSearch
-from momlint.analysers.bridged.requirements import queue_filters, unchanged
+from momlint.analysers.bridged.requirements import Requirement, queue_filters, unchanged
 from momlint.analysers.bridged.undelivered import MAX_CLASSES, Missing
 from momlint.base.errors import ReplayError
 from momlint.base.phrasing import counted, phrase
@@ -176,6 +176,23 @@ def _forbidden(verdict: Verdict, trip: Trip) -> Draft:
         steps=steps,
         label=f"forwards the topic to `{broker}`",
         data={"topic": text, "broker": broker, "source": source, "filter": topic.name},
+    )
+
+
+def forbidden_takeover(relay: Relay, requirement: Requirement, failed: int, target: int) -> Draft:
+    """Return the finding for publishers that move from a failed broker to a forbidden one."""
+    topic, source, broker = requirement.topic, relay.names[failed], relay.names[target]
+    forbidden = topic.never_place(target)
+    return Draft(
+        "MOM819",
+        relay.topology.takeover_places.get(failed, forbidden),
+        phrase("forbidden-takeover", source=source, broker=broker, filter=topic.name),
+        help="move the clients to another broker",
+        witness=Witness(source=source, destination=broker),
+        affected=Affected((topic.name,), 1),
+        related=(RelatedDraft(forbidden, "forbidden here"),) if failed in relay.topology.takeover_places else (),
+        label=f"the publishers move to `{broker}`",
+        data={"broker": broker, "source": source, "filter": topic.name},
     )
 
 

@@ -18,6 +18,19 @@ class Subscriber(NamedTuple):
     place: Place
     queue: QueueSubscriber | None = None
 
+    def moved(self, moves: Mapping[int, int | None]) -> Subscriber | None:
+        """Return the subscriber after the clients of some brokers have moved, or None if it is exempt."""
+        queue = self.queue
+        home = self.broker if queue is None else queue.broker
+        standby = moves.get(home, home)
+        if standby is None or standby == home:
+            return None if standby is None else self
+        if queue is None:
+            return self._replace(broker=standby)
+        # The consumers move to the queue of the same name. MOM816 reports a standby whose queues are unknown.
+        other = next((other for other in queue.standbys if other.broker == standby), None)
+        return None if other is None else Subscriber(other.node, self.place, other)
+
 
 class Requirement(NamedTuple):
     """An entry of ``topics``, with the brokers at which its clients are."""
@@ -36,7 +49,7 @@ class Requirement(NamedTuple):
     def moved(self, moves: Mapping[int, int | None]) -> Requirement:
         """Return the requirement after the clients of some brokers have moved. None means that they are exempt."""
         publishers = (moves.get(broker, broker) for broker in self.publishers)
-        subscribers = (_moved(subscriber, moves) for subscriber in self.subscribers)
+        subscribers = (subscriber.moved(moves) for subscriber in self.subscribers)
         unique = {(one.broker, one.queue and one.queue.name): one for one in subscribers if one is not None}
         return self._replace(
             publishers=tuple(dict.fromkeys(broker for broker in publishers if broker is not None)),
@@ -82,16 +95,3 @@ def queue_filters(relay: Relay, queue: QueueSubscriber) -> list[tuple[Pattern, b
 def unchanged(relay: Relay, topic: Tokens, publisher: int, subscriber: int) -> Tokens:
     """Return the name that a publisher's topic has at a subscriber if only the brokers' prefixes differ."""
     return (*relay.prefixes[subscriber], *topic[len(relay.prefixes[publisher]) :])
-
-
-def _moved(subscriber: Subscriber, moves: Mapping[int, int | None]) -> Subscriber | None:
-    queue = subscriber.queue
-    home = subscriber.broker if queue is None else queue.broker
-    standby = moves.get(home, home)
-    if standby is None or standby == home:
-        return None if standby is None else subscriber
-    if queue is None:
-        return subscriber._replace(broker=standby)
-    # The consumers move to the queue of the same name. MOM816 reports a standby whose queues are unknown.
-    other = next((other for other in queue.standbys if other.broker == standby), None)
-    return None if other is None else Subscriber(other.node, subscriber.place, other)

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from functools import cached_property
-from itertools import islice
+from itertools import islice, product
 from typing import TypeVar
 
 from momlint.analysers.bridged import reach, undelivered
@@ -17,8 +17,8 @@ from momlint.analysers.bridged.outcomes import Outcomes
 from momlint.analysers.bridged.patterns import Tokens
 from momlint.analysers.bridged.prefixes import prefix_of
 from momlint.analysers.bridged.pruning import Pruner, without_dead_ends
-from momlint.analysers.bridged.requirement_findings import requirement_drafts
-from momlint.analysers.bridged.requirements import Requirement, requirements_of
+from momlint.analysers.bridged.requirement_findings import forbidden_takeover, requirement_drafts
+from momlint.analysers.bridged.requirements import Requirement, Subscriber, requirements_of
 from momlint.analysers.bridged.resilience import delivered, interruption
 from momlint.analysers.bridged.scenarios import Scenario, named
 from momlint.analysers.bridged.undelivered import Missing
@@ -54,7 +54,7 @@ class Survival:
         if sources.count(working) < working.bit_count():
             routes = self._routes(scenario)
             self.disconnected += sum((publishers & ~sources[broker]).bit_count() for publishers, broker in routes)
-        drafts = [*requirement_drafts(self._violations(scenario, sources.__getitem__))]
+        drafts = [*requirement_drafts(self._violations(scenario, sources.__getitem__)), *self._adopted(scenario)]
         if self._subscriptions:
             after = self._outcomes.of(scenario.working)
             after.find_faults()
@@ -64,7 +64,7 @@ class Survival:
     def tolerating(self, scenario: Scenario) -> list[Draft]:
         """Return the findings about the requirements after a tolerated failure, in which no route is exempt."""
         verdict = self._violations(scenario, None)
-        drafts = self._new(requirement_drafts(replace(verdict, lost=[])), scenario)
+        drafts = self._new([*requirement_drafts(replace(verdict, lost=[])), *self._adopted(scenario)], scenario)
         if verdict.undelivered:
             (name, subscriber), publishers = next(iter(verdict.undelivered.items()))
             topics = tuple(dict.fromkeys(topic for topic, _ in verdict.undelivered))
@@ -72,6 +72,13 @@ class Survival:
             broker = self._relay.owners[subscriber.broker]
             drafts.append(interruption("MOM502", scenario, next(members_of(publishers)), broker, name, affected))
         return drafts
+
+    def _adopted(self, scenario: Scenario) -> Iterator[Draft]:
+        """Yield MOM819 for each publisher that ``takeover`` moves to a forbidden broker."""
+        for failed, target in scenario.moved.items():
+            for requirement, (senders, _) in zip(self.requirements, self._ends, strict=True):
+                if target is not None and failed in senders and target in requirement.never:
+                    yield forbidden_takeover(self._relay, requirement, failed, target)
 
     def _new(self, drafts: Iterable[Draft], scenario: Scenario) -> list[Draft]:
         """Name the scenario in the findings whose cause is new."""
@@ -151,17 +158,18 @@ class Survival:
             yield from islice((broker for broker in twins if broker not in touched), 2)
 
     def _routes(self, scenario: Scenario) -> Iterator[tuple[int, int]]:
-        """Yield the set of publishers that each subscriber requires, and its broker."""
+        """Yield sets of publishers that a subscriber requires, and its broker. Moved clients keep their own routes."""
         down = scenario.down
         for requirement, (senders, receivers) in zip(self.requirements, self._ends, strict=True):
-            is_moved = not (senders.isdisjoint(down) and receivers.isdisjoint(down))
-            moved = requirement.moved(scenario.moved) if is_moved else requirement
-            publishers = bit_set(moved.publishers)
-            yield from ((publishers, subscriber.broker) for subscriber in moved.subscribers)
+            subscribers: Iterable[Subscriber | None] = requirement.subscribers
+            if not receivers.isdisjoint(down):
+                subscribers = (subscriber.moved(scenario.moved) for subscriber in requirement.subscribers)
+            yield from product(
+                _publisher_sets(bit_set(senders), scenario), (one.broker for one in subscribers if one is not None)
+            )
         for number, publishers in self._expected.items():
             if (broker := scenario.relay.wanted[number].broker) not in down:
-                adopters = {scenario.moved[source] for source in down if publishers >> source & 1}
-                yield publishers & ~bit_set(down) | bit_set(one for one in adopters if one is not None), broker
+                yield from product(_publisher_sets(publishers, scenario), [broker])
 
     @cached_property
     def _subscriptions(self) -> list[int]:
@@ -208,6 +216,12 @@ class Survival:
         outcomes = self._outcomes.unreduced
         origins = {one.found.origin for one in outcomes.analysed if outcomes.arrives(one, need)} - {need.broker}
         return bit_set({broker for origin in origins if (broker := scenario.moved.get(origin, origin)) is not None})
+
+
+def _publisher_sets(publishers: int, scenario: Scenario) -> list[int]:
+    """Return the set of the publishers that are up, and a set with the new broker of each one that has moved."""
+    targets = (scenario.moved[broker] for broker in scenario.down if publishers >> broker & 1)
+    return [publishers & ~bit_set(scenario.down), *(1 << target for target in targets if target is not None)]
 
 
 def _brokers(requirement: Requirement) -> list[int]:
