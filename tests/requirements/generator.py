@@ -133,7 +133,7 @@ def _with_failures(rng: Random, deployment: Deployment) -> Deployment:
 
 
 def _with_entries(rng: Random, deployment: Deployment, entries: dict[str, Entry], aim: str) -> Deployment:
-    """Add requirements to `entries`. The first has the fault `aim` in normal operation and the rest hold, if possible."""
+    """Add requirements. If possible, the first has the fault `aim` in normal operation, and the others hold."""
     normal = Scenario(deployment)
     for fault in (aim, "", "")[: rng.choice((1, 2, 2, 3))]:
         for _ in range(25):

@@ -250,6 +250,8 @@ class Scenario:
         """Return whether a client may subscribe to a name. A federated exchange without queues may gain any."""
         if self.deployment.kind != "yaml":
             return any(matches(binding, name) for binding in self._bindings(broker) or ["#"])
+        if not any(entry.subscribers for entry in self.deployment.entries):
+            return True
         return any(
             broker in map(self.home, self.deployment.named(entry.subscribers))
             and matches(entry.arrives_as or entry.key, name)
