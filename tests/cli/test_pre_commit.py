@@ -225,3 +225,12 @@ def test_a_changed_file_checks_its_whole_deployment(tmp_path: Path, hooks: tuple
     ran = pre_commit(project, "run", "--verbose")
     assert ran.stdout.count("(401 topics) deliver") >= 2, ran.stdout
     assert "MOM104" not in ran.stdout
+
+
+def test_a_hook_that_passes_shows_its_warnings(tmp_path: Path, hooks: tuple[Path, str]) -> None:
+    project = configured(tmp_path / "project", hooks, "momlint")
+    bridge = "connection {}\naddress iot.example:1883\ntopic t/# out\n"
+    write_files(project, {"edge.conf": bridge.format("first") + bridge.format("second")})
+    run("git", "add", "--all", cwd=project)
+    ran = pre_commit(project)
+    assert (results(ran.stdout), "warning[MOM804]" in ran.stdout) == ([("momlint", "Passed")], True)

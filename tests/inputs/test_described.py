@@ -251,3 +251,17 @@ def manifest_of(deployments, folder):
         if broker["kind"]
     }
     return f"momlint: 1\nsubscriptions: []\npublications: []\nbrokers: {json.dumps(brokers)}\n"
+
+
+def test_a_warning_fails_the_verdict_only_if_it_fails_the_run():
+    write({"edge.conf": mosquitto("iot.example:1883", "iot.example:1883")})
+    for options, code, outcome in (((), 0, "Not proved"), (("--fail-on", "warning"), 1, "Failed")):
+        ran, output = run("check", "--engine", "graph", *options)
+        assert (ran, output.splitlines()[-1]) == (code, f"{outcome}: 1 duplicate delivery path.")
+
+
+def test_the_verdict_says_which_routes_it_does_not_cover():
+    write(PAIR)
+    assert "Delivery was not checked: declare it with `momlint init --requirements`." in verdict(check())
+    write({"topology.yaml": HEADER + REQUIRED + "failures: {colours: {normal: [], cut: [edge.c0]}}\n"})
+    assert "in 1 failure scenario. This excludes 1 route that a colour disconnects." in verdict(check())
