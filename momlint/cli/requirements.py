@@ -53,7 +53,7 @@ def requirements(path: str, name: str | None, reading: Reading) -> None:
         if topics := "".join(_topics(opened, is_selected=len(found) > 1)):
             documents.append(f"{_header(path, opened, found)}topics:\n{topics}")
     if not documents:
-        raise UsageError(f"{path}: no message gets from one broker to another; `momlint inspect` shows the links")
+        raise UsageError(f"{path}: found no flow between brokers to require; `momlint inspect` shows the links")
     folder = "the current folder" if _relative(path) is not None else _folder(path)
     advice = f"# Save this file in {folder}, for example as topology.yaml.\n" if units else ""
     write(f"# These flows work today. Remove those that you do not need.\n{advice}" + "---\n".join(documents))
