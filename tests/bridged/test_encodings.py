@@ -1,9 +1,11 @@
-"""Compares `check` with NuSMV and z3, which read what ``render`` writes, on random bridged topologies."""
+"""Compares `check` with NuSMV and z3, which read what ``render`` writes, on random topologies and deployments."""
 
 from __future__ import annotations
 
 import random
 from collections import Counter
+from collections.abc import Callable
+from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
@@ -23,11 +25,13 @@ from momlint.run.reading import Reading
 from momlint.solving.nusmv import run
 from tests.bridged.brute import GENERATORS, SEPARATORS, random_filter
 from tests.budget import ALL
+from tests.requirements.files import write
+from tests.requirements.generator import deployment_of
 from tests.routed.engines.nusmv import nusmv
 
 A_BLOCK, SPECS = 10, 8
 #: The number of blocks of topologies in a full run and in a slow run.
-BLOCKS = (20, 1)
+BLOCKS = (14, 1)
 _UNARY = {"ctl": ["EX", "AX", "EF", "AF", "EG", "AG", "!"], "ltl": ["X", "F", "G", "!"]}
 _BINARY = {"ctl": ["E [{} U {}]", "A [{} U {}]"], "ltl": ["{} U {}", "{} V {}"]}
 _JUNCTIONS = ["{} & {}", "{} | {}", "{} -> {}", "{} xor {}"]
@@ -113,9 +117,11 @@ def z3_answers(script: str) -> list[bool]:
 
 def compare(path: Path, seen: Counter[str]) -> None:
     """Assert that NuSMV and z3 agree with `check` on a topology file, and count the results in `seen`."""
-    report = lint_files([str(path)], Options(engine="graph"))
+    report = lint_files([str(path)], Options(engine="graph", timeout=20))
     codes = {finding.code for finding in report.findings}
-    assert not codes & {"MOM101", "MOM102", "MOM104", "MOM902"}, [finding.message for finding in report.findings]
+    assert not codes & {"MOM101", "MOM102", "MOM104", "MOM108", "MOM902"}, [
+        finding.message for finding in report.findings
+    ]
     if report.summary.undecided or "MOM807" in codes:
         seen["undecided or growing"] += 1
         return
@@ -142,13 +148,30 @@ def compare(path: Path, seen: Counter[str]) -> None:
     seen.update(codes & {"MOM801", "MOM803", "MOM804", "MOM819"})
 
 
+def write_topology(seed: int, folder: Path) -> Path:
+    path = folder / "topology.yaml"
+    path.write_text(yaml.safe_dump(random_topology(random.Random(f"encodings {seed}")), sort_keys=False))
+    return path
+
+
+def write_deployment(seed: int, folder: Path) -> Path:
+    """Write a deployment of `tests.requirements` with specifications. The encodings do not cover `tolerate`."""
+    deployment = replace(deployment_of(seed), tolerate={})
+    path = write(deployment, folder)
+    others = ["events.a.#", "events.*.b"] if deployment.kind == "rabbitmq" else ["a/#", "+/b"]
+    filters = [*yaml.safe_load(path.read_text())["topics"], *others]
+    specs = Formulas(random.Random(seed), [*deployment.brokers], [*deployment.colours], filters).specs()
+    path.write_text(path.read_text() + yaml.safe_dump({"specs": specs}))
+    return path
+
+
 @pytest.mark.slow
 @pytest.mark.parametrize("block", range(BLOCKS[0] if ALL else BLOCKS[1]))
-def test_nusmv_and_z3_agree_with_check(block: int, tmp_path: Path) -> None:
+@pytest.mark.parametrize("generate", [write_topology, write_deployment])
+def test_nusmv_and_z3_agree_with_check(generate: Callable[[int, Path], Path], block: int, tmp_path: Path) -> None:
     seen: Counter[str] = Counter()
-    for number in range(block * A_BLOCK, (block + 1) * A_BLOCK):
-        path = tmp_path / f"topology{number}.yaml"
-        path.write_text(yaml.safe_dump(random_topology(random.Random(f"encodings {number}")), sort_keys=False))
-        compare(path, seen)
+    for seed in range(block * A_BLOCK, (block + 1) * A_BLOCK):
+        (tmp_path / str(seed)).mkdir()
+        compare(generate(seed, tmp_path / str(seed)), seen)
     assert seen["compared"] >= A_BLOCK // 2
     assert min(seen["specification True"], seen["specification False"]) >= seen["compared"]
