@@ -33,10 +33,11 @@ def mark(text: Text, start: int, end: int) -> None:
 
 def mark_written(value: str, text: Text, start: int, end: int) -> bool:
     """Mark each occurrence of `value` between two offsets of `text`, and return whether there is one."""
-    matches = list(re.compile(re.escape(value)).finditer(text.text, start, end)) if value else []
-    for match in matches:
-        mark(text, *match.span())
-    return bool(matches)
+    first = at = text.text.find(value, start, end) if value else -1
+    while at >= 0:
+        mark(text, at, at + len(value))
+        at = text.text.find(value, at + len(value), end)
+    return first >= 0
 
 
 def mark_value(value: str, texts: Iterable[Text]) -> None:

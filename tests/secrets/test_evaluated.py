@@ -52,7 +52,15 @@ def kubernetes(setting: str, other: str = "a: b") -> dict[str, str]:
     return {"north.yaml": secret, "rest.yaml": dump(pods, service("north"), *broker("south", "north"))}
 
 
+def generated() -> dict[str, str]:
+    config = "mosquitto.conf=listener 1883\nconnection c\naddress south\ntopic t/# out\n"
+    generator = {"name": "north", "literals": [f"code={PASSWORD}", config]}
+    overlay = json.dumps({"resources": ["rest.yaml"], "secretGenerator": [generator]})
+    return {"kustomization.yaml": overlay, "rest.yaml": kubernetes("")["rest.yaml"]}
+
+
 INPUTS = {
+    "generator": generated(),
     "argument": script('-u "app:$3"', PASSWORD),
     "two arguments": script('--user "app:$3$4"', f"{FIRST} '{SECOND}'"),
     "local variable": script('-su"$login"', f"app:{PASSWORD}", 'local login="$3";'),
@@ -89,8 +97,6 @@ def test_no_excerpt_shows_an_evaluated_password(name, tmp_path: Path, monkeypatc
         f'curl -u "app":{PASSWORD} http://hub',
         f"curl --proxy-user app:{PASSWORD} http://hub",
         f"rabbitmqadmin -p{PASSWORD} list queues",
-        f"secretGenerator:\n- {{name: hub, literals: [code={PASSWORD}, 'a.conf=listener 1883']}}",
-        f'{{"stringData": {{"é": "x", "code": "a {PASSWORD}"}}, "kind": "Secret"}}',
     ],
 )
 def test_patterns_find_the_password(text: str) -> None:

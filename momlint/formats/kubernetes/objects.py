@@ -11,6 +11,7 @@ from typing import NamedTuple
 
 from momlint.base.loading import load
 from momlint.base.phrasing import phrase
+from momlint.formats.kubernetes.credentials import mark_secret
 from momlint.formats.packaging import Operator
 from momlint.source.generated import MAX_CHARACTERS
 from momlint.source.values import Edit, Invalid, Scalar, Table, Value, table_of, walk
@@ -39,6 +40,10 @@ class KubernetesObject:
     generated_from: tuple[Scalar, ...] = ()
     #: The reader of a custom resource.
     operator: Operator | None = None
+
+    def __post_init__(self) -> None:
+        if self.kind == "Secret":
+            mark_secret(self.body)
 
     @property
     def key(self) -> tuple[str, str, str]:
