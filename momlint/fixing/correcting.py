@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from momlint.base.spelling import WORD
 from momlint.findings import Finding
 from momlint.fixing.checker import Snapshot
 from momlint.fixing.deliveries import loses
@@ -33,7 +34,9 @@ def apply_corrections(trials: Trials, state: Snapshot, why: dict[tuple[object, .
             answer = corrector.of_finding(finding)
             try:
                 if answer.corrections and not _reverses_topology_link(state, answer.corrections[0].edit):
-                    state = _corrected(trials, state, answer)
+                    words = WORD.findall(corrector.near_misses.text_at(answer.corrections[0].edit.line))
+                    names_topic = not set(words).isdisjoint(WORD.findall(str(finding.data.get("topic", ""))))
+                    state = _corrected(trials, state, answer, names_topic=names_topic)
                     break
             except Unpatchable as reason:
                 why[identity(finding)], refused[finding] = str(reason), answer
@@ -52,8 +55,11 @@ def _reverses_topology_link(state: Snapshot, edit: NearMiss) -> bool:
     )
 
 
-def _corrected(trials: Trials, state: Snapshot, answer: Answer) -> Snapshot:
-    """Apply the only correction of an answer, or raise `Unpatchable`."""
+def _corrected(trials: Trials, state: Snapshot, answer: Answer, *, names_topic: bool) -> Snapshot:
+    """Apply the only correction of an answer, or raise `Unpatchable`.
+
+    A line that does not name the topic, such as the filter ``#``, serves others too. It keeps its direction if it can.
+    """
     correction, *others = answer.corrections
     edit = correction.edit
     choices = ", or ".join(f"{at.edit.text} at {at.edit.file}:{at.edit.line[1]}" for at in answer.corrections)
@@ -73,7 +79,7 @@ def _corrected(trials: Trials, state: Snapshot, answer: Answer) -> Snapshot:
         not correction.replaces_name
         or any((dead.code, dead.file, dead.span.start.line) == ("MOM805", *edit.line) for dead in state.findings)
     )
-    for variant in filter(None, (edit, edit.wider)):
+    for variant in filter(None, (edit, edit.wider) if names_topic else (edit.wider or edit,)):
         contents = {**state.contents, edit.file: _patched(trials, state, variant)}
         opened = trials.checker.open(trials.unit, contents)
         if is_unused or not _loses(state.opened, opened):

@@ -70,7 +70,8 @@ NATS = Product(
     include=rb"""(?m)include(?<![^\n]include) +["']?([\w./-]+)["']?[ \r]*$""",
     may_be_named=may_be_config,
     switches=(
-        Switch(r"\bdeny_(?:ex|im)ports\b", swap("deny_exports", "deny_imports")),
+        # Reversing a longer list would also release its other subjects.
+        Switch(r"\bdeny_(?:ex|im)ports[ \t=:\"]*(?:\[\s*[^],\s]+\s*\]|[\w$])", swap("deny_exports", "deny_imports")),
         Switch(
             r"\bpermissions[ \t=:\"]*\{(?:[^{}]|\{[^{}]*+\})*+\}",
             swap("publish", "subscribe") | swap("import", "export"),
