@@ -203,7 +203,7 @@ class Export:
         follower = Follower(demanding, requirements)
         # The templates count every step, but a step inside a broker is not a hop.
         counts_hops = all(map(demanding.is_hop, demanding.arcs))
-        for requirement in requirements:
+        for declared, requirement in zip(requirements_of(self.relay), requirements, strict=True):
             for followed in follower.follow(requirement) if requirement.subscribers else ():
                 found = followed.found
                 for source in (broker for broker in requirement.publishers if followed.publishers >> broker & 1):
@@ -218,16 +218,20 @@ class Export:
                             within = "" if hops is None else f" within {counted(hops, 'hop')}"
                             self._claim(title + within, start, places, hops=hops)
             if requirement.never:
-                self._add_forbidden(colour, requirement, demanding)
+                adopters = {scenario.moved.get(broker) for broker in declared.publishers}
+                self._add_forbidden(colour, requirement, demanding, adopters)
 
-    def _add_forbidden(self, colour: int, requirement: Requirement, demanding: Relay) -> None:
+    def _add_forbidden(
+        self, colour: int, requirement: Requirement, demanding: Relay, adopters: set[int | None]
+    ) -> None:
+        """Add the claims of ``never``. A publisher's own broker is exempt, unless it took over other publishers."""
         is_open = self.relay.topology.partial_topics
         demand, relay = (SPECIFICATIONS, self.model.forwarding(demanding)) if is_open else (REQUIREMENTS, demanding)
         classes = Classes(relay, sets=self.model.sets)
         for source in requirement.publishers:
             for found in classes.split(source, [Constrained((whole(requirement.published(relay, source)),), ())]):
                 start = self._add(colour, demand, relay, source, found.example)
-                for broker in (broker for broker in requirement.never if broker != source):
+                for broker in (broker for broker in requirement.never if broker != source or broker in adopters):
                     places = [(at, ()) for at, owner in enumerate(relay.owners) if owner == broker]
                     title = f"{requirement.topic.name} never reaches {relay.names[broker]}"
                     self._claim(title, start, places, arrives=False)
