@@ -182,3 +182,9 @@ def test_the_nusmv_engine_confirms_or_contradicts_the_result(monkeypatch: pytest
     assert (codes(report), "nusmv" in report.proof.engines) == ({"MOM701": 1}, True)
     monkeypatch.setattr(specs, "decide", lambda *_: SpecTrue())
     assert codes(checked(text, options)) == {"MOM902": 1}
+
+
+def test_an_ignored_violation_is_not_proved() -> None:
+    report = checked(with_spec(PLANT, "src = plant -> AG loc != cloud"), Options(engine="graph", ignore=("MOM701",)))
+    assert not codes(report)["MOM701"]
+    assert proof_line(report).endswith("Not proved: ignored or suppressed findings show violated specifications.")

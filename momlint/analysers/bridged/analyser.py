@@ -175,7 +175,7 @@ class _BridgedAnalysis:
 
         request = self.request
         yield from unreadable(self.topology)
-        if not request.selects("MOM701") or not can_check(self.topology):
+        if not can_check(self.topology):
             return
         model = PathModel(relay)
         for number, (spec, formula) in enumerate(model.formulas):
