@@ -362,8 +362,11 @@ class Topology:
 
     @property
     def has_requirements(self) -> bool:
-        """Return whether ``topics`` says more than which brokers publish and subscribe to single topics."""
-        return any(self.partial_topics or not topic.is_plain for topic in self.topics)
+        """Return whether ``topics`` says more than which checked brokers publish and subscribe to single topics."""
+        return any(
+            self.partial_topics or not topic.is_plain or any(self.brokers[at].external for at in topic.publishers)
+            for topic in self.topics
+        )
 
     @property
     def heals(self) -> bool:

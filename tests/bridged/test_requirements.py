@@ -210,3 +210,14 @@ def test_random_requirements_agree_with_the_oracle_and_the_solver(generate):
                     if (relay.names.index(source), relay.names.index(broker)) not in leaked:
                         assert all(at != broker for at, _ in spots), text
     assert seen.keys() == {"MOM602", "MOM803", "MOM819", "delivered"}
+
+
+@pytest.mark.parametrize(("topic", "expected"), [("cmd/go", []), ("cmd/#", []), ("other", ["MOM803"])])
+def test_an_external_broker_can_publish(topic, expected):
+    report = momlint.check_text(
+        "momlint: 1\nbrokers: {edge: , cloud: {external: true}}\nrouting: {protocol: relay}\n"
+        'links: [{from: cloud, to: edge, topics: [{filter: "cmd/#"}]}]\n'
+        f'topics: {{"{topic}": {{publishers: [cloud], subscribers: [edge]}}}}\n'
+    )
+    assert [finding.code for finding in report.findings] == expected
+    assert verdict(report).startswith("Failed" if expected else "Proved: 1 required route delivers")

@@ -21,7 +21,7 @@ def dead_filters(outcomes: Outcomes, locate: Callable[[Place], object] = lambda 
     of them is used.
     """
     relay, usage = outcomes.relay, Usage(outcomes)
-    standing_by = _standing_by(relay)
+    fed_otherwise = _fed_otherwise(relay)
     reported: set[Place] = set()
     for number, arc in enumerate(relay.arcs):
         lines: set[object] | None = None
@@ -57,8 +57,8 @@ def dead_filters(outcomes: Outcomes, locate: Callable[[Place], object] = lambda 
                     noted=is_harmless,
                     data={"filter": entry.given.filter},
                 )
-            elif arc.tail in standing_by or (relay.language.syntax == "amqp" and not usage.has_messages(arc.tail)):
-                continue  # a standby receives messages after failover; AMQP definitions have no filters
+            elif arc.tail in fed_otherwise or (relay.language.syntax == "amqp" and not usage.has_messages(arc.tail)):
+                continue  # the search has not followed these messages; AMQP definitions have no filters
             elif arc.max_hops is not None and usage.matches_any(arc.tail, entry.pattern):
                 continue  # the hop limit blocks the messages, not the filter
             elif relay.declared and not relay.publishes_anything:
@@ -88,10 +88,11 @@ def _used_in_reverse(relay: Relay, usage: Usage, number: int) -> Iterator[Place]
             yield from (entry.place for position, entry in enumerate(back.entries) if position not in shadowed)
 
 
-def _standing_by(relay: Relay) -> set[int]:
-    """Return the failover targets of links, and all brokers reachable from them."""
+def _fed_otherwise(relay: Relay) -> set[int]:
+    """Return the failover targets of links, the external publishers, and all brokers reachable from them."""
     found: set[int] = set()
     waiting = [one for link in relay.topology.links for _, several in link.alternatives for one in several]
+    waiting += [need.broker for need in relay.published if relay.topology.brokers[need.broker].external]
     while waiting:
         broker = waiting.pop()
         if broker not in found:
