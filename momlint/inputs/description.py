@@ -128,5 +128,12 @@ class Description:
         }
         joined = part.joined_with(settings_of(documents, others, prefixes)._replace(external=frozenset(others)))
         keys = {key for checked in documents if checked.model for key in checked.model.__pydantic_fields_set__}
-        self.may_hide_findings |= joined.routed or not keys <= _REQUIREMENTS
+        self.may_hide_findings |= joined.routed or not keys <= _REQUIREMENTS or _differs(joined, part.joined)
         return Share(joined, documents)
+
+
+def _differs(described: Lowered, plain: Lowered) -> bool:
+    """Return whether a reader adapted its links or its own checks to the declared subscribers."""
+    after, before = ({(at.code, at.file, at.span) for at in joined.problems} for joined in (described, plain))
+    routes, plain_routes = ([link.route for link in joined.network.all_links()] for joined in (described, plain))
+    return not before <= after or routes != plain_routes

@@ -265,3 +265,36 @@ def test_the_verdict_says_which_routes_it_does_not_cover():
     assert "Delivery was not checked: declare it with `momlint init --requirements`." in verdict(check())
     write({"topology.yaml": HEADER + REQUIRED + "failures: {colours: {normal: [], cut: [edge.c0]}}\n"})
     assert "in 1 failure scenario. This excludes 1 route that a colour disconnects." in verdict(check())
+
+
+def artemis(name, upstream=None, pulled=(), divert=None):
+    """Return a broker that federates the addresses `pulled` from `upstream`. `divert` is a pair of addresses."""
+    includes = "".join(f'<include address-match="{address}"/>' for address in pulled)
+    federation = (
+        f'<broker-connections><amqp-connection uri="tcp://{upstream}:5672" name="up"><federation>\n'
+        f'<local-address-policy name="p">{includes}</local-address-policy>\n'
+        "</federation></amqp-connection></broker-connections>\n"
+    )
+    diverts = (
+        '<diverts><divert name="d"><address>{}</address><forwarding-address>{}</forwarding-address></divert></diverts>'
+    )
+    return (
+        f'<configuration xmlns="urn:activemq"><core xmlns="urn:activemq:core"><name>{name}</name>\n'
+        f"{federation if upstream else ''}{diverts.format(*divert) if divert else ''}\n"
+        '<acceptors><acceptor name="amqp">tcp://0.0.0.0:5672</acceptor></acceptors></core></configuration>\n'
+    )
+
+
+def test_a_requirement_hides_no_loop_that_needs_another_consumer():
+    write({"a.xml": artemis("a", "b", ["y", "news"], ("y", "x")), "b.xml": artemis("b", "a", ["x"], ("x", "y"))})
+    assert "MOM801 error" in codes(check())
+    write({"topology.yaml": HEADER + "topics: {news: {publishers: [b], subscribers: [a]}}\n"})
+    assert "MOM801 error" in codes(check())
+
+
+def test_a_requirement_hides_no_finding_of_a_reader():
+    shutil.copy(EXAMPLES / "cloudformation/network.yaml", ".")
+    before = located(check())
+    Path("topology.yaml").write_text(run("init", "--requirements")[1])
+    assert before
+    assert before <= located(check())
