@@ -144,9 +144,13 @@ def settings_of(documents: Sequence[Checked], others: tuple[str, ...], prefixes:
     by_pattern: dict[str, list[tuple[str, Syntax | None]]] = {}
     for broker, filter_ in _required_subscriptions(models, is_partial=not lists_brokers):
         (by_pattern if "*" in broker else subscriptions).setdefault(broker, []).append((filter_, None))
+    replaces_clients = any(model.subscriptions is not None or (lists_brokers and model.topics) for model in models)
+    topics = (topic for model in models for topic in (model.topics or {}).values() if topic is not None)
+    restricts = any(topic.never for topic in topics) or any(model.specs for model in models)
     return Manifest(
         exists=lists_brokers,
-        replaces_clients=any(model.subscriptions is not None or (lists_brokers and model.topics) for model in models),
+        replaces_clients=replaces_clients,
+        restricts_any_subscriber=restricts and not replaces_clients,
         routing=frozenset(key for key in keys if any(f"routing.{key}" in present for present, _ in routing)),
         syntax=next((one.syntax for present, one in routing if "routing.syntax" in present), None),
         others=others,

@@ -85,6 +85,8 @@ class Manifest(NamedTuple):
     exists: bool = False
     #: Whether the file lists all subscribers, which then replace the brokers' own clients.
     replaces_clients: bool = False
+    #: Whether ``never`` or a specification must hold for any subscriber, although the file lists only some.
+    restricts_any_subscriber: bool = False
     #: The external brokers that a file with ``deployment`` names.
     external: frozenset[str] = frozenset()
 

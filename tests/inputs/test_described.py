@@ -298,3 +298,24 @@ def test_a_requirement_hides_no_finding_of_a_reader():
     Path("topology.yaml").write_text(run("init", "--requirements")[1])
     assert before
     assert before <= located(check())
+
+
+def test_never_holds_for_an_unlisted_artemis_consumer():
+    topics = "topics: {news: {publishers: [b], subscribers: [a]}, y: {publishers: [b], never: [a]}}\n"
+    write({"a.xml": artemis("a", "b", ["y", "news"], ("y", "x")), "b.xml": artemis("b")})
+    write({"topology.yaml": HEADER + topics})
+    assert "MOM819 error" in codes(check())
+
+
+def test_a_divert_creates_no_demand_for_a_subscriber_at_another_broker():
+    write({"a.xml": artemis("a", "b", ["y"], ("y", "x")), "b.xml": artemis("b"), "c.xml": artemis("c", "a", ["x"])})
+    write({"topology.yaml": HEADER + "topics: {y: {publishers: [b], subscribers: [c], arrives_as: x}}\n"})
+    assert codes(check()) == ["MOM803 error"]
+
+
+def test_never_does_not_rely_on_a_nats_import_that_a_wildcard_bypasses():
+    server = 'port: 4222\ncluster {{ name: c, port: 6222, routes: ["nats://{}:6222"]\n{}\n}}\n'
+    topics = "topics: {news: {publishers: [a], subscribers: [b]}, hr.pay: {publishers: [a], never: [b]}}\n"
+    write({"a.conf": server.format("b", ""), "b.conf": server.format("a", 'permissions {import: {deny: ["hr.pay"]}}')})
+    write({"topology.yaml": HEADER + topics})
+    assert verdict(check()).startswith("Incomplete")

@@ -17,6 +17,7 @@ from momlint.products.artemis.model import BY_CLUSTER, DIVERTS, Divert, Server, 
 from momlint.products.builder import BrokerBuilder
 from momlint.products.xml_syntax import Element
 from momlint.source.durability import KEPT
+from momlint.source.gaps import Effect
 
 _LOCAL: Final = "delivers to the queues of its own broker"
 
@@ -93,17 +94,27 @@ def _require_demand(brokers: Brokers, broker: BrokerBuilder, server: Server) -> 
     """Stop federating an address that only a divert needs, unless the policy has ``enable-divert-bindings``."""
     subscribed, consumed = brokers.peers.subscribed(broker, ""), brokers.used(broker.id, only_consumed=True)
     leaving = [route for owner, route in brokers.routes() if brokers.leaves(owner, route, broker.id)]
+    manifest = brokers.peers.manifest
+    # A required delivery may end beyond this broker, or in one of its queues.
+    is_required = manifest.subscriptions or manifest.pattern_subscriptions or manifest.required_queues
+    knows_demand = subscribed or (is_required and not manifest.replaces_clients)
     without_demand = {
         address
         for address in {divert.source.text for divert in server.diverts} - {address for address, _ in server.queues}
-        if subscribed and not any(is_match(pattern, address) for pattern in (*subscribed, *consumed))
+        if knows_demand and not any(is_match(pattern, address) for pattern in (*subscribed, *consumed))
         if not any(filter_for(route, address) for route in leaving)
     }
 
     def narrow(owner: BrokerBuilder, route: Route) -> Route:
         counts_diverts = brokers.server(owner.id).policies.get(route.id, True)
         is_idle = not counts_diverts and brokers.ends(owner, route)[1] == broker.id
-        return blocked(route, without_demand) if is_idle else route
+        narrowed = blocked(route, without_demand) if is_idle else route
+        if narrowed is route or not manifest.restricts_any_subscriber:
+            return narrowed
+        # An unlisted consumer of the address would create demand.
+        help_ = "set `enable-divert-bindings`, or require the delivery of the diverted address"
+        owner.incomplete(route.at, phrase("divert-demand-unknown"), help_, effect=Effect.FILTER)
+        return route
 
     brokers.change(narrow)
 

@@ -27,7 +27,13 @@ def restrict_routes(meshes: Meshes) -> None:
     filters = [
         one for broker in meshes.brokers for node in broker.nodes for one in linker.peers.subscribed(broker, node.key)
     ]
-    inexact = [id_ for id_ in restricted if not _is_exact(files[id_], filters)]
+    # An unlisted wildcard subscription would bypass an import's `deny`.
+    is_open = bool(filters) and linker.manifest.restricts_any_subscriber
+    inexact = [
+        id_
+        for id_ in restricted
+        if not _is_exact(files[id_], filters) or (is_open and server_of(files[id_]).route_permissions.publish.deny)
+    ]
     for id_ in inexact:
         message = phrase("route-permissions")
         files[id_].incomplete(restricted[id_], message, NOT_MODELLED, effect=Effect.FILTER)
