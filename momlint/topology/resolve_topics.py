@@ -13,7 +13,7 @@ from momlint.topology.resolve_bridged import regex_mistake
 from momlint.topology.resolve_brokers import Brokers
 from momlint.topology.resolve_context import Context
 from momlint.topology.resolved import QueueSubscriber, Topic, Topology
-from momlint.topology.syntaxes import has_wildcards
+from momlint.topology.syntaxes import WILDCARDS, has_wildcards
 
 if TYPE_CHECKING:
     from momlint.topology.model import QueueSubscriberEntry, TopicEntry
@@ -162,6 +162,13 @@ class Topics:
     def _is_valid(self, topic: Topic, topology: Topology) -> bool:
         filters = ((topic.name, topic.place.key), (topic.arrives_as or "", topic.arrives_as_place))
         mistakes = [mistake for text, place in filters if (mistake := regex_mistake(text, topology.syntax, place))]
+        if topology.syntax == "mqtt" and (topology.partial_topics or not topic.is_plain):
+            help_ = "separate the wildcard from its neighbours with `/`"
+            mistakes += [
+                Draft("MOM102", place, phrase("wildcard-inside-level", filter=text), help_)
+                for text, place in filters
+                if any(len(level) > 1 and not WILDCARDS["mqtt"].isdisjoint(level) for level in text.split("/"))
+            ]
         self._context.drafts += mistakes
         return not mistakes
 

@@ -221,3 +221,8 @@ def test_an_external_broker_can_publish(topic, expected):
     )
     assert [finding.code for finding in report.findings] == expected
     assert verdict(report).startswith("Failed" if expected else "Proved: 1 required route delivers")
+
+
+@pytest.mark.parametrize(("key", "start"), [("a#", "Failed: 1 input error"), ("a/*", "Incomplete")])
+def test_a_miswritten_wildcard_proves_nothing(key, start):
+    assert verdict(check(f'"{key}": {{publishers: [line1], never: [line2]}}')).startswith(start)

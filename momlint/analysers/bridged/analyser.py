@@ -99,7 +99,7 @@ class _BridgedAnalysis:
 
         parts: list[tuple[str, Callable[[], list[Draft]]]] = [
             (phrase("rewrite-check"), lambda: list(filters.misdirected(outcomes, where))),
-            (phrase("wildcard-check"), lambda: list(filters.other_syntax(outcomes.relay))),
+            (phrase("wildcard-check"), lambda: self._other_syntax(outcomes.relay)),
         ]
         if outcomes.whole:
             parts = [
@@ -126,6 +126,15 @@ class _BridgedAnalysis:
         for policy in self.request.policies:
             if self.request.selects(policy.code) and policy.speaks_of(self.topology.topics):
                 yield from self._broken(policy, outcomes)
+
+    def _other_syntax(self, relay: Relay) -> list[Draft]:
+        """Return MOM806. A requirement with such a filter covers only a literal topic, so the result is incomplete."""
+        from momlint.analysers.bridged.filters import other_syntax
+
+        drafts = list(other_syntax(relay))
+        required = (draft for draft in drafts if draft.place.path[:1] == ("topics",))
+        self.gaps += (self.loaded.problem(replace(draft, code="MOM816")) for draft in required)
+        return drafts
 
     def _delivery(self, outcomes: Outcomes) -> list[Draft]:
         """Return the findings about subscriptions, publications and the plain entries of ``topics``."""
