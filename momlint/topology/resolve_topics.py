@@ -146,6 +146,9 @@ class Topics:
                 place = Place(topic.place.document, (*topic.place.path, key), "key")
                 message = phrase("requirement-needs-key", key=key, needed=needed)
                 self._context.drafts.append(Draft("MOM102", place, message, f"add `{needed}`, or remove `{key}`"))
+            elif topology.partial_topics and not (topic.incomplete or topic.publishers):
+                message = phrase("requirement-needs-key", key=topic.name, needed="publishers")
+                self._context.drafts.append(Draft("MOM102", topic.place.key, message, "add `publishers`"))
 
     def _completed(self, topic: Topic, topology: Topology) -> Topic:
         is_filter = has_wildcards(topic.name, topology.syntax)

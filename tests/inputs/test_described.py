@@ -319,3 +319,9 @@ def test_never_does_not_rely_on_a_nats_import_that_a_wildcard_bypasses():
     write({"a.conf": server.format("b", ""), "b.conf": server.format("a", 'permissions {import: {deny: ["hr.pay"]}}')})
     write({"topology.yaml": HEADER + topics})
     assert verdict(check()).startswith("Incomplete")
+
+
+@pytest.mark.parametrize("entry", ["", "{publishers: [], subscribers: []}"])
+def test_an_empty_requirement_is_an_error(entry):
+    write({**PAIR, "topology.yaml": f'{HEADER}topics:\n  "t/#": {entry}\n'})
+    assert errors(check()) == [("MOM102", "requirement-needs-key")]
