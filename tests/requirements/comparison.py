@@ -115,6 +115,10 @@ def _is_real(deployment: Deployment, finding: Finding) -> bool:
         if finding["code"] == "MOM807":
             return True  # Its topic is one name on the cycle, which may be too short to make many passes.
         return any(scenario.walk(name, _topic(deployment, witness), guarded=is_loop).loops for name in witness["walk"])
+    if finding["code"] == "MOM804" and "source" in witness:
+        walk = scenario.walk(witness["source"], _topic(deployment, witness))
+        if walk.loops:  # The walker reports only the loop of such a message.
+            return any(broker == witness["destination"] and count > 1 for (broker, _), count in walk.copies.items())
     source = witness.get("source") or finding.get("data", {}).get("source")
 
     def names(reported: str | None, broker: str) -> bool:
