@@ -5,10 +5,11 @@ from typing import Final
 from momlint.network.protocols import Family
 from momlint.products.product import Product, has
 
+BROKER_KEY: Final = r"(?:mqtt|nats\w*|amqp_\w+|kafka\w*|redpanda\w*)"
 #: A broker protocol inside the `input` or `output` block of a pipeline. Group 1 must be the block's indentation.
 BROKER_END: Final = (
     r"(?:_resources)?:(?:.*\n(?>(?:\1[ -].*| *)\n){0,200}?\1[ -]++|.{0,200}?[{,] *)"
-    r"(?:mqtt|nats\w*|amqp_\w+|kafka\w*|redpanda\w*): *(?:$|[{&*])"
+    rf"{BROKER_KEY}: *(?:$|[{{&*])"
 )
 
 

@@ -13,7 +13,7 @@ from momlint.formats.commands import commands_of
 from momlint.formats.containers import Container
 from momlint.products.builder import BrokerBuilder
 from momlint.products.context import Context
-from momlint.products.pipelines import REDPANDA_CONNECT
+from momlint.products.pipelines import BROKER_KEY, REDPANDA_CONNECT
 from momlint.products.pipelines.model import DECLARE
 from momlint.source.files import File
 from momlint.source.origin import Sourced
@@ -28,6 +28,7 @@ _GENERAL: Final = ("c", "config", "o", "observability")
 _TOOLS: Final = frozenset(("lint", "test", "echo", "create", "list", "blobl"))
 #: The files that the program loads if its command names none.
 _DEFAULT: Final = re.compile(r"(?:/etc)?/(?:benthos|bento|connect|redpanda-connect)(?:/config)?\.yaml")
+_QUOTED_KEY: Final = re.compile(rb"""["'](\w+)["'] *:""")
 
 
 def launch(container: Container, context: Context) -> BrokerBuilder | None:
@@ -98,4 +99,9 @@ def _folder(paths: Sequence[str]) -> str:
 
 
 def _connects_brokers(files: Sequence[File]) -> bool:
-    return REDPANDA_CONNECT.detect(b"\n".join(as_utf8(file.data) for file in files))
+    data = _QUOTED_KEY.sub(rb"\1:", b"\n".join(as_utf8(file.data) for file in files))
+    if REDPANDA_CONNECT.detect(data):
+        return True
+    # In JSON or an indented file, the layout does not show which block has a broker, so the reader decides.
+    has_blocks = re.search(rb"(?:^|[\r\n\xbf])(?:in|out)put:", data)
+    return not has_blocks and b"output:" in data and len(re.findall(rf"\b{BROKER_KEY}:".encode(), data)) > 1
