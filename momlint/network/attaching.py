@@ -32,10 +32,8 @@ def requests_of(transfers: Sequence[Transfer], peers: Peers) -> tuple[Request, .
     return tuple(dict.fromkeys(request for request in requests if request.broker))
 
 
-def attach(
-    transfers: Sequence[Transfer], peers: Peers, answers: Answers
-) -> tuple[list[Broker], tuple[Destination, ...]]:
-    """Return the owners of `transfers` with the resulting routes and gaps, and the destinations at their ends."""
+def attach(transfers: Sequence[Transfer], peers: Peers, answers: Answers) -> list[Broker]:
+    """Return the owners of `transfers` with the resulting routes and gaps."""
     owners = {transfer.owner: peers.brokers[transfer.owner] for transfer in transfers}
     running = [transfer for transfer in transfers if not transfer.is_repeat]
     running = [*_without_equivalents(running, peers, answers)]
@@ -60,11 +58,7 @@ def attach(
             message = phrase("transfer-not-checked", link=route.id, why=reason)
             gaps = [gap(route.at.span, message, _DECLARE, file=owner.file_of(route.at))]
         owners[owner.id] = owner.with_problems(*gaps)
-    destinations = (end.destination for pair in ends for end in pair if isinstance(end, Attachment))
-    return (
-        [replace(owner, routes=tuple(filter(None, routes[id_].values()))) for id_, owner in owners.items()],
-        tuple(dict.fromkeys(destination for destination in destinations if destination.node.broker)),
-    )
+    return [replace(owner, routes=tuple(filter(None, routes[id_].values()))) for id_, owner in owners.items()]
 
 
 def _without_equivalents(transfers: Sequence[Transfer], peers: Peers, answers: Answers) -> Iterator[Transfer]:

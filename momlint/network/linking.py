@@ -78,8 +78,7 @@ def _link(peers: Peers, queues: Mapping[tuple[str, str], Request], assumption: A
             guards[family.name] = family.guard if linked.guard is None else linked.guard
             answers.update(linked.attachments)
             checked.update(linked.checked_queues)
-    owners, destinations = attach(transfers, peers, answers)
-    peers = _with_unchecked_queues(_with_brokers(peers, owners), checked)
+    peers = _with_unchecked_queues(_with_brokers(peers, attach(transfers, peers, answers)), checked)
     if assumption == "blocked-links":
         peers = _with_brokers(peers, [_blocked(broker) for broker in peers.brokers.values()])
     if not any(broker.nodes or broker.routes for broker in peers.brokers.values()):
@@ -94,7 +93,7 @@ def _link(peers: Peers, queues: Mapping[tuple[str, str], Request], assumption: A
     problems = tuple(problem for broker in peers.brokers.values() for problem in broker.problems)
     used = frozenset((owner, address) for owner, route, *_ in transfers for address in route.addresses())
     inlets = inlets_of(queues, answers, peers)
-    return Network(peers, links, implied, guards, ends.spellings, destinations, used, checked, problems, inlets=inlets)
+    return Network(peers, links, implied, guards, ends.spellings, used, checked, problems, inlets=inlets)
 
 
 def _syntax(brokers: Sequence[Broker]) -> Syntax:

@@ -10,7 +10,7 @@ from momlint.findings import Problem
 from momlint.network.addresses import Address
 from momlint.network.broker import Broker
 from momlint.network.locations import At
-from momlint.network.model import Destination, Route
+from momlint.network.model import Route
 from momlint.network.peers import Peers, Queue
 from momlint.network.queues import QueueNetwork
 from momlint.source.inlets import Inlet
@@ -46,8 +46,7 @@ class Network:
     guards: Mapping[str, Mapping[str, object]]
     #: The name of the external broker that each spelling of an address reaches.
     spellings: Mapping[str, str]
-    #: The destinations that transfers attach to, and the addresses that each broker's transfers account for.
-    destinations: tuple[Destination, ...]
+    #: The addresses that each broker's transfers account for.
     transfer_addresses: frozenset[tuple[str, Address]]
     #: See `momlint.network.peers.Linked`.
     checked_queues: Mapping[Queue, QueueNetwork | None]
