@@ -226,3 +226,12 @@ def test_an_external_broker_can_publish(topic, expected):
 @pytest.mark.parametrize(("key", "start"), [("a#", "Failed: 1 input error"), ("a/*", "Incomplete")])
 def test_a_miswritten_wildcard_proves_nothing(key, start):
     assert verdict(check(f'"{key}": {{publishers: [line1], never: [line2]}}')).startswith(start)
+
+
+def test_a_filter_that_blocks_demand_is_the_cause():
+    network = (
+        "momlint: 1\nbrokers: {a: , b: , c: }\nrouting: {protocol: relay}\nlinks:\n"
+        "  - {from: a, to: b, demand_hops: 2}\n"
+        '  - {from: b, to: c, demand_hops: 2, topics: [{filter: "other/#"}]}\n'
+    )
+    assert found(check('"t/#": {publishers: [a], subscribers: [c]}', network)) == [("MOM803", 6)]

@@ -133,9 +133,7 @@ class RepairSearch:
                 continue
             done.add(at)
             for need in [one for one in open_needs.get(at.broker, ()) if self._meets(one.pattern, at.topic)]:
-                found[need] = tuple(
-                    one._replace(away=at.hops - one.hop + 1) if one.kind == "demand" else one for one in changes[at]
-                )
+                found[need] = _at_subscriber(changes[at], at.hops, need)
                 open_needs[at.broker].remove(need)
             connections = left.setdefault(at[:2], set())
             is_repeat = self.is_memoryless and (len(connections) > 1 or at.connection in connections)
@@ -308,3 +306,13 @@ def _entry_place(arc: Arc) -> Place:
     """Return the location to report for a blocked topic: the directed link's only filter, or otherwise the link."""
     passing = [entry.place for entry in arc.entries if not entry.deny]
     return passing[0] if len(passing) == 1 else arc.place
+
+
+def _at_subscriber(changes: Sequence[Change], hops: int, need: Need) -> tuple[Change, ...]:
+    """Return the changes of a path of `hops` links, each ``demand`` with its distance to the subscriber.
+
+    A required subscriber within range creates no demand only because a later link blocks it, so that link is the cause.
+    """
+    changes = [change._replace(away=hops - change.hop + 1) if change.kind == "demand" else change for change in changes]
+    causes = [change for change in changes if change.kind != "demand" or change.away > (change.arc.demand_hops or 0)]
+    return tuple(causes if causes and need.required else changes)
