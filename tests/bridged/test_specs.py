@@ -188,3 +188,9 @@ def test_an_ignored_violation_is_not_proved() -> None:
     report = checked(with_spec(PLANT, "src = plant -> AG loc != cloud"), Options(engine="graph", ignore=("MOM701",)))
     assert not codes(report)["MOM701"]
     assert proof_line(report).endswith("Not proved: ignored or suppressed findings show violated specifications.")
+
+
+def test_a_wildcard_of_another_protocol_proves_nothing() -> None:
+    report = checked(with_spec(PLANT, 'src = plant & topic = "alarm.>" -> AG loc != cloud'))
+    assert codes(report)["MOM806"] == 1
+    assert "Incomplete" in proof_line(report)

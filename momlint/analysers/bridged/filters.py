@@ -129,6 +129,11 @@ def other_syntax(relay: Relay) -> Iterator[Draft]:
     for topic in topology.topics if topology.has_requirements else ():
         written.append((topic.name, topology.syntax, topic.place.key))
         written += [(topic.arrives_as, topology.syntax, topic.arrives_as_place)] if topic.arrives_as else []
+    if topology.specs:
+        from momlint.analysers.bridged.paths import filters_in, valid_specs
+
+        for spec, formula in valid_specs(topology):
+            written += [(text, topology.syntax, spec.place) for text in filters_in([formula])]
     foreign = {key: _foreign_signs(*key) for key in {one[:2] for one in written}}
     for text, syntax, place in dict.fromkeys(one for one in written if foreign[one[:2]]):
         wrong = foreign[text, syntax]

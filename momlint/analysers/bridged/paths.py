@@ -41,7 +41,7 @@ if TYPE_CHECKING:
     from numpy.typing import NDArray
 
     from momlint.analysers.temporal.system import Truth
-    from momlint.topology.resolved import Spec
+    from momlint.topology.resolved import Spec, Topology
 
 #: The maximum number of transitions of one message, and of topic sets that the filters of one formula distinguish.
 MAX_TRANSITIONS, MAX_TOPIC_SETS = 2_000_000, 10_000
@@ -80,8 +80,7 @@ class PathModel:
     def __init__(self, relay: Relay) -> None:
         topology = relay.topology
         self.names = names_of(topology)
-        read = [(spec, read_spec(self.names, spec.text, spec.logic)) for spec in topology.specs]
-        valid = [(spec, result.formula) for spec, result in read if not isinstance(result, SpecError)]
+        valid = valid_specs(topology)
         adds_dollars = topology.syntax == "mqtt" and not relay.language.dollars
         adds_dollars &= any(_names_dollar_topic(formula) for _, formula in valid)
         self.relay = relay_of(topology, dollars=True) if adds_dollars else relay
@@ -225,6 +224,13 @@ class Copies:
             raise TooLarge
         result: Truth = np.logical_or.reduceat(targets[self._heads], self._firsts[:-1])
         return result
+
+
+def valid_specs(topology: Topology) -> list[tuple[Spec, Formula]]:
+    """Return the specifications that can be read, each with its formula."""
+    names = names_of(topology)
+    read = [(spec, read_spec(names, spec.text, spec.logic)) for spec in topology.specs]
+    return [(spec, result.formula) for spec, result in read if not isinstance(result, SpecError)]
 
 
 def filters_in(formulas: Iterable[Formula]) -> list[str]:
