@@ -200,7 +200,8 @@ class Scenario:
     def routes(self, entry: Entry) -> list[tuple[str, str | Queue]]:
         """Return an entry's publishers and subscribers in pairs, without the exempt ones."""
         queues = [queue for queue in entry.subscribers if isinstance(queue, Queue)]
-        pairs = product(self.deployment.named(entry.publishers), [*self.deployment.named(entry.subscribers), *queues])
+        subscribers: list[str | Queue] = [*self.deployment.named(entry.subscribers), *queues]
+        pairs = product(self.deployment.named(entry.publishers), subscribers)
         return [pair for pair in pairs if self.home(pair[0]) and self.home(broker_of(pair[1]))]
 
     def is_disconnected(self, publisher: str, subscriber: str | Queue) -> bool:
