@@ -165,7 +165,7 @@ def _entry(rng: Random, deployment: Deployment, *, delivers: bool) -> Entry:
     others = tuple(broker for broker in deployment.brokers if broker not in deployment.named(publishers))
     subscribers: tuple[str | Queue, ...] = _broker_list(rng, deployment.brokers) if delivers else ()
     allowed = [broker for broker in others if broker not in deployment.named(subscribers)]
-    never = (rng.choice(allowed),) if allowed and (not delivers or rng.random() < 0.25) else ()
+    never: tuple[str, ...] = (rng.choice(allowed),) if allowed and (not delivers or rng.random() < 0.25) else ()
     if not delivers:
         return Entry(key, publishers, never=never)
     if deployment.queues and rng.random() < 0.7:
