@@ -402,14 +402,10 @@ def test_delivery_in_a_manifest(processors, expected):
         "brokers": {
             name: {"config": file} for name, file in (("edge", "edge.conf"), ("hub", "hub.conf"), ("p", "p.yaml"))
         },
-        "publications": [
-            {"at": "edge", "filter": "in/a"},
-            {"at": "edge", "filter": "t/a"},
-            {"at": "hub", "filter": "t/a"},
-        ],
+        "publications": [{"at": "edge", "filter": "in/a"}],
         "subscriptions": [{"at": "hub", "filter": "edge/in/a"}],
     }
-    write({"edge.conf": mosquitto("far.example"), "hub.conf": mosquitto("other.example")})
+    write({"edge.conf": mosquitto(), "hub.conf": mosquitto()})
     write({"p.yaml": pipeline(mqtt(["in/#"]), mqtt(f"edge/{KEPT}", "hub"), *processors)})
     write({"topology.yaml": yaml.safe_dump(manifest)})
     assert outcome() == expected
