@@ -169,8 +169,8 @@ class _Product:
             raise GaveUp(phrase("time-limit-reached"))
         asked = np.zeros(z.size, bool)
         asked[self.asks[z]] = True
-        before: NDArray[np.bool_] = self.model.before(asked.reshape(self.shape)).ravel()
-        return before[self.offers]
+        before: NDArray[np.bool_] = self.model.before(asked.reshape(self.shape)).ravel()[self.offers]
+        return before
 
     def _until(self, meanwhile: NDArray[np.bool_], goal: NDArray[np.bool_]) -> NDArray[np.bool_]:
         z = goal
