@@ -76,7 +76,7 @@ class _Version:
         filters = (
             relay.language.filter(relay.topology.brokers[source].prefix + topic.name)
             for topic in self._forbidding.get(broker, ())
-            if source in topic.publishers and origin != broker
+            if source in topic.publishers and source not in topic.exempt_publishers(self.index[broker])
         )
         return any(self.classes.sets.matches(whole(pattern), example) for pattern in filters)
 

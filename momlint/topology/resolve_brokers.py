@@ -121,6 +121,13 @@ class Brokers:
         """Return the broker of this name and everything that it runs. The result is empty for an unknown name."""
         return (*([self.index[name]] if name in self.index else ()), *self._hosted.get(name, ()))
 
+    def nodes_of(self, broker: int) -> tuple[int, ...]:
+        """Return a broker and everything that it runs. The nodes of an external broker extend its address."""
+        name = self.declared[broker].id
+        others = enumerate(self.declared) if self.declared[broker].external else ()
+        external = (number for number, other in others if other.external and other.id.startswith(f"{name}/"))
+        return tuple(dict.fromkeys((*self.failing_with(name), *external)))
+
     def look_up_pattern(self, pattern: str, number: int, path: Path, part: Part = "entry") -> list[int]:
         """Return the brokers that a name or a pattern with ``*`` matches. Record the reference if there are none."""
         if pattern in self.index:

@@ -67,6 +67,7 @@ class Topics:
         publishers = self._list(entry.publishers, place, "publishers")
         subscribers = self._list(entry.subscribers, place, "subscribers")
         never = self._list(entry.never, place, "never")
+        forbidden, hosted = self._with_hosted(never)
         queues, has_all_queues = self._queues(entry, place)
         if not (publishers.is_whole and subscribers.is_whole and never.is_whole and has_all_queues):
             partial = True
@@ -83,8 +84,9 @@ class Topics:
             publishers.positions,
             tuple(entry.tags or ()),
             arrives_as=entry.arrives_as,
-            never=never.brokers,
-            never_index=never.positions,
+            never=tuple(forbidden),
+            never_index=tuple(forbidden.values()),
+            never_hosted=tuple(hosted.items()),
             durable=bool(entry.durable),
             queues=queues,
         )
@@ -107,6 +109,18 @@ class Topics:
                 for broker in matching:
                     positions.setdefault(broker, original)
         return _Listed(tuple(positions), tuple(positions.values()), is_whole)
+
+    def _with_hosted(self, never: _Listed) -> tuple[dict[int, int], dict[int, tuple[int, ...]]]:
+        """Add the virtual hosts and accounts of forbidden brokers. Return all positions, and `Topic.never_hosted`."""
+        declared = self._brokers.declared
+        positions = dict(zip(never.brokers, never.positions, strict=True))
+        hosted = {}
+        for broker in never.brokers:
+            nodes = self._brokers.nodes_of(broker)
+            for node in nodes:
+                if node not in positions and declared[node].part_of is None:
+                    positions[node], hosted[node] = positions[broker], nodes
+        return positions, hosted
 
     def _queues(self, entry: TopicEntry, topic: Place) -> tuple[tuple[QueueSubscriber, ...], bool]:
         """Return the queues among the subscribers whose inlets are known, and whether those are all of them."""

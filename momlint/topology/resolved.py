@@ -176,6 +176,8 @@ class Topic:
     arrives_as: str | None = None
     never: tuple[int, ...] = ()
     never_index: Sequence[int] = ()
+    #: The virtual hosts and accounts that are in `never` only through their broker, each with all nodes of that broker.
+    never_hosted: tuple[tuple[int, tuple[int, ...]], ...] = ()
     durable: bool = False
     queues: tuple[QueueSubscriber, ...] = ()
 
@@ -189,6 +191,10 @@ class Topic:
         """Yield each broker in ``subscribers`` with its location."""
         for broker, index in zip(self.subscribers, self.subscriber_index, strict=True):
             yield broker, _below(self.place, "subscribers", index)
+
+    def exempt_publishers(self, forbidden: int) -> tuple[int, ...]:
+        """Return the brokers whose own messages may reach a broker in ``never``."""
+        return next((nodes for hosted, nodes in self.never_hosted if hosted == forbidden), (forbidden,))
 
     def never_place(self, broker: int) -> Place:
         """Return the location of `broker` in ``never``. Raises `ValueError` if it is not listed."""

@@ -4,6 +4,7 @@ import json
 
 import pytest
 
+import momlint
 from tests.inputs.support import check, mosquitto, verdict, write
 
 
@@ -135,3 +136,34 @@ def test_a_subscriber_sees_the_permissions_of_a_nats_route(key, is_proved):
     files = {"a.conf": server.format("a", "b", ""), "b.conf": server.format("b", "a", denying)}
     report = checked(files, f'"{key}": {{publishers: [a], subscribers: [b]}}')
     assert verdict(report).startswith("Proved" if is_proved else "Failed")
+
+
+def shovel_to(uri):
+    """Declare the virtual hosts `v` and `w`, and shovel `orders` to `uri`."""
+    value = {"src-uri": "amqp://", "src-exchange": "orders", "src-exchange-key": "#"}
+    value |= {"dest-uri": uri, "dest-exchange": "orders"}
+    shovels = [{"vhost": "/", "component": "shovel", "name": "out", "value": value}] if uri else []
+    vhosts = [{"name": name} for name in ("/", "v", "w")]
+    exchanges = [{"vhost": vhost["name"], "name": "orders", "type": "topic", "durable": True} for vhost in vhosts]
+    return json.dumps({"rabbit_version": "4.1.0", "vhosts": vhosts, "exchanges": exchanges, "parameters": shovels})
+
+
+@pytest.mark.parametrize(
+    ("from_a", "from_b", "publishers", "never", "expected"),
+    [
+        ("amqp://b/v", "", "a", "b", ["MOM819"]),
+        ("amqp://b/v", "", "a, b", "b", ["MOM819"]),
+        ("amqp://b/v", "", "a", "b/v", ["MOM819"]),
+        ("amqp://b/v", "", "a", "b/w", []),
+        ("amqp://b", "", "a", "b/v", []),
+        ("amqp://b", "amqp:///v", "b", "b", []),
+        ("amqp://b", "amqp:///v", "b", "b, b/v", ["MOM819"]),
+        ("amqp://cloud.example/v", "amqp://cloud.example", "a", "'amqp://cloud.example'", ["MOM819"]),
+    ],
+)
+def test_never_covers_the_virtual_hosts_of_a_broker(from_a, from_b, publishers, never, expected):
+    topics = f'"orders.#": {{publishers: [{publishers}], never: [{never}]}}'
+    write({"deploy/a.json": shovel_to(from_a), "deploy/b.json": shovel_to(from_b)})
+    write({"topology.yaml": f"momlint: 1\ndeployment: deploy\ntopics: {{{topics}}}\n"})
+    report = momlint.check("topology.yaml", ignore=["MOM501", "MOM805"])
+    assert [finding.code for finding in report.findings] == expected

@@ -314,8 +314,9 @@ class _BridgedAnalysis:
 def _requirement_claims(topology: Topology) -> dict[Claim, int]:
     """Count the routes that ``never`` forbids, for the verdict."""
     forbidden = sum(
-        len(topic.publishers) * len(topic.never) - len({*topic.publishers} & {*topic.never})
+        len(topic.publishers) * len(named) - len(named.intersection(topic.publishers))
         for topic in topology.topics
+        for named in [{*topic.never}.difference(hosted for hosted, _ in topic.never_hosted)]
     )
     claim = Claim("forbidden route carries no message", "forbidden routes carry no message")
     return {claim: forbidden} if forbidden else {}

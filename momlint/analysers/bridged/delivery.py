@@ -114,7 +114,8 @@ class _Check:
     ) -> None:
         self._requirement, self._verdict, self._cross_check, self._leaves = requirement, verdict, cross_check, leaves
         self._name = requirement.topic.name
-        self._never = set(requirement.never)
+        #: For each forbidden broker, the publishers that may reach it.
+        self._never = {broker: bit_set(requirement.topic.exempt_publishers(broker)) for broker in requirement.never}
         self._has_late_example = False
         publishers = bit_set(requirement.publishers)
         #: For each subscriber, the publishers that must reach it.
@@ -198,7 +199,7 @@ class _Check:
         claims: list[Claim] = []
         for state, copy in enumerate(arrivals.search.copies):
             broker = owners[copy.broker]
-            if broker not in self._never or not (sources := arrivals.origins[state] & ~(1 << broker)):
+            if broker not in self._never or not (sources := arrivals.origins[state] & ~self._never[broker]):
                 continue
             leaking |= sources
             verdict.leaked[self._name, broker] = verdict.leaked.get((self._name, broker), 0) | sources
@@ -224,12 +225,15 @@ class _Check:
         spots = [spot for spot in entered if owners[spot[0]] in self._never]
         if not spots:
             return  # The link filters alone keep the class away.
-        inside = origins & bit_set({owners[broker] for broker, _ in spots})
+        inside = 0
+        for broker, _ in spots:
+            inside |= origins & self._never[owners[broker]]
         if origins != inside:
             yield Claim(self._distinct(followed, origins ^ inside, [spots]), (spots,), False)
         for origin in self._distinct(followed, inside, [spots]):
             if followed.found.steps[origin, Rewritten()]:
-                yield Claim((origin,), ([spot for spot in spots if owners[spot[0]] != origin],), False)
+                others = [spot for spot in spots if not self._never[owners[spot[0]]] >> origin & 1]
+                yield Claim((origin,), (others,), False)
 
     def _trip(self, followed: Followed, source: int, broker: int, path: Path) -> Trip:
         found = followed.found

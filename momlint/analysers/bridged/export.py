@@ -231,7 +231,10 @@ class Export:
         for source in requirement.publishers:
             for found in classes.split(source, [Constrained((whole(requirement.published(relay, source)),), ())]):
                 start = self._add(colour, demand, relay, source, found.example)
-                for broker in (broker for broker in requirement.never if broker != source or broker in adopters):
+                for broker in requirement.never:
+                    is_own = source in requirement.topic.exempt_publishers(broker)
+                    if is_own and (broker != source or broker not in adopters):
+                        continue
                     places = [(at, ()) for at, owner in enumerate(relay.owners) if owner == broker]
                     title = f"{requirement.topic.name} never reaches {relay.names[broker]}"
                     self._claim(title, start, places, arrives=False)

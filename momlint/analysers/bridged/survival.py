@@ -134,7 +134,8 @@ class Survival:
             if not near_senders and not near_receivers:
                 continue
             # A route changes only if one of its ends is affected. Its other end stands for all its twins.
-            touched = scenario.touched
+            # A publisher that `never` exempts cannot stand for the others.
+            touched = scenario.touched.union(*(nodes for _, nodes in requirement.topic.never_hosted))
             publishers, subscribers = near_senders, near_receivers
             if near_receivers:
                 publishers = (senders & touched).union(self._samples(number, touched, publishing=True))
