@@ -105,13 +105,13 @@ def _open(
     brokers, _, projects = read
     plain = _parts(deployment, read, assumption)
     shares = description.shares(plain) if description else [(part.joined, None) for part in plain]
-    parts = [joined for joined, _ in shares]
+    parts = _with_shared_brokers([joined for joined, _ in shares])
     origins = {name: origin for project in projects for name, origin in project.origins.items()}
     origins.update(item for broker in brokers for item in broker.origins.items())
     mark_origins({name: text for broker in brokers for name, text in broker.texts}, origins)
     read_only = {*origins, *(file for project in projects for file in project.texts)}
     topologies = []
-    for index, (joined, documents) in enumerate(shares):
+    for index, (joined, (_, documents)) in enumerate(zip(parts, shares, strict=True)):
         name = _part_name(deployment, joined, parts)
         if description is not None and documents is not None:
             topologies.append(description.loader.with_configuration(joined, documents, name, index))
@@ -127,6 +127,18 @@ def _open(
         return Opened(topologies[0].source, topologies, [], deployment, dict(enumerate(parts)), origins)
     own = description.entry(len(topologies))
     return Opened(own.source, [*topologies, own], [], deployment, dict(enumerate(parts)), origins, description=own)
+
+
+def _with_shared_brokers(parts: list[Lowered]) -> list[Lowered]:
+    """Add a gap where external brokers may join separate topologies into a loop or a second path."""
+    bridged = [number for number, part in enumerate(parts) if not part.routed]
+    if len(bridged) > 1:
+        from momlint.checks.find_shared_external_brokers import find_between
+
+        for position, problem in find_between([parts[number].network for number in bridged]):
+            network, sources = parts[bridged[position]]
+            parts[bridged[position]] = Lowered(replace(network, problems=(*network.problems, problem)), sources)
+    return parts
 
 
 def _loose_broker(loose: LooseFile, workspace: Workspace, version: Version, widen: bool) -> Broker:

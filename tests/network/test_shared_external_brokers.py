@@ -7,6 +7,8 @@ from pathlib import Path
 
 import pytest
 
+import momlint
+from tests.inputs.support import verdict, write
 from tests.products.test_rabbitmq import definitions, queue, shovel
 from tests.products.told import told
 
@@ -64,3 +66,52 @@ def test_a_leaf_port_and_a_client_port_may_be_one_server(tmp_path: Path) -> None
     source = {"nats": {"urls": [f"nats://{CLOUD}:4222"], "subject": "ticks.>"}}
     target = {"nats": {"urls": ["nats://home:4222"], "subject": "ticks.again"}}
     assert reasons(tmp_path, service, files, source, target) == ["external-broker-shared"]
+
+
+def artemis(source: str, target: str) -> str:
+    """Return a broker that receives the queue `jobs` from the host `source` and sends it to the host `target`."""
+    connections = "".join(
+        f'<amqp-connection uri="tcp://{host}.example.com:5672" name="{role}"><{role} address-match="jobs"/>'
+        "</amqp-connection>"
+        for role, host in (("receiver", source), ("sender", target))
+    )
+    address = '<address name="jobs"><anycast><queue name="jobs"/></anycast></address>'
+    return (
+        '<configuration xmlns="urn:activemq"><core xmlns="urn:activemq:core"><name>artemis</name>'
+        f"<broker-connections>{connections}</broker-connections><addresses>{address}</addresses></core></configuration>"
+    )
+
+
+@pytest.mark.parametrize(
+    ("rabbit_from", "rabbit_to", "artemis_from", "artemis_to", "gaps"),
+    [
+        pytest.param("y", ["x"], "x", "y", 2, id="loop"),
+        pytest.param("w", ["x", "y"], "x", "y", 1, id="two paths to y"),
+        pytest.param("w", ["x"], "x", "y", 0, id="chain"),
+        pytest.param("x", ["y"], "x", "y", 0, id="side by side"),
+    ],
+)
+def test_two_products_that_meet_only_at_external_brokers(
+    tmp_path: Path, rabbit_from: str, rabbit_to: list[str], artemis_from: str, artemis_to: str, gaps: int
+) -> None:
+    source = {"src_protocol": "amqp10", "src_uri": f"amqp://{rabbit_from}.example.com", "src_address": "jobs"}
+    shovels = [shovel("in", **source, dest_uri="amqp://", dest_queue="jobs")]
+    for host in rabbit_to:
+        target = {"dest_protocol": "amqp10", "dest_uri": f"amqp://{host}.example.com", "dest_address": "jobs"}
+        shovels.append(shovel(host, src_uri="amqp://", src_queue="jobs", **target))
+    files = {
+        "definitions.json": definitions(parameters=shovels, queues=[queue("jobs")]),
+        "rabbitmq.conf": "load_definitions = /etc/rabbitmq/definitions.json\n",
+    }
+    services = {
+        "rabbit": {"image": "rabbitmq:4.2", "volumes": [f"./{name}:/etc/rabbitmq/{name}" for name in files]},
+        "artemis": {
+            "image": "apache/activemq-artemis:2.40.0",
+            "volumes": ["./broker.xml:/var/lib/artemis-instance/etc-override/broker.xml"],
+        },
+    }
+    files |= {"broker.xml": artemis(artemis_from, artemis_to), "compose.yaml": json.dumps({"services": services})}
+    write(files, tmp_path)
+    report = momlint.check(str(tmp_path), engine="graph", ignore=["MOM501", "MOM805"])
+    assert [finding.reason for finding in report.findings].count("external-broker-shared") == gaps
+    assert verdict(report).startswith("Incomplete" if gaps else "Proved")
