@@ -25,6 +25,7 @@ from momlint.inputs.opening import open_unit
 from momlint.products.mqtt.samples import SAMPLE
 from momlint.report.masking import mask
 from momlint.run.reading import Reading
+from momlint.source.placeholders import find_placeholders
 from momlint.topology import Topology
 
 #: The key for a router network, which delivers every address in the same way.
@@ -72,13 +73,18 @@ def _header(path: str, opened: Opened, found: Sequence[Deployment]) -> str:
     deployment = opened.deployment
     if deployment is None or deployment.described_by is not None:
         return f"# Add them to {opened.source.file}.\n"
-    written = yaml_name((_relative(path) or os.path.relpath(path, _folder(path))).replace(os.sep, "/"))
+    written = _literal((_relative(path) or os.path.relpath(path, _folder(path))).replace(os.sep, "/"))
     if len(found) > 1:
         # The name of a variant does not depend on the name of the checkout.
         variant = deployment.name.partition(":")[2]
         name = variant if variant and called(variant, found) == [deployment] else deployment.name
-        written = f"{{path: {written}, name: {yaml_name(name)}}}"
+        written = f"{{path: {written}, name: {_literal(name)}}}"
     return f"momlint: 1\ndeployment: {written}\n"
+
+
+def _literal(name: str) -> str:
+    """Return a YAML scalar that cannot be read as a template placeholder. A name with a brace is always quoted."""
+    return yaml_name(name).replace("{", "\\x7b")
 
 
 def _topics(opened: Opened, *, is_selected: bool) -> Iterator[str]:
@@ -99,11 +105,19 @@ def _topics(opened: Opened, *, is_selected: bool) -> Iterator[str]:
                 complain("momlint: note: skipped a flow whose topic has a placeholder without a value")
             elif mask(entry) != entry:
                 complain("momlint: note: skipped a flow whose topic or broker name may hold a secret")
+            elif any(find_placeholders(entry)):
+                complain("momlint: note: skipped a flow whose topic or broker name has a template placeholder")
+                yield "  # This flow works too, but a topology file cannot hold its template placeholder:\n"
+                yield from _commented(entry)
             elif flow in omitted:
                 yield "  # This flow works too, but `topics` takes each key only once:\n"
-                yield from (f"  # {line.removeprefix('  ')}\n" for line in entry.splitlines())
+                yield from _commented(entry)
             else:
                 yield entry
+
+
+def _commented(entry: str) -> Iterator[str]:
+    return (f"  # {line.removeprefix('  ')}\n" for line in entry.splitlines())
 
 
 def _flows(topology: Topology, taken: Collection[str]) -> tuple[list[Flow], list[Flow]]:

@@ -59,6 +59,17 @@ def test_flows_that_share_a_filter_get_distinct_keys(run: Run) -> None:
     }
 
 
+@pytest.mark.parametrize("others", [[], ["edge"]])
+def test_a_flow_with_a_template_placeholder_becomes_a_comment(run: Run, others: list[str]) -> None:
+    files = {f"{name}.conf": mosquitto("hub:1883", topic="u/# out") for name in others}
+    write({**files, "{{SITE}}.conf": mosquitto("hub:1883"), "hub.conf": mosquitto()}, "{{PROJECT}}")
+    text = run("init", "--requirements", "{{PROJECT}}").out
+    write({"topology.yaml": text})
+    assert '  # "t/#": {publishers: ["{{SITE}}"]' in text
+    report = check("topology.yaml")
+    assert (codes(report), report.proof.required_routes) == ([], len(others))
+
+
 def test_each_deployment_gets_a_document(run: Run) -> None:
     for folder in ("deploy/dev", "deploy/prod"):
         write({"edge.conf": mosquitto("hub:1883"), "hub.conf": mosquitto()}, folder)
