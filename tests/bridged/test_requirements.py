@@ -235,3 +235,24 @@ def test_a_filter_that_blocks_demand_is_the_cause():
         '  - {from: b, to: c, demand_hops: 2, topics: [{filter: "other/#"}]}\n'
     )
     assert found(check('"t/#": {publishers: [a], subscribers: [c]}', network)) == [("MOM803", 6)]
+
+
+GROWING = """\
+momlint: 1
+brokers: {a: , b: , linked: , apart: }
+routing: {protocol: relay}
+links:
+  - {from: a, to: b, topics: [{filter: "t/#", strip: "t/", add: "t/t/"}]}
+  - {from: b, to: a, topics: [{filter: "t/#"}]}
+  - {from: b, to: linked, topics: [{filter: "u/#"}]}
+  - {from: apart, to: a, topics: [{filter: "u/#"}]}
+"""
+
+
+@pytest.mark.parametrize(("never", "undecided"), [("linked", 1), ("apart", 0)])
+def test_an_undecided_requirement_keeps_the_results_of_the_others(never, undecided):
+    report = check(
+        f'"t/x": {{publishers: [a], never: [{never}]}}, "v/#": {{publishers: [a], subscribers: [b]}}', GROWING
+    )
+    codes = [finding.code for finding in report.findings]
+    assert (codes.count("MOM901"), codes.count("MOM803"), report.proof.required_routes) == (undecided, 1, 1)

@@ -154,7 +154,9 @@ class _BridgedAnalysis:
         from momlint.analysers.bridged.delivery import check_requirements
         from momlint.analysers.bridged.requirement_findings import requirement_drafts
 
-        self.verdict = check_requirements(outcomes.relay, outcomes.cross_check)
+        keys: list[str] = []
+        self.verdict = check_requirements(outcomes.relay, outcomes.cross_check, undecided=keys)
+        self.undecided += ((phrase("requirement-key-check", key=key), phrase("search-too-large")) for key in keys)
         self.required_routes = self.verdict.routes
         known = {(draft.code, draft.place) for draft in self._delivery_drafts}
         drafts = [draft for draft in requirement_drafts(self.verdict) if (draft.code, draft.place) not in known]

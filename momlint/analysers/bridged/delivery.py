@@ -70,11 +70,13 @@ def check_requirements(
     moved: Mapping[int, int | None] = MappingProxyType({}),
     connected: Callable[[int], int] | None = None,
     requirements: Sequence[Requirement] | None = None,
+    undecided: list[str] | None = None,
 ) -> Verdict:
     """Check delivery, ``max_hops`` and ``never``. Raises `TooLarge`, or `ReplayError` if the engines disagree.
 
     `moved` maps a failed broker to the one that takes over its clients, or to None if they are exempt. `connected`
     returns the set of publishers that must reach a broker. `requirements` selects some of `requirements_of`.
+    With `undecided`, a requirement that is too large adds its key to that list instead, and the others are checked.
     """
     everything = requirements_of(relay) if requirements is None or relay.has_demand_links else requirements
     chosen = everything if requirements is None else requirements
@@ -90,14 +92,12 @@ def check_requirements(
     leaves = Leaves(relay)
     for requirement in chosen:
         check = _Check(requirement, verdict, cross_check, leaves, connected)
-        if requirement.subscribers:
-            for followed in follower.follow(requirement):
-                check.delivery(followed)
-                if eager is follower:
-                    check.never(followed)
-        if requirement.never and (eager is not follower or not requirement.subscribers):
-            for followed in eager.follow(requirement):
-                check.never(followed)
+        try:
+            check.run(follower, eager)
+        except TooLarge:
+            if undecided is None:
+                raise
+            undecided.append(requirement.topic.name)
     return verdict
 
 
@@ -116,7 +116,7 @@ class _Check:
         self._name = requirement.topic.name
         #: For each forbidden broker, the publishers that may reach it.
         self._never = {broker: bit_set(requirement.topic.exempt_publishers(broker)) for broker in requirement.never}
-        self._has_late_example = False
+        self._has_late_example = self._may_leak_later = False
         publishers = bit_set(requirement.publishers)
         #: For each subscriber, the publishers that must reach it.
         self._required = [publishers] * len(requirement.subscribers)
@@ -127,10 +127,44 @@ class _Check:
             if required != publishers:
                 self._required[number] = required
                 exempt += (publishers ^ required).bit_count()
-        verdict.routes += requirement.routes - exempt
+        self._routes = requirement.routes - exempt
         verdict.disconnected += exempt
         #: The subscribers with a route that has delivered every class so far.
         self._open = {number for number, required in enumerate(self._required) if required}
+
+    def run(self, follower: Follower, eager: Follower) -> None:
+        """Check the requirement. `eager` follows it for ``never``. Raises `TooLarge`, and keeps what it has found."""
+        requirement = self._requirement
+        if requirement.subscribers:
+            for followed in follower.follow(requirement):
+                self.delivery(followed)
+                if eager is follower:
+                    self.never(followed)
+        self._verdict.routes += self._routes
+        if requirement.never and (eager is not follower or not requirement.subscribers):
+            try:
+                for followed in eager.follow(requirement):
+                    self.never(followed)
+            except TooLarge:
+                if self._is_linked(requirement.publishers):
+                    raise
+        if self._may_leak_later:
+            raise TooLarge
+
+    def _is_linked(self, publishers: Iterable[int]) -> bool:
+        """Return whether a chain of links leads from a publisher to a forbidden broker, whatever their filters."""
+        relay = self._verdict.relay
+        origins = {broker: 1 << broker for broker in publishers}
+        pending = [*origins]
+        while pending:
+            tail = pending.pop()
+            for head in (relay.arcs[number].head for number in relay.outs[tail]):
+                if origins[tail] & ~self._never.get(relay.owners[head], -1):
+                    return True
+                if origins[tail] & ~origins.get(head, 0):
+                    origins[head] = origins.get(head, 0) | origins[tail]
+                    pending.append(head)
+        return False
 
     def delivery(self, followed: Followed) -> None:
         """Record the routes that lose a class or exceed ``max_hops`` for it."""
@@ -213,8 +247,9 @@ class _Check:
                 entry = next(n for n, step in enumerate(path, 1) if owners[verdict.relay.arcs[step.arc].head] == broker)
                 verdict.forbidden.append(self._trip(followed, source, broker, path[:entry]))
         if arrivals.search.growth and not leaking:
-            raise TooLarge  # The search stopped at a topic that keeps growing, so a later name may leak.
-        if self._cross_check is not None:
+            # The search stopped at a topic that keeps growing, so a later name may leak.
+            self._may_leak_later = self._may_leak_later or self._is_linked(arrivals.senders)
+        elif self._cross_check is not None:
             self._confirm(followed, [*claims, *self._contained(followed, bit_set(arrivals.senders) & ~leaking)])
 
     def _contained(self, followed: Followed, origins: int) -> Iterable[Claim]:

@@ -64,8 +64,11 @@ class Failures:
     def _colour(self, declared: Scenario) -> bool:
         scenario = replace(declared)  # this copy caches the topology, which is then freed
         before = self._survival.disconnected
+        self._survival.undecided.clear()
         self.drafts += self._failovers.faults(scenario)
         self.drafts += self._survival.in_colour(scenario)
+        if self._survival.undecided:
+            raise TooLarge
         if self._survival.disconnected == before:
             self._decided.add(scenario.units)
         return True
@@ -80,6 +83,7 @@ class Failures:
         broken: set[Element] = set()
         is_combination_broken = False
         searched = 0
+        self._survival.undecided.clear()
         for scenario in tolerated(relay):
             has_takeover = any(target is not None for target in scenario.moved.values())
             may_add_faults = has_parallels or has_takeover or not movable.isdisjoint(scenario.down)
@@ -97,6 +101,8 @@ class Failures:
             if may_lose and any(draft.code == "MOM502" for draft in drafts):
                 is_combination_broken = len(scenario.failed) > 1
                 broken.update(() if is_combination_broken else scenario.failed)
+        if self._survival.undecided:
+            raise TooLarge
         return True
 
     def _is_leaf(self, scenario: Scenario) -> bool:

@@ -33,10 +33,12 @@ class Survival:
     """Finds the deliveries that only a failure breaks, once for each cause.
 
     `verdict` and `reported` hold the results for normal operation. `disconnected` counts the exempt routes.
+    `undecided` collects the keys of the requirements that were too large in a scenario.
     """
 
     def __init__(self, outcomes: Outcomes, pruner: Pruner, verdict: Verdict | None, reported: Iterable[Draft]) -> None:
         self.disconnected = 0
+        self.undecided: list[str] = []
         self.requirements = [] if verdict is None else requirements_of(outcomes.relay)
         self._outcomes = outcomes
         self._relay = outcomes.relay
@@ -92,7 +94,12 @@ class Survival:
         def check(relay: Relay, requirements: Sequence[Requirement]) -> Verdict:
             cross_check, moved = self._outcomes.cross_check, scenario.moved
             verdict = check_requirements(
-                relay, cross_check, moved=moved, connected=connected, requirements=requirements
+                relay,
+                cross_check,
+                moved=moved,
+                connected=connected,
+                requirements=requirements,
+                undecided=self.undecided,
             )
             return _without(verdict, self._normal)
 
