@@ -13,7 +13,7 @@ from momlint.topology.resolve_bridged import regex_mistake
 from momlint.topology.resolve_brokers import Brokers
 from momlint.topology.resolve_context import Context
 from momlint.topology.resolved import QueueSubscriber, Topic, Topology
-from momlint.topology.syntaxes import WILDCARDS, has_wildcards
+from momlint.topology.syntaxes import WILDCARDS, has_wildcards, misplaced_wildcard
 
 if TYPE_CHECKING:
     from momlint.topology.model import QueueSubscriberEntry, TopicEntry
@@ -186,6 +186,10 @@ class Topics:
                 for text, place in filters
                 if any(len(level) > 1 and not WILDCARDS["mqtt"].isdisjoint(level) for level in text.split("/"))
             ]
+        for text, place in filters:
+            if wildcard := misplaced_wildcard(text, topology.syntax):
+                message = phrase("wildcard-not-last", filter=text, wildcard=wildcard)
+                mistakes.append(Draft("MOM102", place, message, "use a single-level wildcard there"))
         self._context.drafts += mistakes
         return not mistakes
 

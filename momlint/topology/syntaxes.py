@@ -24,3 +24,9 @@ def has_wildcards(text: str, syntax: Syntax) -> bool:
     if syntax == "kafka":
         return not WILDCARDS[syntax].isdisjoint(text) or expression_in(text) is not None
     return not WILDCARDS[syntax].isdisjoint(text.split(SEPARATORS[syntax]))
+
+
+def misplaced_wildcard(text: str, syntax: Syntax) -> str | None:
+    """Return the multi-level wildcard of an MQTT or NATS filter if it stands before the last level."""
+    wildcard = {"mqtt": "#", "nats": ">"}.get(syntax)
+    return wildcard if wildcard in text.split(SEPARATORS[syntax])[:-1] else None

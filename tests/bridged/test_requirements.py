@@ -256,3 +256,20 @@ def test_an_undecided_requirement_keeps_the_results_of_the_others(never, undecid
     )
     codes = [finding.code for finding in report.findings]
     assert (codes.count("MOM901"), codes.count("MOM803"), report.proof.required_routes) == (undecided, 1, 1)
+
+
+@pytest.mark.parametrize(
+    ("syntax", "key", "arrives_as", "is_valid"),
+    [
+        ("mqtt", "s/#/x", "#", False),
+        ("mqtt", "s/x", "#/x", False),
+        ("nats", "s.>.x", ">", False),
+        ("nats", "s.*.>", ">", True),
+        ("amqp", "s.#.x", "#.x", True),
+    ],
+)
+def test_a_multi_level_wildcard_must_be_last_in_mqtt_and_nats(syntax, key, arrives_as, is_valid):
+    network = "momlint: 1\nbrokers: {a: , b: }\nlinks: [{from: a, to: b}]\n"
+    network += f"routing: {{protocol: relay, syntax: {syntax}}}\n"
+    report = check(f'"{key}": {{publishers: [a], subscribers: [b], arrives_as: "{arrives_as}"}}', network)
+    assert found(report) == ([] if is_valid else [("MOM102", 5)])

@@ -21,7 +21,7 @@ from momlint.analysers.bridged.requirements import Requirement, Subscriber
 from momlint.base.regex import expression_in
 from momlint.network.protocols import translated
 from momlint.topology.resolved import Topic, Topology
-from momlint.topology.syntaxes import SEPARATORS, WILDCARDS, Syntax, has_wildcards
+from momlint.topology.syntaxes import SEPARATORS, WILDCARDS, Syntax, has_wildcards, misplaced_wildcard
 
 #: The wildcards for one level and for any number of levels.
 _ONE_LEVEL: Mapping[Syntax, str] = {"mqtt": "+", "amqp": "*", "nats": "*", "jms": "*", "kafka": "*"}
@@ -88,6 +88,8 @@ class _Finder:
         for followed, broker, name, _ in self._arrivals(key):
             reached[self._arrival(key, followed, broker, name)].add(broker)
         for arrives_as, subscribers in _folded(reached, self._relay.topology.syntax).items():
+            if any(misplaced_wildcard(text, self._relay.topology.syntax) for text in (key, arrives_as or "")):
+                continue  # A filter of another protocol may have no valid spelling in this one.
             flow = Flow(key, self._brokers, tuple(sorted(subscribers)), arrives_as)
             verdict = check_requirements(self._relay, requirements=[_requirement(self._relay, flow)])
             lost = {subscriber.broker: publishers for (_, subscriber), publishers in verdict.undelivered.items()}
