@@ -18,7 +18,7 @@ from momlint.network.locations import TOP
 from momlint.network.model import NodeId
 from momlint.network.peers import PeerKey, Resolution
 from momlint.topology.load import LoadedTopology, version_place
-from momlint.topology.nearest import did_you_mean
+from momlint.topology.nearest import broker_hint
 from momlint.topology.validate import Checked
 
 if TYPE_CHECKING:
@@ -96,7 +96,7 @@ def read_facts(loaded: LoadedTopology, parts: Sequence[Part], peers: Sequence[tu
                 "remove `config`",
             )
         elif entry is None or not entry.external:
-            message = phrase("broker-not-in-deployment", name=name, hint=did_you_mean(name, [*configured, *implied]))
+            message = phrase("broker-not-in-deployment", name=name, hint=broker_hint(name, [*configured, *implied]))
             help_ = "`momlint inspect` lists the brokers; add `external: true` to a broker that runs elsewhere"
             drafts.append(Draft("MOM104", Place(number, ("brokers", name), "key"), message, help_))
     by_label = {name.lower(): name for name in (*others, *config_paths(loaded))}

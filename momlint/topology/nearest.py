@@ -41,6 +41,16 @@ def did_you_mean(name: str, names: Collection[str]) -> str:
     return phrase("did-you-mean", near=near) if near is not None else ""
 
 
+def broker_hint(name: str, names: Collection[str]) -> str:
+    """Like `did_you_mean`, but prefer the other spellings of ``eu/rabbit``, which are ``rabbit.eu`` and ``rabbit``.
+
+    Brokers of one name get their namespace as a suffix, or their folder as a prefix. The first one gets no folder.
+    """
+    qualifier, _, own = name.rpartition("/")
+    spellings = [spelling for spelling in (f"{own}.{qualifier}", own) if qualifier and spelling in names]
+    return phrase("did-you-mean", near=spellings[0]) if spellings else did_you_mean(name, names)
+
+
 def looks_like(name: str, names: Collection[str]) -> float:
     """Score from 0 to 2 how closely `name` resembles any of `names` in spelling and shape.
 

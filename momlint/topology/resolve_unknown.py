@@ -7,7 +7,7 @@ from itertools import islice
 
 from momlint.base.phrasing import phrase
 from momlint.findings import Draft, Place, RelatedDraft
-from momlint.topology.nearest import did_you_mean
+from momlint.topology.nearest import broker_hint, did_you_mean
 from momlint.topology.resolve_brokers import Brokers
 from momlint.topology.resolve_context import MAX_RELATED, Context
 from momlint.topology.resolve_links import Links, endpoint_splits
@@ -43,7 +43,7 @@ class UnknownNames:
                     help_ = "correct the pattern; `momlint inspect` lists the brokers"
                     self._report_name("MOM104", phrase("unmatched-broker-pattern", pattern=name), places, help_)
                     continue
-                hint = did_you_mean(name, known) if number < _MAX_HINTS else ""
+                hint = broker_hint(name, known) if number < _MAX_HINTS else ""
                 self._report_name(
                     "MOM104", phrase("undeclared-broker", name=name, hint=hint), places, "declare it under `brokers:`"
                 )

@@ -273,3 +273,14 @@ def test_a_multi_level_wildcard_must_be_last_in_mqtt_and_nats(syntax, key, arriv
     network += f"routing: {{protocol: relay, syntax: {syntax}}}\n"
     report = check(f'"{key}": {{publishers: [a], subscribers: [b], arrives_as: "{arrives_as}"}}', network)
     assert found(report) == ([] if is_valid else [("MOM102", 5)])
+
+
+@pytest.mark.parametrize(
+    ("brokers", "real"),
+    [("rabbit: , region2/rabbit: ", "rabbit"), ("rabbit.region2: , rabbit.region1: ", "rabbit.region1")],
+)
+def test_an_unknown_qualified_broker_gets_its_real_name_as_a_hint(brokers, real):
+    network = f"momlint: 1\nbrokers: {{hub: , {brokers}}}\nrouting: {{protocol: relay}}\n"
+    report = check("t: {publishers: [region1/rabbit], subscribers: [hub]}", network)
+    (finding,) = (finding for finding in report.findings if finding.code == "MOM104")
+    assert finding.message.endswith(f"did you mean `{real}`?")
