@@ -159,6 +159,8 @@ class Fix(NamedTuple):
 #: The kind and identity of an object that a finding refers to, such as ``("row", 12)`` or ``("hop", 1, 2)``. Only
 #: `momlint.lint.precedence` uses it.
 Subject: TypeAlias = tuple[str | int, ...]
+#: An undelivered route: the publisher's name or an empty string, the subscriber's name, and where it is required.
+RouteKey: TypeAlias = tuple[str, str, Place]
 #: The default `Draft.rank`, which has the lowest priority.
 LAST_RANK = 1 << 63
 
@@ -193,7 +195,7 @@ class Draft:
     anchor: Place | None = None
     repair: Repair | None = None
     examples: tuple[str, ...] = ()
-    undelivered: tuple[object, ...] = field(default=(), hash=False, compare=False)
+    undelivered: tuple[RouteKey, ...] = field(default=(), hash=False, compare=False)
     about: Sequence[frozenset[Subject]] = field(default=(), hash=False, compare=False)
     rank: int = field(default=LAST_RANK, hash=False, compare=False)
     without: Callable[[Callable[[Subject], bool]], Draft | None] | None = field(default=None, hash=False, compare=False)
@@ -238,9 +240,9 @@ class Finding:
     examples: tuple[str, ...] = field(default=(), hash=False, compare=False, repr=False)
     fix: Fix | None = field(default=None, hash=False, compare=False, repr=False)
     #: The message with its reason and fields. Use it to identify the finding, or as a field of another message.
-    phrase: str = field(default="", hash=False, compare=False, repr=False)
+    phrase: Phrase | str = field(default="", hash=False, compare=False, repr=False)
     #: A key for each route that MOM803 reports. The message names the first one.
-    undelivered: tuple[object, ...] = field(default=(), hash=False, compare=False, repr=False)
+    undelivered: tuple[RouteKey, ...] = field(default=(), hash=False, compare=False, repr=False)
 
     def __post_init__(self) -> None:
         # Serialisers such as PyYAML and Spark refuse a subclass of `str`, so the public fields hold plain text.

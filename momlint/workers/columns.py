@@ -115,6 +115,8 @@ def column_of(kind: Any) -> Column:
     if kind is Any:
         # Such values are only ever output as JSON.
         return Column(pa.string(), json.dumps, json.loads)
+    if arguments == (Phrase, str):
+        return Column(pa.string(), lambda text: json.dumps(_phrase_data(text)), _phrase_from_json)
     if origin is Literal:
         return _PLAIN[str]
     if origin in {Union, types.UnionType} and len(arguments) == 2 and arguments[1] is type(None):
@@ -150,6 +152,24 @@ _PLAIN: dict[Any, Column] = {
 def _from_json(text: str) -> Any:
     value = json.loads(text)
     return tuple(value) if isinstance(value, list) else value
+
+
+def _phrase_data(value: Any) -> Any:
+    """Return a message or one of its fields as JSON data that keeps the reason and fields of each phrase."""
+    if isinstance(value, Phrase):
+        fields = [[name, _phrase_data(field)] for name, field in value.fields.items()]
+        return {"text": value[:], "reason": value.reason, "fields": fields, "recorded": value.recorded}
+    if isinstance(value, tuple):
+        return [*map(_phrase_data, value)]
+    return value if isinstance(value, str | int | float) else format(value)
+
+
+def _phrase_from_json(text: str) -> Any:
+    def restored(data: Mapping[str, Any]) -> Phrase:
+        fields = {name: tuple(field) if isinstance(field, list) else field for name, field in data["fields"]}
+        return Phrase(data["text"], data["reason"], fields, data["recorded"])
+
+    return json.loads(text, object_hook=restored)
 
 
 def _as_tuple(values: Iterable[Any]) -> Any:

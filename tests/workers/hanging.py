@@ -8,11 +8,13 @@ from pathlib import Path
 HANGING = "hangs.mom.yaml"
 
 _SITE = f"""\
-import sys, time
+import sys, time, traceback
 
 def hang(event, arguments):
     if event == "open" and isinstance(arguments[0], str) and arguments[0].endswith({HANGING!r}):
-        time.sleep(10_000)
+        # Selection also opens each topology file, to find its `deployment`. Only the check itself must hang.
+        if not any(frame.f_code.co_name == "units_of" for frame, _ in traceback.walk_stack(None)):
+            time.sleep(10_000)
 
 sys.addaudithook(hang)
 """
