@@ -34,6 +34,8 @@ from typing import Any, Literal, NamedTuple, Union, get_args, get_origin, get_ty
 import numpy as np
 import pyarrow as pa
 
+from momlint.base.phrasing import Phrase
+
 #: The column with the number of the unit.
 UNIT = "unit"
 

@@ -44,13 +44,15 @@ def test_finding_matches_the_release(name: str, tmp_path: Path, monkeypatch: pyt
     translated = [
         {
             "code": released(one.code, one.phrase).code,
-            "file": one.file,
-            "line": one.span.start.line,
-            "column": one.span.start.column,
+            "file": file,
+            "line": span.start.line,
+            "column": span.start.column,
             "message": released(one.code, one.phrase).message,
             "data": json.loads(json.dumps(dict(one.data))),
         }
         for one in report.findings
+        # MOM803 is shown at the line to change. Baselines and suppressions use its anchor.
+        for file, span in [one.stable_location if one.code == "MOM803" else (one.file, one.span)]
     ]
     if expected not in translated:
         lines = [f"released:   {expected}", *report.failures]

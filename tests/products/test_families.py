@@ -124,7 +124,7 @@ def test_a_subscription_may_have_the_syntax_of_its_broker(tmp_path: Path) -> Non
     manifest = PUBLISHED.replace('filter: "plant/#"', 'filter: "amq.topic.plant.#", syntax: amqp')
     assert told(tmp_path, both(), manifest) == []
     other = PUBLISHED.replace('filter: "plant/#"', 'filter: "orders.plant.#", syntax: amqp')
-    assert [code for code, *_ in told(tmp_path, both(), other)] == ["MOM803"]
+    assert [code for code, *_ in told(tmp_path, both(), other)] == ["MOM803", "MOM201"]
 
 
 def test_messages_from_other_exchanges_use_their_routing_key_as_topic(tmp_path: Path) -> None:

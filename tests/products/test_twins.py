@@ -223,7 +223,10 @@ def test_mosquitto(
 def test_a_shared_subscription_in_a_manifest(tmp_path: Path) -> None:
     """A shared subscription subscribes to the filter after its group name."""
     files = {"a.conf": mosquitto(("b", "topic t/# out")), "b.conf": mosquitto()}
-    for filter_, expected in (("$share/g/t/+", []), ("$share/g/u/+", [("MOM803", "m.yaml", 4)])):
+    for filter_, expected in (
+        ("$share/g/t/+", []),
+        ("$share/g/u/+", [("MOM803", "m.yaml", 4), ("MOM201", "m.yaml", 3)]),
+    ):
         more = f"publications: [{{at: a, filter: t/1}}]\nsubscriptions: [{{at: b, filter: {filter_}}}]\n"
         assert grave(manifest(files, more, tmp_path)) == expected
 

@@ -11,9 +11,11 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+from momlint.base.phrasing import phrase
 from momlint.findings import (
     Affected,
     Finding,
+    Place,
     Position,
     Problem,
     Proof,
@@ -129,3 +131,15 @@ def test_surrogates_and_escape_characters_round_trip(text: str) -> None:
     escaped = columns.escaped(text)
     escaped.encode()
     assert columns.unescaped(escaped) == text
+
+
+def test_a_finding_keeps_its_identity_and_its_routes() -> None:
+    why = phrase("no-listener", broker="hub\udcff", port=1883)
+    message = phrase("transfer-not-checked", link="up", why=why)
+    routes = (("edge", "hub", Place(0, ("topics", "a", "subscribers", 0))),)
+    finding = Finding("MOM816", "incomplete", Severity.NOTE, "a.conf", SPAN, message, undelivered=routes)
+    (result,) = there_and_back(FileResult, [FileResult(findings=[finding])])
+    (copy,) = result.findings
+    assert (copy.reason, copy.undelivered) == ("transfer-not-checked", routes)
+    assert copy.phrase.fields == {"link": "up", "why": why}
+    assert copy.phrase.fields["why"].fields == {"broker": "hub\udcff", "port": 1883}
