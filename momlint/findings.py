@@ -79,6 +79,15 @@ class Place(NamedTuple):
         """Return the location of the whole entry, key and value."""
         return Place(self.document, self.path)
 
+    @property
+    def section(self) -> str:
+        """Return the top-level key that contains this location, or an empty string."""
+        return str(self.path[0]) if self.path else ""
+
+    def at_setting(self, setting: tuple[str, Span] | None) -> Place:
+        """Return the location of a broker setting that belongs to this entry."""
+        return self._replace(setting=setting)
+
 
 @dataclass(frozen=True, slots=True)
 class Witness:

@@ -17,7 +17,7 @@ from momlint.network.addresses import read_address
 from momlint.network.locations import TOP
 from momlint.network.model import NodeId
 from momlint.network.peers import PeerKey, Resolution
-from momlint.topology.load import LoadedTopology, version_place
+from momlint.topology.load import LoadedTopology, broker_key_place, version_place
 from momlint.topology.nearest import broker_hint
 from momlint.topology.validate import Checked
 
@@ -80,7 +80,7 @@ def read_facts(loaded: LoadedTopology, parts: Sequence[Part], peers: Sequence[tu
     for number, name, entry in broker_entries(loaded.checked):
         if entry is not None and (entry.external or name in configured or name in implied):
             for key, message in _misplaced(name, entry, is_configured=name in configured, is_router=name in routers):
-                reject(Place(number, ("brokers", name, key), "key"), message, f"remove `{key}`")
+                reject(broker_key_place(number, name, key), message, f"remove `{key}`")
             version = read_version(entry.version, version_place(number, name), reject, "the topology file")
             versions.update({node.broker: version for node in configured.get(name, ()) if version.numbers})
         if name in configured or (name in implied and not (entry and entry.hosts)):
@@ -91,14 +91,14 @@ def read_facts(loaded: LoadedTopology, parts: Sequence[Part], peers: Sequence[tu
             hosts.setdefault((address.host, address.port), name)
         elif entry is not None and entry.config:
             reject(
-                Place(number, ("brokers", name, "config"), "key"),
+                broker_key_place(number, name, "config"),
                 phrase("key-with-deployment", key="config"),
                 "remove `config`",
             )
         elif entry is None or not entry.external:
             message = phrase("broker-not-in-deployment", name=name, hint=broker_hint(name, [*configured, *implied]))
             help_ = "`momlint inspect` lists the brokers; add `external: true` to a broker that runs elsewhere"
-            drafts.append(Draft("MOM104", Place(number, ("brokers", name), "key"), message, help_))
+            drafts.append(Draft("MOM104", broker_key_place(number, name), message, help_))
     by_label = {name.lower(): name for name in (*others, *config_paths(loaded))}
     families = {broker.id: broker.family for part in reversed(parts) for broker in part.brokers}
 

@@ -10,7 +10,6 @@ from functools import reduce
 from momlint.base.access import Refused
 from momlint.base.components import connected
 from momlint.base.phrasing import listed, phrase
-from momlint.findings import Place
 from momlint.inputs.deployment import parts_of
 from momlint.inputs.description import documents_of, workspace_of
 from momlint.inputs.discover import discover
@@ -18,7 +17,7 @@ from momlint.inputs.facts import declared_hosts, declared_name
 from momlint.inputs.grouping import called, deployments_of
 from momlint.inputs.model import Deployment, DocumentRef, Workspace
 from momlint.topology.files import directory, is_address, join
-from momlint.topology.load import LoadedTopology, Reject
+from momlint.topology.load import LoadedTopology, Reject, section_place
 
 _RELATIVE = "the path is relative to this file"
 _MAX_LISTED = 30
@@ -45,7 +44,7 @@ def named_by(file: str, workspace: Workspace) -> list[Deployment]:
 
 def explain_failure(loaded: LoadedTopology, reject: Reject, workspace: Workspace) -> None:
     """Report why `named_by` found nothing for a document that has ``deployment``."""
-    place = Place(0, ("deployment",), "value")
+    place = section_place(0, "deployment", "value")
     try:
         _find(loaded, workspace)
     except _NotFound as error:

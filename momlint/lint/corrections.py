@@ -16,12 +16,13 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 from momlint.analysers.interface import FleetServices
 from momlint.base.errors import UsageError
 from momlint.base.phrasing import fields_of, phrase, reason_of
-from momlint.findings import Finding, Place, Related, Severity
+from momlint.findings import Finding, Related, Severity
 from momlint.inputs.overview import real_location
 from momlint.inputs.reopening import open_edited
 from momlint.lint.checks import run_checks
 from momlint.lint.near_misses import TOPOLOGY_SWITCHES, Clues, Line, NearMiss, NearMisses
 from momlint.products.registry import PRODUCTS
+from momlint.topology.load import section_place
 
 if TYPE_CHECKING:
     from momlint.inputs.opened import Opened
@@ -112,7 +113,7 @@ class Corrector:
             for number, (source, document) in enumerate(loaded.documents):
                 for section in () if source.file in loaded.kinds else _REQUIREMENTS:
                     if document.find((section,)) is not None:
-                        start, end = loaded.locate(Place(number, (section,)))[1]
+                        start, end = loaded.locate(section_place(number, section))[1]
                         lines.update((source.file, line) for line in range(start.line, end.line + (end.column > 1)))
         return lines
 

@@ -10,7 +10,7 @@ from momlint.base.access import Access, Refused
 from momlint.base.phrasing import phrase
 from momlint.base.records import dataclass
 from momlint.compat.wording import rewritten
-from momlint.findings import Draft, Place, Position, Problem, Related, RelatedDraft, Severity, Span
+from momlint.findings import Draft, Part, Place, Position, Problem, Related, RelatedDraft, Severity, Span
 from momlint.source import Document, ScalarNode, Source, inside
 from momlint.source.collector import collector_paused
 from momlint.topology.files import directory, is_address, is_pattern, join, read_file
@@ -201,6 +201,16 @@ def load_configuration(configuration: Configuration, access: Access, name: str, 
 def config_place(document: int, broker: str) -> Place:
     """Return the location of a broker's ``config`` key in a manifest."""
     return Place(document, ("brokers", broker, "config"))
+
+
+def broker_key_place(document: int, broker: str, *key: str) -> Place:
+    """Return the location of a broker's name, or of one of its keys."""
+    return Place(document, ("brokers", broker, *key), "key")
+
+
+def section_place(document: int, section: str, part: Part = "entry") -> Place:
+    """Return the location of a top-level entry."""
+    return Place(document, (section,), part)
 
 
 def version_place(document: int, broker: str) -> Place:

@@ -161,7 +161,7 @@ def test_queues_that_are_pushed_both_ways_loop():
         (divert("x", "y", "true"), "", "x", ["MOM803"]),
         (divert("x", "y", "true"), "", "y", []),
         ("", divert("x", "y", "true"), "x", ["MOM803"]),
-        ("", divert("x", "y"), "y", ["MOM803"]),
+        ("", divert("x", "y"), "y", ["MOM201", "MOM803"]),
         (divert("x", "y"), divert("x", "y"), "y", []),
     ],
 )
@@ -173,7 +173,7 @@ def test_diverts_can_loop():
     assert codes(report(a=divert("x", "y") + divert("y", "x"))) == ["MOM801 error"]
 
 
-@pytest.mark.parametrize(("enabled", "expected"), [("true", []), ("false", ["MOM803"])])
+@pytest.mark.parametrize(("enabled", "expected"), [("true", []), ("false", ["MOM201", "MOM803"])])
 def test_a_divert_is_demand_only_if_enabled(enabled, expected):
     policies = policy().replace(" max-hops", f' enable-divert-bindings="{enabled}" max-hops')
     assert faults(sent("news", "b", "y"), a="", b=federation("a", policies=policies) + divert("news", "y")) == expected

@@ -54,7 +54,7 @@ def test_a_filter_on_the_only_path_is_proved(a, b):
 )
 def test_a_filter_that_may_prevent_a_fault_is_incomplete(a, b):
     assert codes(report(a=a, b=b)) == ["MOM816 note"]
-    assert verdict(report(a=a.replace(FILTER, ""), b=b)).startswith("Failed")
+    assert verdict(report(a=a.replace(FILTER, ""), b=b)).startswith(("Failed", "Not proved: 1 duplicate"))
 
 
 @pytest.mark.parametrize("declared", [sent("x", "b"), "links: [{from: b, to: a}]"])

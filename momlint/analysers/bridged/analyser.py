@@ -132,7 +132,7 @@ class _BridgedAnalysis:
         from momlint.analysers.bridged.filters import other_syntax
 
         drafts = list(other_syntax(relay))
-        required = (draft for draft in drafts if draft.place.path[:1] in (("topics",), ("specs",)))
+        required = (draft for draft in drafts if draft.place.section in ("topics", "specs"))
         self.gaps += (self.loaded.problem(replace(draft, code="MOM816")) for draft in required)
         return drafts
 

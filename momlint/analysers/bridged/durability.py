@@ -184,7 +184,7 @@ def _declared(link: Link) -> Durability:
 def _draft(relay: Relay, risk: Risk) -> Draft:
     durability, topic = risk.durability, risk.requirement.topic
     link = relay.topology.links[relay.arcs[risk.step.arc].link].id
-    place = relay.arcs[risk.cause.arc].place._replace(setting=durability.location)
+    place = relay.arcs[risk.cause.arc].place.at_setting(durability.location)
     related = (RelatedDraft(topic.durable_place, "`durable` is required here"),)
     if durability.state == "unknown":
         why = durability.reason or phrase("durability-not-modelled")

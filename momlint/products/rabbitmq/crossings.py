@@ -15,8 +15,8 @@ def crossing_route(wiring: Wiring, move: Move) -> Route:
     _, shovel, source, target = move
 
     def end(spot: VhostId, terminus: Terminus) -> End:
-        place = End(spot.foreign, addresses=terminus.addresses) if spot.foreign else wiring.end(spot)
-        return place._replace(protocol=terminus.protocol, name=name_of(terminus))
+        node = End(spot.foreign, addresses=terminus.addresses) if spot.foreign else wiring.end(spot)
+        return node._replace(protocol=terminus.protocol, name=name_of(terminus))
 
     route = shovel.route._replace(local=end(source, shovel.source), remote=end(target, shovel.target))
     return route._replace(unmodelled="") if source.foreign else route
