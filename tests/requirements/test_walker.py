@@ -79,6 +79,12 @@ def test_the_report_agrees_with_the_walker(seed: int, tmp_path: Path) -> None:
     assert not differences
 
 
+def test_a_standby_move_can_lead_a_publication_into_an_existing_cycle(tmp_path: Path) -> None:
+    deployment, expected = generated(779)
+    assert expected.stages["MOM801"] == "standby"
+    assert not disagreements(deployment, expected, tmp_path, "graph")
+
+
 @pytest.mark.slow
 def test_the_deployments_cover_each_kind_verdict_and_rule() -> None:
     counts: Counter[object] = Counter()

@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
-from itertools import islice
+from itertools import compress, islice
 from typing import NamedTuple
 
 from momlint.analysers.bridged import diagnosis
@@ -141,7 +141,7 @@ def moves_of(relay: Relay) -> list[dict[int, Arc]]:
 
 
 def suspect_moves(relay: Relay) -> Iterator[dict[int, Arc]]:
-    """Yield the moves that could close a cycle, judged on one topology that has the arcs of all moves at once."""
+    """Yield the moves that could cause a loop, judged on one topology that has the arcs of all moves at once."""
     moves = moves_of(relay)
     arcs: Sequence[Arc] = [*relay.arcs, *(arc for move in moves for arc in move.values())] if moves else ()
     # Broker-level channels are cheap, and usually leave nothing for the topic-level ones.
@@ -150,4 +150,8 @@ def suspect_moves(relay: Relay) -> Iterator[dict[int, Arc]]:
             union = relay.with_arcs(arcs)
             arcs = [arcs[number] for number in sorted({one.arc for one in cyclic_channels(union, channels_of(union))})]
     cyclic = {(arc.link, arc.tail, arc.head) for arc in arcs}
-    return (move for move in moves if any((arc.link, arc.tail, arc.head) in cyclic for arc in move.values()))
+    is_cyclic = [any((arc.link, arc.tail, arc.head) in cyclic for arc in move.values()) for move in moves]
+    yield from compress(moves, is_cyclic)
+    if cyclic and not relay.publishes_anything:
+        # A move can also lead a publication into a cycle that it does not reach in normal operation.
+        yield from compress(moves, (not closes for closes in is_cyclic))
