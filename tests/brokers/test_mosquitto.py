@@ -74,6 +74,7 @@ def test_random_overlays(seed: int, tmp_path: Path) -> None:
     agree(random_overlay(seed), tmp_path)
 
 
+@pytest.mark.slow
 def test_the_random_overlays_are_of_all_kinds() -> None:
     """The random topologies include loops, single deliveries, duplicates and renamed topics."""
     kinds: set[str] = set()

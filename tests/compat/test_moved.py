@@ -60,6 +60,7 @@ def run(code: str, warnings: str = "ignore") -> subprocess.CompletedProcess[str]
     return done
 
 
+@pytest.mark.slow
 def test_every_old_module_imports_or_is_listed_as_removed() -> None:
     code = f"""
 from importlib import import_module

@@ -82,6 +82,7 @@ def compare(folder: Path, cases: dict[str, dict[str, Any]]) -> dict[str, Any]:
     return dict(after)
 
 
+@pytest.mark.slow
 def test_decisions_do_not_depend_on_wording(tmp_path: Path) -> None:
     cases = {name: {"files": files, "check": [*files] or ["gone.yaml"], "fix": True} for name, files in CASES.items()}
     for case in cases.values():

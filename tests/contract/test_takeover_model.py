@@ -131,6 +131,7 @@ def test_failover_specifications_match_the_oracle(block: int) -> None:
             assert isinstance(reported, SpecTrue if holds else SpecFalse), f"{said}: {reported}\n{text}"
 
 
+@pytest.mark.slow
 def test_generated_topologies_cover_all_cases() -> None:
     found = [(topology, list(questions(rng, topology))) for block in range(4) for rng, _, topology in topologies(block)]
     assert any(adopters[:1] == [broker] for topology, _ in found for broker, adopters in topology.takeover.items())

@@ -250,6 +250,7 @@ def test_update_orders_match_brute_force(kind: str, block: int) -> None:
             assert differences(topology, lines) == [], f"{seed}\n{text}\n" + "\n".join(lines)
 
 
+@pytest.mark.slow
 def test_generated_topologies_cover_all_cases() -> None:
     lines = [line for seed in range(120) for line in reported(tangled(random.Random(f"transients tangled {seed}")))]
     for said in (

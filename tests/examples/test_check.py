@@ -205,6 +205,7 @@ def test_nusmv_gives_the_same_report(example: str) -> None:
     assert check(example, "--engine", "nusmv", "--nusmv", nusmv()) == check(example, "--engine", "graph")
 
 
+@pytest.mark.slow
 def test_super_paths_level_off_at_ten_thousand_topics(tmp_path: Path) -> None:
     """The super-path counts match brute force for three topic counts."""
     script = EXAMPLES / "fifty-brokers/generate.py"

@@ -86,6 +86,7 @@ def test_failover_findings_match_brute_force(seed: int) -> None:
     assert reported(list(find(context_of(text)))) == expected(text)
 
 
+@pytest.mark.slow
 def test_random_topologies_cover_every_fault() -> None:
     seen: set[str] = set()
     lost = 0

@@ -95,6 +95,7 @@ def test_a_next_hop_is_changed(recovery: Recovery, data: st.DataObject) -> None:
     assert at(findings) == {(code, line) for code in expected}
 
 
+@pytest.mark.slow
 @relaxed_settings(500)
 @given(recoveries(), st.data())
 def test_a_destination_is_changed(recovery: Recovery, data: st.DataObject) -> None:
@@ -116,6 +117,7 @@ def test_a_destination_is_changed(recovery: Recovery, data: st.DataObject) -> No
     assert {code for code, _ in errors} <= {"MOM404", "MOM405"} | (set() if clashes else {"MOM403"})
 
 
+@pytest.mark.slow
 @relaxed_settings(400)
 @given(recoveries(), st.data())
 def test_a_colour_is_added_to_a_route(recovery: Recovery, data: st.DataObject) -> None:
@@ -138,6 +140,7 @@ def test_a_colour_is_added_to_a_route(recovery: Recovery, data: st.DataObject) -
     assert at(findings) == {(code, line) for code in expected}
 
 
+@pytest.mark.slow
 @relaxed_settings(400)
 @given(recoveries(), st.data())
 def test_a_colour_is_taken_from_a_route(recovery: Recovery, data: st.DataObject) -> None:
@@ -149,6 +152,7 @@ def test_a_colour_is_taken_from_a_route(recovery: Recovery, data: st.DataObject)
     assert at(findings) == {("MOM405", recovery.lines[index])}
 
 
+@pytest.mark.slow
 @relaxed_settings(300)
 @given(recoveries(), st.data())
 def test_a_route_is_removed(recovery: Recovery, data: st.DataObject) -> None:

@@ -95,6 +95,7 @@ def alone(topology: Topology, element: int, others: set[int]) -> list[tuple[int,
     return [pair for pair in cut if pair not in mine]
 
 
+@pytest.mark.slow
 @settings(max_examples=examples(150), deadline=None)
 @given(st.integers(0, 2**32 - 1), st.tuples(st.integers(0, 2), st.integers(0, 2), st.integers(0, 1)))
 def test_both_rules_match_enumeration(seed: int, promise: tuple[int, int, int]) -> None:

@@ -176,6 +176,7 @@ def test_counterexample_path_refutes_the_formula(seed: int) -> None:
             assert not ltl(linear, word, loop, holds), (text(whole, rng), answer.trace)
 
 
+@pytest.mark.slow
 @settings(max_examples=100, deadline=None)
 @given(st.integers(0, 2**32))
 def test_ltl_counterexample_violates_the_formula(seed: int) -> None:

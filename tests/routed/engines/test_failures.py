@@ -58,6 +58,7 @@ def test_single_failures(seed: int) -> None:
         assert SmtEngine().survey(topology.overlay, topology.elements, asked, guesses) == tuple(expected)
 
 
+@pytest.mark.slow
 @settings(max_examples=examples(500), deadline=None)
 @given(SEEDS, PROMISES)
 def test_the_smallest_failure(seed: int, promise: tuple[int, int, int]) -> None:

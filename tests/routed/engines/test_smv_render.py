@@ -134,6 +134,7 @@ def test_literal_model() -> None:
     assert "SPEC (src = 1 & dest = 3 & loc = 1) -> AF (src = 1 & dest = 3 & loc = 3)" in model
 
 
+@pytest.mark.slow
 def test_literal_model_has_a_size_limit() -> None:
     n = 200
     base = {(d, u): (u + 1) % n for d in range(n) for u in range(n) if d != u}
