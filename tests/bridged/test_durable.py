@@ -3,12 +3,18 @@
 from __future__ import annotations
 
 import random
+import re
+from dataclasses import replace
 from pathlib import Path
 
 import pytest
 
 import momlint
+from momlint.analysers.bridged import cross_check, durability
+from momlint.analysers.bridged.form import relay_of
 from momlint.cli import main
+from momlint.source.durability import Durability, LinkDurability
+from tests.bridged.test_brute import topology_of
 from tests.budget import examples
 
 #: The tail, head and `durable` of a link. Brokers are numbered, and links lead to higher numbers.
@@ -44,7 +50,7 @@ def test_exactly_the_links_without_a_detour_matter(seed: int) -> None:
         for number, (_, _, durable) in enumerate(links)
         if not durable and connects(links, last) and not connects(links[:number] + links[number + 1 :], last)
     }
-    findings = momlint.check_text(topology(links, last), select=["MOM816", "MOM820"]).findings
+    findings = momlint.check_text(topology(links, last), select=["MOM816", "MOM820", "MOM902"]).findings
     assert {(finding.code, finding.span.start.line) for finding in findings} == expected
 
 
@@ -75,3 +81,73 @@ def test_import_leaves_durability_unknown(tmp_path: Path, capsys: pytest.Capture
 def test_a_route_that_never_delivers_is_not_durable() -> None:
     text = topology([(1, 0, True)], 1).replace("  b0:", "  b0: {external: true}").replace('"t/#"', "t")
     assert "MOM803" in {finding.code for finding in momlint.check_text(text).findings}
+
+
+@pytest.mark.parametrize("durable", [True, False, None])
+def test_the_solver_confirms_the_query(durable: bool | None) -> None:
+    text = topology([(0, 1, durable)], 1)
+    proof = momlint.check_text(text).proof
+    assert proof.questions == proof.decided_twice > 0
+
+
+@pytest.mark.parametrize("limit", ["_MAX_OUTAGE_STEPS", "_MAX_OUTAGE_NODES"])
+def test_the_verdict_counts_a_query_above_the_limit(
+    limit: str, tmp_path: Path, capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(cross_check, limit, 0)
+    (tmp_path / "topology.yaml").write_text(topology([(0, 1, True)], 1))
+    assert main(["check", str(tmp_path / "topology.yaml")]) == 0
+    counts = re.search(r"A second engine confirmed (\d+) of (\d+) queries", capsys.readouterr().out)
+    assert counts is not None
+    assert int(counts[2]) - int(counts[1]) == 1
+    assert main(["check", "--engine", "smt", str(tmp_path / "topology.yaml")]) == 0
+    assert "The graph and smt engines agree" in capsys.readouterr().out
+
+
+@pytest.mark.parametrize(
+    ("links", "method", "planted"),
+    [
+        pytest.param([(0, 1, False)], "_Outages.delivers", True, id="false detour"),
+        pytest.param([(0, 1, None)], "_Outages.delivers", True, id="false detour around an unknown link"),
+        pytest.param([(0, 1, False), (0, 1, False)], "_Outages.delivers", False, id="missed detour"),
+        pytest.param([(0, 1, False)], "_Check._weak_steps", (), id="missed outage"),
+    ],
+)
+def test_a_planted_disagreement_is_reported(
+    links: list[Link], method: str, planted: object, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    text = topology(links, 1)
+    assert "MOM902" not in {finding.code for finding in momlint.check_text(text).findings}
+    monkeypatch.setattr(f"{durability.__name__}.{method}", lambda *_, **__: planted)
+    codes = {finding.code for finding in momlint.check_text(text).findings}
+    assert codes & {"MOM820", "MOM902"} == {"MOM902"}
+
+
+@pytest.mark.parametrize("seed", range(examples(200)))
+def test_the_engines_agree_on_qos_shared_connections_and_loop_prevention(seed: int) -> None:
+    draw = random.Random(seed)
+    last = draw.randint(1, 4)
+    links: list[Link] = [(tail, tail + 1, None) for tail in range(last)]
+    pairs = [draw.sample(range(last + 1), 2) for _ in range(draw.randint(0, 6))]
+    links += [(tail, head, None) for tail, head in pairs]
+    text = topology(links, last).replace("publishers: [b0]", "publishers: [b0, b1]")
+    relay = relay_of(topology_of(text))
+    guards = (
+        guard._replace(once=draw.random() < 0.5, split=draw.choice(["none", "link", "connection"]))
+        for guard in relay.guards
+    )
+    kinds = [
+        Durability("kept"),
+        Durability("kept", needs_qos=True),
+        Durability("lost"),
+        Durability("lost", lowers_qos=True),
+        Durability("unknown"),
+        Durability("unknown", lowers_qos=True, needs_qos=True),
+    ]
+    configured = {
+        f"l{number}": LinkDurability(draw.randrange(len(links)), (draw.choice(kinds),)) for number in range(len(links))
+    }
+    queries = cross_check.Queries()
+    checker = cross_check.CrossCheck(cross_check.Engines("smt"), queries)
+    durability.check_durability(replace(relay, guards=tuple(guards)), configured, checker)
+    assert queries.confirmed == queries.asked > 0

@@ -209,7 +209,8 @@ class _BridgedAnalysis:
         from momlint.analysers.bridged.durability import check_durability
 
         files = self.loaded.configuration
-        self.durable_routes, drafts = check_durability(outcomes.relay, files.link_durability() if files else {})
+        configured = files.link_durability() if files else {}
+        self.durable_routes, drafts = check_durability(outcomes.relay, configured, outcomes.cross_check)
         self.gaps += (self.loaded.problem(draft) for draft in drafts if draft.code == "MOM816")
         return drafts
 

@@ -3,29 +3,44 @@
 from __future__ import annotations
 
 import time
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Callable, Hashable, Iterable, Sequence
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, NamedTuple
 
 from momlint.analysers.bridged import smt
-from momlint.analysers.bridged.classes import Rewritten, TopicClass
+from momlint.analysers.bridged.classes import Passed, Rewritten, TopicClass
 from momlint.analysers.bridged.form import Relay
 from momlint.analysers.bridged.graph import ClassOutcome
 from momlint.analysers.bridged.ports import Family
-from momlint.analysers.bridged.smt_flow import Claims, Flow, Place, named, trees_script, unroll, unroll_arcs
+from momlint.analysers.bridged.smt_flow import (
+    Claims,
+    Flow,
+    Hop,
+    Nodes,
+    OutageLink,
+    OutageQuery,
+    Place,
+    named,
+    trees_script,
+    unroll,
+    unroll_hops,
+)
 from momlint.base.errors import ReplayError
 from momlint.base.phrasing import phrase
 from momlint.solving.choose import open_session
 from momlint.solving.limits import GaveUp, SolverLimits
-from momlint.solving.session import Session
+from momlint.solving.session import Session, Some
 
 if TYPE_CHECKING:
     from momlint.analysers.interface import EngineChoice
+    from momlint.source.durability import Durability
 
 #: With ``--engine smt``, the solver also enumerates the paths of a class that has at most this many copies.
 _MAX_ENUMERATED = 24
 #: z3 resource units per query by default. A query that needs more counts as not confirmed, but stays decided.
 _DEFAULT_RLIMIT = 30_000_000
+#: By default, the solver confirms outages for classes of at most this many steps, and up to this many nodes in total.
+_MAX_OUTAGE_STEPS, _MAX_OUTAGE_NODES = 2_000, 20_000
 _UNCHANGED = Rewritten()
 
 
@@ -46,6 +61,17 @@ class Claim(NamedTuple):
     origins: Sequence[int]
     targets: Sequence[Sequence[Place]]
     arrives: bool
+
+
+class OutageClaim(NamedTuple):
+    """A claim about the messages that are published while `connection` is down, or any one connection if it is None.
+
+    With `certainly`, a link of unknown durability loses them. A claim that they are lost has one origin and one target.
+    """
+
+    claim: Claim
+    connection: Hashable = None
+    certainly: bool = True
 
 
 @dataclass
@@ -72,6 +98,8 @@ class CrossCheck:
         self._answers: dict[tuple[Flow, bool], list[int] | None] = {}
         self._delivering: dict[tuple[Flow, Claims], bool] = {}
         self._required: dict[tuple[Flow, Claims, Claims, frozenset[int], int], bool] = {}
+        self._outages: dict[tuple[OutageQuery, tuple[bool, ...]], bool] = {}
+        self._outage_nodes = 0
         self._enumerated: set[tuple[Flow, tuple[int, ...]]] = set()
 
     def trees(self, relay: Relay, families: Sequence[Family]) -> None:
@@ -114,24 +142,15 @@ class CrossCheck:
         """Confirm claims about the copies of a class that cross at most `hops` links, or about all if that is None."""
 
         def agrees() -> bool:
-            origins = dict.fromkeys(origin for claim in claims for origin in claim.origins)
-            starts = {(origin, _UNCHANGED): node for node, origin in enumerate(origins)}
-            flow, places, _, arcs = unroll_arcs(relay, found, [*starts])
-            nodes = dict(zip(places, flow.places, strict=True))
-            nodes.update({place: (node, *nodes.get(place, ())) for place, node in starts.items()})
+            flow, first_hop, crossed, numbered = _unroll_claims(relay, found, claims)
             arriving, absent = (
-                tuple(
-                    (
-                        tuple(starts[origin, _UNCHANGED] for origin in claim.origins),
-                        tuple(tuple(node for one in target for node in nodes.get(one, ())) for target in claim.targets),
-                    )
-                    for claim in claims
-                    if claim.arrives == arrives
-                )
+                tuple(nodes for claim, nodes in zip(claims, numbered, strict=True) if claim.arrives == arrives)
                 for arrives in (True, False)
             )
             counted = frozenset(
-                node for node, arc in enumerate(arcs, len(starts)) if hops is not None and relay.is_hop(arc)
+                node
+                for node, hop in enumerate(crossed, first_hop)
+                if hops is not None and relay.is_hop(relay.arcs[hop.step.arc])
             )
             key = flow, arriving, absent, counted, hops or 0
             if key not in self._required:
@@ -139,6 +158,52 @@ class CrossCheck:
                 are_absent = (session.find(name) is not None for name in named("a", range(len(absent))))
                 self._required[key] = (not arriving or session.find("missed") is None) and all(are_absent)
             return self._required[key]
+
+        self._ask(phrase("on-topic", example=relay.language.text(found.example)), agrees)
+
+    def outages(
+        self,
+        relay: Relay,
+        found: TopicClass,
+        claims: Iterable[OutageClaim],
+        link_of: Callable[[Passed], tuple[Hashable, Durability]],
+    ) -> None:
+        """Confirm claims about a class in outages. `link_of` returns the connection and the durability of a step."""
+        is_limited = self._engines.engine != "smt"
+        numbers: dict[Hashable, int] = {}
+
+        def number(connection: Hashable) -> int:
+            return numbers.setdefault(connection, len(numbers))
+
+        def link(step: Passed) -> OutageLink:
+            connection, durability = link_of(step)
+            return OutageLink(number(connection), durability.state, durability.lowers_qos, durability.needs_qos)
+
+        def agrees() -> bool:
+            if is_limited and sum(map(len, found.steps.values())) > _MAX_OUTAGE_STEPS:
+                raise GaveUp(phrase("search-too-large"))
+            outages = [*claims]
+            plain = [outage.claim for outage in outages]
+            flow, first_hop, crossed, numbered = _unroll_claims(relay, found, plain, spare=True)
+            hops = tuple((link(hop.step), tuple(map(link, hop.rivals))) for hop in crossed)
+            stated = tuple(
+                (*nodes, None if outage.connection is None else number(outage.connection), outage.certainly)
+                for outage, nodes in zip(outages, numbered, strict=True)
+            )
+            query = OutageQuery(flow.sources, first_hop, hops, len(numbers), stated)
+            key = query, tuple(claim.arrives for claim in plain)
+            if key not in self._outages:
+                if is_limited and self._outage_nodes + len(flow.sources) > _MAX_OUTAGE_NODES:
+                    raise GaveUp(phrase("search-too-large"))
+                self._outage_nodes += len(flow.sources)
+                session = self._open(query.script())
+                arriving, lost = (
+                    named("c", (index for index, claim in enumerate(plain) if claim.arrives == arrives))
+                    for arrives in (True, False)
+                )
+                are_lost = (session.find(name) is not None for name in lost)
+                self._outages[key] = (not arriving or session.find(Some(arriving)) is None) and all(are_lost)
+            return self._outages[key]
 
         self._ask(phrase("on-topic", example=relay.language.text(found.example)), agrees)
 
@@ -192,3 +257,22 @@ class CrossCheck:
         rlimit = smt.RLIMIT if self._engines.engine == "smt" else _DEFAULT_RLIMIT
         deadline = None if timeout is None else time.monotonic() + timeout
         return open_session(self._engines.solver, script, SolverLimits(rlimit, deadline, timeout), most_true=most_true)
+
+
+def _unroll_claims(
+    relay: Relay, found: TopicClass, claims: Sequence[Claim], *, spare: bool = False
+) -> tuple[Flow, int, list[Hop], list[tuple[Nodes, tuple[Nodes, ...]]]]:
+    """Return the flow from the origins of some claims, the node of its first hop, its hops, and the claims as nodes."""
+    origins = dict.fromkeys(origin for claim in claims for origin in claim.origins)
+    starts = {(origin, _UNCHANGED): node for node, origin in enumerate(origins)}
+    flow, places, _, hops = unroll_hops(relay, found, [*starts], spare=spare)
+    nodes = dict(zip(places, flow.places, strict=True))
+    nodes.update({place: (node, *nodes.get(place, ())) for place, node in starts.items()})
+    numbered = [
+        (
+            tuple(starts[origin, _UNCHANGED] for origin in claim.origins),
+            tuple(tuple(node for place in target for node in nodes.get(place, ())) for target in claim.targets),
+        )
+        for claim in claims
+    ]
+    return flow, len(starts), hops, numbered

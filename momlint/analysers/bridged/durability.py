@@ -1,18 +1,21 @@
 """Checks `durable`: a message that is published while one connection is down must still reach each subscriber.
 
 It does so if another path avoids the connection, or if the connection keeps the message until it is back. Only the
-connections on one delivering path can lose a message, so only their outages are searched.
+connections on one delivering path can lose a message, so only their outages are searched. The solver confirms
+the result for the outage of every connection.
 """
 
 from __future__ import annotations
 
-from collections import Counter
+from collections import Counter, defaultdict
 from collections.abc import Collection, Hashable, Iterator, Mapping, Sequence
 from dataclasses import replace
+from itertools import chain
 from typing import NamedTuple
 
-from momlint.analysers.bridged.arrivals import Spot
+from momlint.analysers.bridged.arrivals import Spot, members_of
 from momlint.analysers.bridged.classes import Passed, Rewritten, TopicClass
+from momlint.analysers.bridged.cross_check import Claim, CrossCheck, OutageClaim
 from momlint.analysers.bridged.following import Followed, Follower, with_demand
 from momlint.analysers.bridged.form import Relay, texts
 from momlint.analysers.bridged.graph import MAX_STATES, Copy, Guards, sends
@@ -42,10 +45,13 @@ class Risk(NamedTuple):
     durability: Durability
 
 
-def check_durability(relay: Relay, configured: Mapping[str, LinkDurability]) -> tuple[int, list[Draft]]:
-    """Return the number of routes that must be durable, and the findings about them. Raises `TooLarge`.
+def check_durability(
+    relay: Relay, configured: Mapping[str, LinkDurability], cross_check: CrossCheck
+) -> tuple[int, list[Draft]]:
+    """Return the number of routes that must be durable, and the findings about them.
 
     `configured` holds the links that come from broker configuration. A route that never delivers is left to MOM803.
+    Raises `TooLarge`, or `ReplayError` if the engines disagree.
     """
     requirements = requirements_of(relay)
     durable = [requirement for requirement in requirements if requirement.topic.durable]
@@ -53,7 +59,9 @@ def check_durability(relay: Relay, configured: Mapping[str, LinkDurability]) -> 
     check = _Check(follower.relay, [configured.get(link.id) for link in relay.topology.links])
     for requirement in durable:
         for followed in follower.follow(requirement):
-            check.add(requirement, followed)
+            claims = check.add(requirement, followed)
+            if first := next(claims, None):
+                cross_check.outages(follower.relay, followed.found, chain([first], claims), check.link_of)
     return sum(requirement.routes for requirement in durable), [_draft(relay, risk) for risk in check.risks.values()]
 
 
@@ -77,22 +85,28 @@ class _Check:
     def _of(self, step: Passed) -> Durability:
         return self._durability[step.arc][step.entry]
 
-    def add(self, requirement: Requirement, followed: Followed) -> None:
-        """Record the risks of one class of a requirement's topics."""
+    def add(self, requirement: Requirement, followed: Followed) -> Iterator[OutageClaim]:
+        """Record the risks of one class of a requirement's topics. Return claims for them and for the safe routes."""
         found = followed.found
+        claims: list[OutageClaim] = []
+        exposed: dict[int, int] = defaultdict(int)
         if all(self._of(step).state == "kept" for steps in found.steps.values() for step in steps):
-            return
+            return _safe_routes(followed, exposed)
         for source in followed.arrivals.senders:
             paths = followed.arrivals.paths_from(source)
             outages = _Outages(self, found, source)
             for number, spots in followed.accepted.items():
                 if self._counts["lost"] >= MAX_FINDINGS:
-                    return
+                    return iter(claims)
                 if not any(spot in paths.spots for spot in spots):
                     continue
                 path = paths.to_nearest(spots)
                 for step, cause, stated in self._weak_steps(path):
-                    if self._is_settled(cause, stated) or outages.delivers(step, spots, certainly=True):
+                    is_settled = self._is_settled(cause, stated)
+                    if not is_settled and outages.delivers(step, spots, certainly=True):
+                        continue
+                    exposed[number] |= 1 << source
+                    if is_settled:
                         continue
                     is_doubtful = stated.state == "lost" and outages.delivers(step, spots, certainly=False)
                     durability = Durability("unknown", phrase("other-path-unknown")) if is_doubtful else stated
@@ -101,6 +115,11 @@ class _Check:
                         risk = Risk(requirement, source, subscriber, topic, path, step, cause, durability)
                         self.risks[_setting(cause, durability)] = risk
                         self._counts[durability.state] += 1
+                        lost, connection = Claim((source,), (spots,), False), self.connection(step)
+                        claims.append(OutageClaim(lost, connection))
+                        if stated.state == "lost":
+                            claims.append(OutageClaim(lost._replace(arrives=is_doubtful), connection, certainly=False))
+        return chain(claims, _safe_routes(followed, exposed))
 
     def _is_settled(self, cause: Passed, durability: Durability) -> bool:
         return _setting(cause, durability) in self.risks or self._counts[durability.state] >= MAX_FINDINGS
@@ -146,6 +165,10 @@ class _Check:
         """Return what identifies the links that are down together with that of `step`."""
         return self._connections[step.arc]
 
+    def link_of(self, step: Passed) -> tuple[Hashable, Durability]:
+        """Return the connection and the durability of a step."""
+        return self.connection(step), self._of(step)
+
 
 class _Outages:
     """Where the messages of one class and publisher arrive after each outage."""
@@ -160,6 +183,18 @@ class _Outages:
         if key not in self._reached:
             self._reached[key] = self._check.reached(self._found, self._source, key[0], certainly=certainly)
         return not self._reached[key].isdisjoint(spots)
+
+
+def _safe_routes(followed: Followed, exposed: Mapping[int, int]) -> Iterator[OutageClaim]:
+    """Claim that each route that delivers survives every outage, except from the `exposed` origins of a subscriber."""
+    targets: dict[int, list[Sequence[Spot]]] = defaultdict(list)
+    for number, spots in followed.accepted.items():
+        origins = 0
+        for spot in spots:
+            origins |= followed.arrivals.spots.get(spot, 0)
+        if safe := origins & ~exposed.get(number, 0):
+            targets[safe].append(spots)
+    return (OutageClaim(Claim([*members_of(safe)], reached, True)) for safe, reached in targets.items())
 
 
 def _keeps(durability: Durability, is_lowered: bool, certainly: bool) -> bool:

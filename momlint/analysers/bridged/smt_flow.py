@@ -10,7 +10,7 @@ from collections import defaultdict
 from collections.abc import Iterable, Iterator, Sequence
 from typing import NamedTuple, TypeAlias
 
-from momlint.analysers.bridged.classes import Rewritten, TopicClass
+from momlint.analysers.bridged.classes import Passed, Rewritten, TopicClass
 from momlint.analysers.bridged.form import Arc, Relay
 from momlint.analysers.bridged.ports import Family
 from momlint.base.rendering import template
@@ -26,6 +26,37 @@ class _Memory(NamedTuple):
 
     counters: tuple[int, ...]
     visited: frozenset[str]
+
+
+class Hop(NamedTuple):
+    """A step of a message. A broker that forwards only once takes it only if it cannot take the steps in `rivals`."""
+
+    step: Passed
+    rivals: tuple[Passed, ...]
+
+
+class OutageLink(NamedTuple):
+    """The number of a link's connection, and the fields of its `Durability` that decide where a message arrives."""
+
+    connection: int
+    state: str
+    lowers_qos: bool
+    needs_qos: bool
+
+
+class OutageQuery(NamedTuple):
+    """The input of the template for outages, which describes the fields. `hops` starts at the node `first_hop`."""
+
+    sources: tuple[Nodes, ...]
+    first_hop: int
+    hops: tuple[tuple[OutageLink, tuple[OutageLink, ...]], ...]
+    connections: int
+    claims: tuple[tuple[Nodes, tuple[Nodes, ...], int | None, bool], ...]
+
+    def script(self) -> str:
+        """Return the SMT-LIB script."""
+        hops = dict(enumerate(self.hops, self.first_hop))
+        return template("relay_outage.smt2.j2").render(self._asdict(), hops=hops)
 
 
 class Flow(NamedTuple):
@@ -73,14 +104,16 @@ def named(letter: str, numbers: Iterable[int]) -> list[str]:
 
 def unroll(relay: Relay, found: TopicClass, starts: Sequence[Place]) -> tuple[Flow, list[Place], bool]:
     """Return the flow of a class from `starts`, the places that it reaches, and whether its topic keeps growing."""
-    return unroll_arcs(relay, found, starts)[:3]
+    return unroll_hops(relay, found, starts)[:3]
 
 
-def unroll_arcs(relay: Relay, found: TopicClass, starts: Sequence[Place]) -> tuple[Flow, list[Place], bool, list[Arc]]:
-    """Like `unroll`, but also return the arc of each hop. The hops are the nodes that follow the starts."""
-    arcs: list[Arc] = []
+def unroll_hops(
+    relay: Relay, found: TopicClass, starts: Sequence[Place], *, spare: bool = False
+) -> tuple[Flow, list[Place], bool, list[Hop]]:
+    """Like `unroll`, but also return the hops, which are the nodes after the starts. `spare` adds those with rivals."""
+    crossed: list[Hop] = []
     numbers: dict[tuple[Place, _Memory], int] = {}
-    untaken = [[*_hops(relay, found, start, _empty(relay))] for start in starts]
+    untaken = [[*_hops(relay, found, start, _empty(relay), spare)] for start in starts]
     arriving: dict[int, dict[object, list[int]]] = defaultdict(dict)
     places: dict[Place, list[int]] = defaultdict(list)
     taken: list[tuple[int, object]] = []
@@ -88,20 +121,21 @@ def unroll_arcs(relay: Relay, found: TopicClass, starts: Sequence[Place]) -> tup
     grows = False
     for node, barred in waiting:
         hops, untaken[node] = untaken[node], [hop for hop in untaken[node] if hop[0] == barred]
-        for group, arc, place, memory in hops:
+        for group, hop, place, memory in hops:
+            arc = relay.arcs[hop.step.arc]
             if group == barred or place in found.deep:
                 grows = grows or group != barred
                 continue
             target = numbers.setdefault((place, memory), len(untaken))
             if target == len(untaken):
-                untaken.append([*_hops(relay, found, place, memory)] if relay.guards[arc.head].passes_on else [])
+                untaken.append([*_hops(relay, found, place, memory, spare)] if relay.guards[arc.head].passes_on else [])
             came = _barred_after(relay, arc)
             arriving[target].setdefault(came, []).append(len(starts) + len(taken))
             places[place].append(len(starts) + len(taken))
             taken.append((node, group))
-            arcs.append(arc)
+            crossed.append(hop)
             waiting.append((target, came))
-    return Flow(_sources(len(starts), taken, arriving), tuple(map(tuple, places.values()))), [*places], grows, arcs
+    return Flow(_sources(len(starts), taken, arriving), tuple(map(tuple, places.values()))), [*places], grows, crossed
 
 
 def _sources(
@@ -142,18 +176,23 @@ def _empty(relay: Relay) -> _Memory:
 
 
 def _hops(
-    relay: Relay, found: TopicClass, place: Place, memory: _Memory
-) -> Iterator[tuple[object, Arc, Place, _Memory]]:
+    relay: Relay, found: TopicClass, place: Place, memory: _Memory, spare: bool
+) -> Iterator[tuple[object, Hop, Place, _Memory]]:
     """Yield the hops from a place that only split horizon could block, each with its group."""
     once = relay.guards[place[0]].once
-    first: dict[Place, int] = {}
+    earlier: dict[Place, list[Passed]] = {}
     for step in found.steps[place]:
         arc = relay.arcs[step.arc]
         there = arc.head, step.topic
-        if _is_spent(arc, memory) or (once and not arc.forgets and first.setdefault(there, step.arc) != step.arc):
+        if _is_spent(arc, memory):
             continue
-        if (after := _cross(relay, arc, memory)) is not None:
-            yield _group(relay, arc), arc, there, after
+        rivals: tuple[Passed, ...] = ()
+        if once and not arc.forgets:
+            parallel = earlier.setdefault(there, [])
+            parallel.append(step)
+            rivals = tuple(parallel[: [other.arc for other in parallel].index(step.arc)])
+        if (spare or not rivals) and (after := _cross(relay, arc, memory)) is not None:
+            yield _group(relay, arc), Hop(step, rivals), there, after
 
 
 def _is_spent(arc: Arc, memory: _Memory) -> bool:
