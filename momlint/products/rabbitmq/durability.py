@@ -28,13 +28,14 @@ def expiry_durability(settings: JsonObject | None, prefix: str = "") -> Durabili
     if settings is None:
         return KEPT
     parts = []
-    for name, reason in (("message-ttl", "messages-expire"), ("expires", "queue-expires")):
+    for name in ("message-ttl", "expires"):
         key = prefix + name
         if key in settings:
             advice = f"remove `{key}` for this queue if the broker has room for the messages of the longest outage"
             value = settings.unchecked(key) or settings.key(key)
             is_set = value.text not in ("", "null", "none")
-            parts.append(lost_by(settings.document.broker, value, is_set, phrase(reason, key=key), advice))
+            reason = phrase("queue-expires", key=key) if name == "expires" else phrase("messages-expire", key=key)
+            parts.append(lost_by(settings.document.broker, value, is_set, reason, advice))
     return worst(*parts)
 
 
