@@ -7,10 +7,12 @@ from __future__ import annotations
 
 import json
 import re
+import time
 from collections.abc import Iterator, Mapping
 from contextlib import ExitStack
 from pathlib import Path
 from typing import Any, NamedTuple
+from urllib.error import HTTPError
 
 import pytest
 
@@ -73,7 +75,17 @@ def path_of(node: Rabbit, source: str, key: str, target: str, queue: str) -> out
         payloads.update(node.taken(target, queue))
         return payloads
 
-    return outages.Path(lambda text: node.publish(source, "x", key, text), received)
+    def publish(text: str, attempts: int = 10) -> None:
+        try:
+            node.publish(source, "x", key, text)
+        except HTTPError as error:
+            # The API answers 400 if a publication is not confirmed, as when a link's temporary queue is going away.
+            if error.code != 400 or attempts == 1:
+                raise
+            time.sleep(0.2)
+            publish(text, attempts - 1)
+
+    return outages.Path(publish, received)
 
 
 def write(folder: Path, brokers: Mapping[str, Json], requirements: str) -> Path:
