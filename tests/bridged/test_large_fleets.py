@@ -79,6 +79,8 @@ def test_reduction_keeps_the_findings(features: str, monkeypatch: pytest.MonkeyP
 @pytest.mark.parametrize("features", FLEETS)
 def test_work_per_edge_is_bounded_and_every_query_is_confirmed(features: str, monkeypatch: pytest.MonkeyPatch) -> None:
     edges, searched, sends = 200, [], graph.sends
+    # The search for the line to change repeats the whole check, within a budget of its own.
+    monkeypatch.setattr("momlint.lint.corrections._MAX_TRIALS", 0)
     monkeypatch.setattr(graph, "sends", lambda *given: searched.append(1) or sends(*given))
     result = lint_bytes(fleet(features, edges).encode(), "fleet.yaml", Options())
     assert {one.code for one in result.findings} == FLEETS[features]
