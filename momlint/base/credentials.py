@@ -11,14 +11,12 @@ class Credentials:
     `ranges` are offsets in its lines, joined by line feeds. `values` are secret wherever they appear as a word.
     """
 
-    def __init__(self) -> None:
-        self.ranges: set[tuple[int, int]] = set()
-        self.values: set[str] = set()
+    def __init__(self, ranges: Iterable[tuple[int, int]] = (), values: Iterable[str] = ()) -> None:
+        self.ranges = set(ranges)
+        self.values = set(values)
 
-    def update(self, other: Credentials) -> None:
-        """Add the credentials that another reader found in the same file."""
-        self.ranges |= other.ranges
-        self.values |= other.values
+    def __or__(self, other: Credentials) -> Credentials:
+        return Credentials(self.ranges | other.ranges, self.values | other.values)
 
 
 class SourceLines(list[str]):

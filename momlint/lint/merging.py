@@ -7,7 +7,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
-from momlint.base.credentials import credentials_of
+from momlint.base.credentials import SourceLines, credentials_of
 from momlint.findings import (
     Finding,
     Problem,
@@ -49,9 +49,8 @@ def merge(results: Iterable[FileResult], options: Options) -> Report:
         findings.update(result.findings)
         # A worker drops the text of a file without findings, but another deployment may have some in it.
         for file, lines in result.sources.items():
-            earlier = report.sources.get(file, lines)
-            credentials_of(lines).update(credentials_of(earlier))
-            report.sources[file] = lines or earlier
+            if (earlier := report.sources.setdefault(file, lines)) is not lines:
+                report.sources[file] = SourceLines(lines or earlier, credentials_of(lines) | credentials_of(earlier))
         suppressions.update(result.suppressions)
         report.sections += result.sections
         report.certificates += result.certificates

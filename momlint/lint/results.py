@@ -7,6 +7,7 @@ from dataclasses import field, fields
 from typing import TYPE_CHECKING, NamedTuple, TypeAlias
 
 from momlint.analysers.catalogue import rule_name
+from momlint.base.credentials import SourceLines
 from momlint.base.records import dataclass
 from momlint.findings import (
     RENAMED_RULES,
@@ -51,7 +52,7 @@ class FileResult:
     findings: list[Finding] = field(default_factory=list)
     summary: Summary = field(default_factory=Summary)
     proof: Proof = field(default_factory=Proof)
-    sources: dict[str, Sequence[str]] = field(default_factory=dict)
+    sources: dict[str, SourceLines | Sequence[str]] = field(default_factory=dict)
     suppressions: dict[str, list[Suppression]] = field(default_factory=dict)
     failure: str | None = None
     faults: list[str] = field(default_factory=list)

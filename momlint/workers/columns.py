@@ -36,6 +36,7 @@ from typing import Any, Literal, NamedTuple, Union, get_args, get_origin, get_ty
 import numpy as np
 import pyarrow as pa
 
+from momlint.base.credentials import Credentials, SourceLines, credentials_of
 from momlint.base.phrasing import Phrase
 
 #: The column with the number of the unit.
@@ -110,6 +111,8 @@ def column_of(kind: Any) -> Column:
         return _converted(_TEXT, json.dumps, json.loads)
     if arguments == (Phrase, str):
         return _converted(_TEXT, lambda text: json.dumps(_phrase_data(text)), _phrase_from_json)
+    if arguments[:1] == (SourceLines,):
+        return _converted(column_of(tuple[list[str], list[tuple[int, int]], list[str]]), _lines_data, _lines_from_data)
     if origin in {Union, types.UnionType} and len(arguments) == 2 and arguments[1] is type(None):
         return _optional(column_of(arguments[0]))
     if origin in {Union, types.UnionType}:
@@ -167,6 +170,17 @@ def _phrase_from_json(text: str) -> Any:
         return Phrase(data["text"], data["reason"], fields, data["recorded"])
 
     return json.loads(text, object_hook=restored)
+
+
+def _lines_data(lines: Sequence[str]) -> tuple[Sequence[str], set[tuple[int, int]], set[str]]:
+    """Return the lines of a file with its credentials, which the driver must mask."""
+    credentials = credentials_of(lines)
+    return lines, credentials.ranges, credentials.values
+
+
+def _lines_from_data(data: tuple[list[str], list[tuple[int, int]], list[str]]) -> Sequence[str]:
+    lines, ranges, values = data
+    return SourceLines(lines, Credentials(ranges, values)) if lines or ranges or values else ()
 
 
 def _optional(inner: Column) -> Column:
