@@ -14,15 +14,15 @@ from itertools import pairwise
 
 from momlint.base.components import connected
 from momlint.base.hosts import ANY_HOST, is_loopback
-from momlint.network.broker import Broker
+from momlint.inputs.outlines import Outline
 from momlint.products.naming import stem_of
 
 _ANY = "localhost"
 
 
-def port_alternatives(groups: Iterable[Sequence[Broker]]) -> Iterator[dict[str, str]]:
+def port_alternatives(groups: Iterable[Sequence[Outline]]) -> Iterator[dict[str, str]]:
     """Merge groups of files that are named like alternatives. Yield the variant name of each file of a merged group."""
-    folders: dict[tuple[str, str], list[Sequence[Broker]]] = defaultdict(list)
+    folders: dict[tuple[str, str], list[Sequence[Outline]]] = defaultdict(list)
     for group in groups:
         if not ((family := group[0].family).routed or family.is_client):
             folders[os.path.dirname(group[0].file), family.name].append(group)
@@ -36,7 +36,7 @@ def port_alternatives(groups: Iterable[Sequence[Broker]]) -> Iterator[dict[str, 
                 yield _variant_names(sorted(broker.file for broker in merged))
 
 
-def _clashes(brokers: Sequence[Broker]) -> Iterator[tuple[str, str]]:
+def _clashes(brokers: Sequence[Outline]) -> Iterator[tuple[str, str]]:
     """Yield the pairs of files that bind the same address and port."""
     dialled = {broker: _local_ports(broker) - broker.ports for broker in brokers}
     used = set().union(*dialled.values())
@@ -54,8 +54,8 @@ def _clashes(brokers: Sequence[Broker]) -> Iterator[tuple[str, str]]:
         yield from pairwise(files)
 
 
-def _local_ports(broker: Broker) -> set[int | None]:
-    return {address.port for address in broker.addresses() if is_loopback(address.host)}
+def _local_ports(broker: Outline) -> set[int | None]:
+    return {address.port for address in broker.addresses if is_loopback(address.host)}
 
 
 def _variant_names(files: Sequence[str]) -> dict[str, str]:
@@ -69,20 +69,20 @@ def _variant_names(files: Sequence[str]) -> dict[str, str]:
     return names if is_unique else {file: os.path.basename(file) for file in files}
 
 
-def connect_to_each_other(group: Sequence[Broker]) -> bool:
+def connect_to_each_other(group: Sequence[Outline]) -> bool:
     """Return whether files that look like alternatives are really different brokers."""
     for broker in group:
         own_ports = broker.ports
         for other in group:
             names = {stem_of(other.file).lower(), other.called} - {stem_of(broker.file).lower(), broker.called}
             ports = other.ports - own_ports
-            for address in broker.addresses():
+            for address in broker.addresses:
                 if address.host.partition(".")[0] in names or (is_loopback(address.host) and address.port in ports):
                     return True
     return False
 
 
-def likeness(first: Broker, second: Broker) -> float:
+def likeness(first: str, second: str) -> float:
     """Return the share of the words of two configurations that both have. Numbers do not count."""
-    ours, theirs = ({*re.findall(r"[^\W\d]+", broker.texts[0][1].text)} for broker in (first, second))
+    ours, theirs = ({*re.findall(r"[^\W\d]+", text)} for text in (first, second))
     return len(ours & theirs) / max(len(ours | theirs), 1)

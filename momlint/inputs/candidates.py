@@ -8,21 +8,20 @@ from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from functools import partial
 
-from momlint.base.progress import counting
 from momlint.base.read_cache import real_path
 from momlint.findings import Problem
 from momlint.formats.model import Project, Service
 from momlint.formats.registry import DOCUMENT
 from momlint.inputs.alternatives import connect_to_each_other, port_alternatives
-from momlint.inputs.brokers import BROKERS, read_loose, read_service
+from momlint.inputs.brokers import BROKERS, read_service
 from momlint.inputs.claims import Claims
 from momlint.inputs.endpoints import Endpoint, Placement
 from momlint.inputs.kinds import TOPOLOGY
 from momlint.inputs.model import LooseFile, Package, Workspace, attempt, enclosing_folders
+from momlint.inputs.outlines import Outline, outline_of, read_outline, read_outlines
 from momlint.inputs.packages import read_packages
 from momlint.inputs.resolving import AddressIndex
 from momlint.inputs.unloaded import Mounted, mounted_configs, unloaded_links
-from momlint.network.broker import Broker
 from momlint.network.peers import PeerKey, Resolution
 from momlint.products.naming import host_names_of, split_variant, stem_of
 from momlint.products.registry import PRODUCTS
@@ -73,7 +72,7 @@ def collect(
             packaged = [*failed, *_packaged(_configured(readable, workspace), claimed, workspace)]
     covered.update(real_path(file) for one in readable.values() for file in one.covers)
     brokers = [one.broker for candidate in packaged for one in candidate.endpoints]
-    taken = {*claimed, *covered, *(real_path(file) for broker in brokers for file, _ in broker.texts)}
+    taken = {*claimed, *covered, *(real_path(file) for broker in brokers for file in broker.files)}
     loose = {file: kind for file, kind in kinds.items() if kind in PRODUCTS and real_path(file) not in taken}
     with collector_paused():
         standalone = [*_loose(loose, packaged, workspace)]
@@ -138,24 +137,19 @@ def _packaged(
             services = tuple(one.name or "" for one in endpoints)
         else:
             continue
-        used = [file for one in endpoints or () for file, _ in one.broker.texts if file not in one.broker.origins]
-        running = {endpoint.name: endpoint.broker for endpoint in endpoints or ()}
+        running = {endpoint.name: endpoint.packaged for endpoint in endpoints or () if endpoint.packaged}
+        used = [file for broker in running.values() for file, _ in broker.texts if file not in broker.origins]
+        used += (file for broker in running.values() for file in broker.consulted)
         visible = [
             mounted
             for service in project.services
             if service.name in running
             for mounted in mounted_configs(running[service.name], service, project)
         ]
-        inputs = [
-            project.file,
-            *project.texts,
-            *used,
-            *(file for one in endpoints or () for file in one.broker.consulted),
-        ]
-        inputs = [file for file in inputs if file not in project.origins]
+        inputs = [file for file in (project.file, *project.texts, *used) if file not in project.origins]
         source = package._replace(services=services)
-        for one in endpoints or ():
-            BROKERS.put((package, one.name), workspace, one.broker)
+        for name, broker in running.items():
+            BROKERS.put((package, name), workspace, broker)
         yield Candidate(source, project.file, project.variant, inputs, endpoints or [], visible)
 
 
@@ -191,8 +185,9 @@ def _endpoints(project: Project, claimed: Collection[str], workspace: Workspace)
         )
         file_names = host_names_of(broker.file) if broker.has_config else frozenset()
         file_names |= owner.first_labels
-        endpoints.append(Endpoint(broker, project.file, project.variant, folders, file_names, name, [], placement))
-        endpoints[-1].unused_in = project.omitted_from
+        endpoint = Endpoint(outline_of(broker), project.file, project.variant, folders, file_names, name, [], placement)
+        endpoint.unused_in, endpoint.packaged = project.omitted_from, broker
+        endpoints.append(endpoint)
     return endpoints
 
 
@@ -201,19 +196,17 @@ def _host_names(service: Service) -> frozenset[tuple[str, str]]:
 
 
 def _loose(kinds: Mapping[str, str], packaged: Sequence[Candidate], workspace: Workspace) -> Iterator[Candidate]:
-    brokers: dict[str, Broker] = {}
-    for file, kind in counting("reading file", kinds.items()):
-        broker = attempt(partial(_read_and_keep, file, kind, workspace))
+    brokers: dict[str, Outline] = {}
+    for file, broker in read_outlines(kinds, workspace).items():
         if broker is None:
-            yield Candidate(LooseFile(file, kind), file, "", [file], [])
+            yield Candidate(LooseFile(file, kinds[file]), file, "", [file], [])
         else:
             brokers[file] = broker
     orphans = _orphaned_fragments(_without_fragments(brokers))
     for file, siblings in orphans.items():
-        read = partial(_read_and_keep, file, kinds[file], workspace, siblings)
-        brokers[file] = attempt(read) or brokers[file]
-    alternatives: dict[tuple[str, str], list[Broker]] = defaultdict(list)
-    addressed = {address.host.partition(".")[0] for broker in brokers.values() for address in broker.addresses()}
+        brokers[file] = read_outline(file, kinds[file], workspace, siblings) or brokers[file]
+    alternatives: dict[tuple[str, str], list[Outline]] = defaultdict(list)
+    addressed = {address.host.partition(".")[0] for broker in brokers.values() for address in broker.addresses}
     for broker in _without_fragments(brokers):
         alternatives[split_variant(broker.file, addressed)[0], broker.kind].append(broker)
     mounted = {split_variant(one.broker.file)[0]: one.slot for candidate in packaged for one in candidate.endpoints}
@@ -245,15 +238,8 @@ def _loose(kinds: Mapping[str, str], packaged: Sequence[Candidate], workspace: W
                 names.add(stem_of(base).lower())
             endpoint = Endpoint(broker, slot, variant, enclosing_folders(file), frozenset(names))
             endpoint.unused_in = frozenset(mounting.get(file, ()))
-            files = [*(name for name, _ in broker.texts if name not in broker.origins), *broker.consulted]
             source = LooseFile(file, broker.kind, name, orphans.get(file, ()))
-            yield Candidate(source, slot, variant, files, [endpoint], shares_port=file in by_port)
-
-
-def _read_and_keep(file: str, kind: str, workspace: Workspace, siblings: tuple[str, ...] = ()) -> Broker:
-    broker = read_loose(file, kind, workspace, siblings)
-    BROKERS.put((file, siblings), workspace, broker)
-    return broker
+            yield Candidate(source, slot, variant, [*broker.inputs], [endpoint], shares_port=file in by_port)
 
 
 def _mounting_slots(packaged: Sequence[Candidate]) -> dict[str, set[str]]:
@@ -301,9 +287,9 @@ def _without_unloaded(
     return kept
 
 
-def _orphaned_fragments(brokers: Sequence[Broker]) -> dict[str, tuple[str, ...]]:
+def _orphaned_fragments(brokers: Sequence[Outline]) -> dict[str, tuple[str, ...]]:
     """Return the first Mosquitto file of each ``conf.d`` folder that nothing includes, with the names of the others."""
-    folders: dict[str, list[Broker]] = defaultdict(list)
+    folders: dict[str, list[Outline]] = defaultdict(list)
     for broker in brokers:
         folder = os.path.dirname(broker.file)
         if broker.kind == "mosquitto" and os.path.basename(folder) == "conf.d" and not split_variant(broker.file)[1]:
@@ -315,15 +301,15 @@ def _orphaned_fragments(brokers: Sequence[Broker]) -> dict[str, tuple[str, ...]]
     }
 
 
-def _can_be_one_broker(fragments: Sequence[Broker]) -> bool:
+def _can_be_one_broker(fragments: Sequence[Outline]) -> bool:
     """Return whether the fragments have different bridge names and do not connect to each other."""
-    ids = [route.id for fragment in fragments for route in fragment.routes]
+    ids = [id_ for fragment in fragments for id_ in fragment.route_ids]
     return len(set(ids)) == len(ids) and not connect_to_each_other(fragments)
 
 
-def _without_fragments(brokers: Mapping[str, Broker]) -> list[Broker]:
+def _without_fragments(brokers: Mapping[str, Outline]) -> list[Outline]:
     """Remove the files that another broker includes. Of files that include each other, the first one remains."""
-    includes = {file: {real_path(name) for name, _ in one.texts[1:]} for file, one in brokers.items()}
+    includes = {file: {real_path(name) for name in one.files[1:]} for file, one in brokers.items()}
     included = {name for names in includes.values() for name in names}
     covered: set[str] = set()
     kept = []

@@ -5,15 +5,19 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
+from typing import TypeVar
 
 from momlint.base.hosts import server_name
 from momlint.inputs.claims import Claims
+from momlint.inputs.outlines import Outline
 from momlint.network.broker import Broker
+
+B = TypeVar("B", Broker, Outline)
 
 _MAX_ALIASES = 8
 
 
-def cluster_aliases(brokers: Sequence[Broker], claims: Claims) -> dict[str, str]:
+def cluster_aliases(brokers: Sequence[Outline], claims: Claims) -> dict[str, str]:
     """Map each claimed server to the identifier of the cluster behind it."""
     nodes = (node for broker in brokers if broker.shares_nodes for node in broker.nodes)
     servers = sorted({server for node in nodes for server in node.hosts if " " not in server})
@@ -33,7 +37,7 @@ def cluster_aliases(brokers: Sequence[Broker], claims: Claims) -> dict[str, str]
     return {server: other for server, other in aliases.items() if len(files[other]) < 2}
 
 
-def with_aliases(broker: Broker, aliases: Mapping[str, str]) -> Broker:
+def with_aliases(broker: B, aliases: Mapping[str, str]) -> B:
     """Add the identifiers in `aliases` to a replicator's clusters, unless it uses one of them for another cluster."""
     if not aliases or not broker.shares_nodes:
         return broker

@@ -6,14 +6,14 @@ from collections.abc import Iterable, Iterator, Sequence
 from itertools import pairwise
 
 from momlint.inputs.endpoints import Endpoint
-from momlint.network.broker import Broker
-from momlint.products.discovery import Member, segments
+from momlint.inputs.outlines import Outline
+from momlint.products.discovery import segments
 from momlint.products.naming import stem_of
 
 
 def discovery_edges(endpoints: Iterable[Endpoint]) -> Iterator[tuple[str, str]]:
     """Yield the pairs of slots whose brokers share a discovery group."""
-    loose = [one for one in endpoints if one.placement is None and isinstance(one.broker.settings, Member)]
+    loose = [one for one in endpoints if one.placement is None and one.broker.settings is not None]
     for kind in sorted({one.broker.kind for one in loose}):
         brokers = {one.slot: one.broker for one in loose if one.broker.kind == kind}
         slots = {broker.id: slot for slot, broker in brokers.items()}
@@ -21,8 +21,8 @@ def discovery_edges(endpoints: Iterable[Endpoint]) -> Iterator[tuple[str, str]]:
             yield from pairwise(slots[one.id] for one in members)
 
 
-def _distinct_segments(brokers: Sequence[Broker]) -> Iterator[list[Broker]]:
+def _distinct_segments(brokers: Sequence[Outline]) -> Iterator[list[Outline]]:
     """Yield the segments, except those whose files all have the same name and content. Such files are copies."""
     for members in segments(brokers):
-        if len({(stem_of(one.file), *(text.text for _, text in one.texts)) for one in members}) > 1:
+        if len({(stem_of(one.file), one.digest) for one in members}) > 1:
             yield members

@@ -11,7 +11,6 @@ from itertools import pairwise
 from momlint.base.components import connected
 from momlint.base.hosts import is_loopback
 from momlint.base.labels import VARIANT_WORDS
-from momlint.base.loading import load
 from momlint.inputs.discovery_edges import discovery_edges
 from momlint.inputs.endpoints import Endpoint
 from momlint.inputs.model import Workspace, enclosing_folders
@@ -41,13 +40,22 @@ def _evidence(
     source: Endpoint, peers: Mapping[PeerKey, Resolution], *, with_brokers: bool
 ) -> Mapping[PeerKey, Resolution]:
     """Keep the addresses that join a deployment. Unless `with_brokers`, drop those between routers and brokers."""
-    routing = source.broker.family.routing
+    router = source.broker.router
     if source.broker.family.is_client and not with_brokers:
         return {}
-    if routing is None:
+    if router is None:
         return peers if with_brokers else {key: found for key, found in peers.items() if found.kind != "foreign"}
-    hooks = (routing.router_peers, routing.broker_peers) if with_brokers else (routing.router_peers,)
-    return {key: found for hook in hooks for key, found in load(hook)(source.broker, peers).items()}
+    # A shared broker or external host is no evidence of a shared network.
+    to_routers = {
+        key: found
+        for key, found in peers.items()
+        if found.kind == "found" or (key[1:] in router.routers and (found.targets or is_loopback(key[1])))
+    }
+    return to_routers | {
+        key: found
+        for key, found in (peers.items() if with_brokers else ())
+        if found.kind == "foreign" or (found.kind == "external" and key[1:] in router.brokers)
+    }
 
 
 def _edges(peers: Peers, workspace: Workspace) -> list[tuple[str, str]]:
@@ -102,8 +110,7 @@ def _site_edges(peers: Peers) -> Iterator[tuple[str, str]]:
             shared = frozenset(one for one in external if re.search(r"\.[a-z]", one[0]))  # Other names may be local.
             keys: list[object] = [(words[0], one) for one in shared if len(words) > 1]
             for key in [*keys, shared] if len(shared) > 1 else keys:
-                content = "".join(text.text for _, text in broker.texts)
-                sites[parent, broker.family.name, key].setdefault(content, source.slot)
+                sites[parent, broker.family.name, key].setdefault(broker.digest, source.slot)
     for slots in sites.values():
         yield from pairwise(slots.values())
 
@@ -116,8 +123,7 @@ def _router_edges(peers: Peers) -> Iterator[tuple[str, str]]:
     siblings: dict[str, list[Endpoint]] = defaultdict(list)
     for one in peers:
         broker = one.broker
-        routing = broker.family.routing
-        is_router = routing and one.placement is None and not broker.fragment and load(routing.takes_part)(broker)
+        is_router = broker.router and broker.router.takes_part and one.placement is None and not broker.fragment
         if is_router and VARIANT_WORDS.isdisjoint(re.split(r"[\W_]", stem_of(broker.file).lower())):
             siblings[os.path.dirname(own_folder(broker.file) or os.path.abspath(broker.file))].append(one)
     for group in siblings.values():
@@ -181,6 +187,4 @@ def _are_numbered_alternatives(endpoints: Sequence[Endpoint], folder: str) -> bo
 
 def _flows(endpoint: Endpoint) -> set[tuple[frozenset[str], frozenset[str]]]:
     hosts = {node.key: node.hosts for node in endpoint.broker.nodes}
-    return {
-        (hosts[route.local.key], hosts[route.remote.key]) for route in endpoint.broker.routes if route.remote.broker
-    }
+    return {(hosts[local], hosts[remote]) for local, remote in endpoint.broker.flows}

@@ -8,6 +8,7 @@ from functools import cached_property
 from typing import NamedTuple
 
 from momlint.base.hosts import CLUSTER_NETWORK
+from momlint.inputs.outlines import Outline, outline_of
 from momlint.network.addresses import Address
 from momlint.network.broker import Broker
 from momlint.products.naming import host_names_of
@@ -49,7 +50,7 @@ class Endpoint:
     Endpoints with the same `slot` and `variant` always run together. Those that differ only in `variant` never do.
     """
 
-    broker: Broker
+    broker: Outline
     slot: str
     variant: str = ""
     folders: tuple[str, ...] = ("",)
@@ -59,6 +60,8 @@ class Endpoint:
     placement: Placement | None = None
     #: The slots of the projects that mount this broker's file but never start it.
     unused_in: frozenset[str] = frozenset()
+    #: The whole configuration of a packaged broker. Another process may have read a standalone file.
+    packaged: Broker | None = None
 
     @property
     def identity(self) -> str:
@@ -68,7 +71,7 @@ class Endpoint:
     @cached_property
     def addresses(self) -> dict[tuple[str, int | None], Address]:
         """Return the addresses that the broker connects to, by host and port."""
-        return {(one.host, one.port): one for one in self.broker.addresses()}
+        return {(one.host, one.port): one for one in self.broker.addresses}
 
     @cached_property
     def ports(self) -> frozenset[int]:
@@ -77,14 +80,14 @@ class Endpoint:
 
     @cached_property
     def routes(self) -> frozenset[object]:
-        """Return the direction, addresses and filters of each route, without their locations."""
+        """Return the direction, addresses and filters of each route of a packaged broker, without their locations."""
         return frozenset(
             (
                 route.outward,
                 tuple((address.host, address.port) for address in route.addresses()),
                 tuple((entry.pattern, entry.strip, entry.add, entry.denied, entry.to) for entry in route.filters),
             )
-            for route in self.broker.routes
+            for route in (self.packaged.routes if self.packaged else ())
         )
 
     @cached_property
@@ -112,4 +115,4 @@ class Endpoint:
 
 def endpoint_of(broker: Broker) -> Endpoint:
     """Create the endpoint for a broker whose deployment is already known, so that folders do not matter."""
-    return Endpoint(broker, broker.id, file_names=host_names_of(broker.file))
+    return Endpoint(outline_of(broker), broker.id, file_names=host_names_of(broker.file))

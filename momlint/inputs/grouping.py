@@ -16,6 +16,7 @@ from momlint.base.labels import VARIANT_WORDS, reserve
 from momlint.base.read_cache import Parsed, real_path
 from momlint.formats.registry import FORMATS
 from momlint.inputs.alternatives import likeness
+from momlint.inputs.brokers import read_loose
 from momlint.inputs.candidates import Candidate, collect, resolve
 from momlint.inputs.cluster_aliases import cluster_aliases, with_aliases
 from momlint.inputs.edges import Peers, joined_slots, own_folder, router_groups
@@ -23,8 +24,8 @@ from momlint.inputs.endpoints import Endpoint
 from momlint.inputs.ignored import IGNORED, is_closed_link
 from momlint.inputs.kinds import UNREAD
 from momlint.inputs.model import Deployment, LooseFile, Package, Workspace, attempt, enclosing_folders
+from momlint.inputs.outlines import Outline
 from momlint.inputs.packagings import known_products
-from momlint.network.broker import Broker
 from momlint.network.peers import Resolution
 from momlint.products.naming import COMMON_WORDS, host_names_of, stem_of, unique_names
 from momlint.products.registry import PRODUCTS
@@ -63,7 +64,7 @@ def _grouped(kinds: Mapping[str, str], claimed: Collection[str], workspace: Work
     deployments = [
         _deployment(variant, chosen, peers, former, groups)._replace(aliases=tuple(aliases.items()))
         for group in connected(slots, edges)
-        for variant, chosen in _variants(_with_folder_variants([slots[slot] for slot in group], peers))
+        for variant, chosen in _variants(_with_folder_variants([slots[slot] for slot in group], peers), workspace)
     ]
     read = {*claimed, *(real_path(one.broker.file) for one in endpoints if one.broker.has_config)}
     unread = [
@@ -125,7 +126,7 @@ def _with_claimed_peers(peers: Peers, kinds: Mapping[str, str], claimed: Collect
         if kind in PRODUCTS and real_path(file) in claimed and stem_of(file) not in COMMON_WORDS
     }
 
-    def marked(broker: Broker, host: str, resolution: Resolution) -> Resolution:
+    def marked(broker: Outline, host: str, resolution: Resolution) -> Resolution:
         if resolution.kind == "private" or any(parent(broker.file) in folders[one] for one in resolution.targets):
             return resolution
         # A router's connectors lead to brokers of any family.
@@ -172,7 +173,7 @@ def _with_folder_variants(slots: Sequence[list[Candidate]], peers: Peers) -> lis
     return [*merged.values()]
 
 
-def _variants(slots: Sequence[Sequence[Candidate]]) -> Iterator[tuple[str, list[Candidate]]]:
+def _variants(slots: Sequence[Sequence[Candidate]], workspace: Workspace) -> Iterator[tuple[str, list[Candidate]]]:
     """Yield each deployment variant, with one configuration per broker. Every configuration appears."""
     labelled = []
     for slot in slots:
@@ -180,16 +181,23 @@ def _variants(slots: Sequence[Sequence[Candidate]]) -> Iterator[tuple[str, list[
         labelled.append({reserve(one.variant, taken): one for one in slot})
     for variant in sorted({label for slot in labelled if len(slot) > 1 for label in slot}) or [""]:
         named = [slot[variant] for slot in labelled if variant in slot]
-        yield variant, [slot.get(variant) or _counterpart(slot, named) for slot in labelled]
+        yield variant, [slot.get(variant) or _counterpart(slot, named, workspace) for slot in labelled]
 
 
-def _counterpart(slot: Mapping[str, Candidate], chosen: Sequence[Candidate]) -> Candidate:
+def _counterpart(slot: Mapping[str, Candidate], chosen: Sequence[Candidate], workspace: Workspace) -> Candidate:
     """Return the alternative that runs with `chosen`, if none has their variant name. It is usually the plain one."""
     alternatives = [slot[name] for name in sorted(slot)]
-    others = [endpoint.broker for candidate in chosen for endpoint in candidate.endpoints]
+    others = [endpoint for candidate in chosen for endpoint in candidate.endpoints]
     if not (alternatives[0].shares_port and others):
         return alternatives[0]
-    return max(alternatives, key=lambda candidate: likeness(candidate.endpoints[0].broker, others[0]))
+    text = _text_of(others[0], workspace)
+    return max(alternatives, key=lambda candidate: likeness(_text_of(candidate.endpoints[0], workspace), text))
+
+
+def _text_of(endpoint: Endpoint, workspace: Workspace) -> str:
+    """Return the text of a broker's main file. The check of its deployment reports a file that has gone."""
+    broker = endpoint.packaged or attempt(lambda: read_loose(endpoint.broker.file, endpoint.broker.kind, workspace))
+    return broker.texts[0][1].text if broker else ""
 
 
 def _deployment(
@@ -219,7 +227,7 @@ def _former_names(endpoints: Sequence[Endpoint]) -> dict[str, str]:
 
     In that version, all brokers with the same link protocol formed one topology.
     """
-    families: dict[str, dict[str, Broker]] = defaultdict(dict)
+    families: dict[str, dict[str, Outline]] = defaultdict(dict)
     for broker in sorted((one.broker for one in endpoints if one.broker.has_config), key=lambda one: one.file):
         is_loose = broker.id == broker.file
         families[broker.family.name][broker.file] = broker if is_loose else replace(broker, id=broker.file)

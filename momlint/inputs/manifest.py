@@ -44,6 +44,7 @@ def join_manifest(
 ) -> Lowered | None:
     """Join the files in the brokers' ``config`` keys. Return None if none of them can be read."""
     endpoints: dict[str, Endpoint] = {}
+    brokers: list[Broker] = []
     prefixes: dict[str, str] = {}
     others: list[str] = []
     declared: dict[tuple[str, int | None], str] = {}
@@ -67,6 +68,7 @@ def join_manifest(
                     reject(place, *conflict)
                     continue
                 endpoints[file] = replace(endpoint_of(broker), name=name, hosts=hosts)
+                brokers.append(broker)
                 if entry.prefix is not None:
                     prefixes[file] = entry.prefix
     if not endpoints:
@@ -75,7 +77,7 @@ def join_manifest(
     for id_, host, port in peers:
         if other := declared.get((host, port)) or declared.get((host, None)):
             peers[id_, host, port] = Resolution("declared", (other,))
-    brokers, packaged = packaged_peers([endpoint.broker for endpoint in endpoints.values()], peers, workspace)
+    brokers, packaged = packaged_peers(brokers, peers, workspace)
     names = {file: endpoint.name or "" for file, endpoint in endpoints.items()}
     settings = settings_of(loaded.checked, tuple(others), prefixes)
     return join(brokers, {**peers, **packaged}, names, settings, assumption)

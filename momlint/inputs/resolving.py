@@ -148,8 +148,7 @@ class AddressIndex:
 
     def _for_client(self, source: Endpoint, address: Address) -> Resolution:
         """Resolve the address of a client, which may use a broker of any product."""
-        ends = (end for route in source.broker.routes for end in (route.local, route.remote))
-        if any(end.protocol == "kafka" and address in end.addresses for end in ends):
+        if address in source.broker.clusters:
             # Only the files that name a Kafka cluster describe it, and any of them will do.
             found = self._nearest(source, [("cluster", server_name(address.host))])
             found = same_environment(source, found)

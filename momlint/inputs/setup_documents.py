@@ -42,8 +42,8 @@ def instructions(
         text = _text(file, workspace)
         several = [one for one in brokers if any(one.slot == it.slot and one.name != it.name for it in brokers)]
         names_broker = not reader.hosts_in(text).isdisjoint(_host_names(several))
-        if any(one.broker.routes or one.broker.peers for one in brokers):
-            if names_broker and reader.adds_links(text, [one.broker.settings for one in several]):
+        if any(one.broker.route_ids or one.broker.peers for one in brokers):
+            if names_broker and reader.adds_links(text, [one.packaged.settings for one in several if one.packaged]):
                 found.unread.add(file)
             continue
         if not several and not reader.needs_second_broker(text):

@@ -22,15 +22,22 @@ SEPARATORS: Final[dict[Syntax, str]] = {"mqtt": "/", "amqp": ".", "nats": ".", "
 _WILDCARDS: Final = {"amqp": ("*", "#"), "nats": ("*", ">"), "jms": ("*", ">"), "mqtt": ("+", "#")}
 
 
+class RouterLinks(NamedTuple):
+    """The settings of a router that decide which deployment and network it belongs to."""
+
+    #: Whether the router may be meant to link to other routers.
+    takes_part: bool
+    #: The hosts and ports that it connects to as a router.
+    routers: frozenset[tuple[str, int | None]]
+    #: Those of the brokers between which it moves messages.
+    brokers: frozenset[tuple[str, int | None]]
+
+
 class Routing(NamedTuple):
     """The functions that group the brokers of a family that forwards along least-cost paths."""
 
-    #: ``(router) -> bool`` says whether a router may be meant to link to other routers.
-    takes_part: str
-    #: ``(router, resolutions) -> resolutions`` keeps the addresses that are evidence of a shared network.
-    router_peers: str
-    #: The same for the addresses of brokers, which join a deployment without joining networks.
-    broker_peers: str
+    #: ``(router) -> RouterLinks``
+    links: str
     #: ``(routers, resolutions) -> Iterable[list[Broker]]`` splits routers into the networks that they should form.
     networks: str
     #: ``(networks, resolutions) -> Iterable[Broker]`` yields the routers that also take part in a bridged topology.

@@ -12,16 +12,29 @@ from collections import Counter, defaultdict
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, field
 from pathlib import PurePath
-from typing import TypeVar
+from typing import Protocol, TypeVar
 
 from momlint.base.labels import VARIANT_WORDS
 from momlint.base.phrasing import phrase
 from momlint.network.addresses import Address
-from momlint.network.broker import BrokerView, Settings
+from momlint.network.broker import Settings
 from momlint.network.locations import At
 from momlint.products.builder import BrokerBuilder
 
-B = TypeVar("B", bound=BrokerView)
+
+class Configured(Protocol):
+    """A broker, its builder or its outline."""
+
+    @property
+    def file(self) -> str:
+        """Return the name of the main file."""
+
+    @property
+    def settings(self) -> Settings | None:
+        """Return the product's own settings."""
+
+
+B = TypeVar("B", bound=Configured)
 
 
 @dataclass(slots=True)
@@ -37,7 +50,7 @@ class Member(Settings):
     backup: At | None = None
 
 
-def _member(broker: BrokerView) -> Member:
+def _member(broker: Configured) -> Member:
     return broker.settings if isinstance(broker.settings, Member) else Member()
 
 
@@ -60,7 +73,7 @@ def segments(brokers: Sequence[B]) -> Iterator[list[B]]:
             yield members
 
 
-def _folders(broker: BrokerView) -> list[str]:
+def _folders(broker: Configured) -> list[str]:
     return [str(one) for one in PurePath(os.path.abspath(broker.file)).parents]
 
 
@@ -90,6 +103,6 @@ class Discovery:
         return sorted(near or every, key=lambda one: _member(one).backup is not None)
 
 
-def _namespaces(broker: BrokerView) -> set[str]:
+def _namespaces(broker: Configured) -> set[str]:
     """Return the Kubernetes namespaces in a broker's own addresses. Discovery there uses a Service of one namespace."""
     return {name for host, _ in _member(broker).advertised for name in re.findall(r"\.([^.]+)\.svc\b", host)}

@@ -7,10 +7,9 @@ from collections import defaultdict
 from collections.abc import Container, Mapping, Sequence
 from functools import lru_cache
 from itertools import takewhile
-from typing import Final
+from typing import Final, Protocol
 
 from momlint.base.labels import VARIANT_WORDS, reserve
-from momlint.network.broker import Broker
 from momlint.products.registry import PRODUCTS, SUFFIXES, without_template_suffix
 
 #: Parts of a file name that describe the file and not its broker.
@@ -38,6 +37,22 @@ _FOLDER_WORDS: Final = frozenset(
 COMMON_WORDS: Final = _FILE_WORDS | VARIANT_WORDS | {"mqtt", "amqp", "rabbit", "mq", "amq", "kafka", "iot"}
 #: Folders that lie between a broker's own folder and its configuration.
 _LAYOUT_WORDS: Final = _FOLDER_WORDS | COMMON_WORDS | {"configs", "configuration", "cfg", "files", "templates", "data"}
+
+
+class Named(Protocol):
+    """A broker or its outline; see `momlint.network.broker.Broker`."""
+
+    @property
+    def id(self) -> str:
+        """Return the broker's id."""
+
+    @property
+    def file(self) -> str:
+        """Return the name of the main file."""
+
+    @property
+    def called(self) -> str | None:
+        """Return the name that the configuration gives the broker."""
 
 
 @lru_cache(maxsize=1 << 15)
@@ -89,7 +104,7 @@ def split_variant(file: str, addressed: Container[str] = ()) -> tuple[str, str]:
     return file, ""
 
 
-def unique_names(brokers: Sequence[Broker], preferred: Mapping[str, str]) -> dict[str, str]:
+def unique_names(brokers: Sequence[Named], preferred: Mapping[str, str]) -> dict[str, str]:
     """Return a unique name for each broker id. `preferred` has the names from a manifest or a packaging file."""
     names: dict[str, str] = {}
     taken: set[str] = set()
@@ -102,12 +117,12 @@ def unique_names(brokers: Sequence[Broker], preferred: Mapping[str, str]) -> dic
     return names
 
 
-def folder_names(brokers: Sequence[Broker], preferred: Mapping[str, str]) -> dict[str, str]:
+def folder_names(brokers: Sequence[Named], preferred: Mapping[str, str]) -> dict[str, str]:
     """Return a name such as ``eu/rabbit`` for each broker that shares its own name with others, by id.
 
     The prefix is the shortest run of folders that tells them apart. Brokers that no folder tells apart are omitted.
     """
-    namesakes: dict[str, list[Broker]] = defaultdict(list)
+    namesakes: dict[str, list[Named]] = defaultdict(list)
     for broker in brokers:
         namesakes[_own_name(broker, preferred)].append(broker)
     names: dict[str, str] = {}
@@ -130,11 +145,11 @@ def _shared(paths: Sequence[Sequence[str]]) -> int:
     return len([*takewhile(lambda folders: len({*folders}) == 1, zip(*paths, strict=False))])
 
 
-def _own_name(broker: Broker, preferred: Mapping[str, str]) -> str:
+def _own_name(broker: Named, preferred: Mapping[str, str]) -> str:
     return preferred.get(broker.id) or broker.called or stem_of(broker.file)
 
 
-def _folders(broker: Broker) -> list[str]:
+def _folders(broker: Named) -> list[str]:
     # The name of an embedded text continues after "#" with a path that the repository does not have.
     file = broker.file.partition("#")[0] if broker.id != broker.file else broker.file
     return [part for part in file.replace("\\", "/").split("/")[:-1] if part not in ("", ".", "..")]

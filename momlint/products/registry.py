@@ -35,6 +35,9 @@ PRODUCTS: Final[dict[str, Product]] = {
     )
 }
 MANAGED_SERVICES: Final[dict[str, ManagedService]] = {AWS.kind: AWS}
+FAMILIES: Final = {
+    entry.family.name: entry.family for table in (PRODUCTS, MANAGED_SERVICES) for entry in table.values()
+}
 #: The file name suffixes of all products.
 _ALL_SUFFIXES: Final = tuple(dict.fromkeys(suffix for one in PRODUCTS.values() for suffix in one.suffixes))
 #: The suffixes that suggest a broker's configuration. Topologies and packaging files are YAML too.

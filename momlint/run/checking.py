@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import os
-from contextlib import AbstractContextManager
+from contextlib import AbstractContextManager, ExitStack
 from dataclasses import replace
 from functools import partial
 from typing import TYPE_CHECKING
@@ -23,11 +23,13 @@ from momlint.run.arguments import Arguments, paths_of
 from momlint.run.options import baseline_path, build_options, config_of, exclusion, runner_options_of
 
 if TYPE_CHECKING:
-    from collections.abc import Callable
+    from collections.abc import Callable, Sequence
 
     from momlint.cache.results import Cache
     from momlint.findings import Finding, Report
     from momlint.run.config import Config
+    from momlint.workers.choose import Choice, RunnerOptions
+    from momlint.workers.work import Runner
 
 
 def _discard(_: str) -> None:
@@ -145,24 +147,38 @@ class Run:
         from momlint.lint import lint_units
 
         read_stdin = read_stdin and self.take_piped_packaging(read_stdin)
-        if self._runner is None:
-            with self.reading():
+        with self.reading():
+            if self._runner is None:
                 report = lint_units(self.units(supplements=True), self.options, read_stdin, progress)
-        else:
-            from momlint.workers.check import check_units
-            from momlint.workers.choose import choose
-
-            note_unrepeatable()  # The recording does not see what other processes read.
-            with self.reading():
-                units = self.units(supplements=True)
-            choice = choose(units, self._runner, progress, self.options.engine, self._note)
-            if self._runner.runner is not None or self._runner.master is not None:
-                self._note(choice.reason)
-            with choice.runner as runner:
-                report = check_units(units, self.options, runner, read_stdin, choice.limits, fetch=choice.fetch)
+            else:
+                report = self._check_with_workers(self._runner, read_stdin, progress)
         report.failures[:0] = self.failures
         report.summary.complete &= all(map(discover.is_nothing_found, self.failures))
         return report
+
+    def _check_with_workers(
+        self, options: RunnerOptions, read_stdin: Callable[[], bytes] | None, progress: Callable[[str], None]
+    ) -> Report:
+        from momlint.workers.check import check_units, read_on_workers
+        from momlint.workers.choose import choose
+
+        started: list[tuple[Runner, Choice]] = []
+
+        def runner_for(units: Sequence[Unit]) -> Runner:
+            """Return the runner that the first stage has chosen for its `units`."""
+            if not started:
+                choice = choose(units, options, progress, self.options.engine, self._note)
+                if options.runner is not None or options.master is not None:
+                    self._note(choice.reason)
+                started.append((stack.enter_context(choice.runner), choice))
+            return started[0][0]
+
+        note_unrepeatable()  # The recording does not see what other processes read.
+        with ExitStack() as stack:
+            read_on_workers(runner_for)
+            units = self.units(supplements=True)
+            runner, choice = runner_for(units), started[0][1]
+            return check_units(units, self.options, runner, read_stdin, choice.limits, fetch=choice.fetch)
 
     def _fail(self, *failures: str) -> None:
         allows_empty = self.arguments.allow_empty or self.settings.allow_empty

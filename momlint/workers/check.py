@@ -7,12 +7,15 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from functools import cache
 from typing import TYPE_CHECKING
 
-from momlint.inputs.model import Unit
+from momlint.base.read_cache import caching
+from momlint.inputs.model import Deployment, Unit, Workspace
+from momlint.inputs.outlines import READ_STAGE, Outline
 from momlint.inputs.units import units_of
 from momlint.lint import FileResult, FleetServices, Options, Tables, lint_stdin, merge
-from momlint.workers.expected import FEW, expected_seconds, size_of_unit
-from momlint.workers.files import CheckBytes, CheckFiles, CheckLargeFile, without_unused_sources
+from momlint.workers.expected import FEW, expected_seconds, reading_seconds, size_of_unit
+from momlint.workers.files import AttemptLargeFile, CheckBytes, CheckFiles, CheckLargeFile, without_unused_sources
 from momlint.workers.guard import Guard, ShardLimits
+from momlint.workers.reading import read_files
 from momlint.workers.serial import Serial
 from momlint.workers.spread import FROM
 
@@ -37,8 +40,23 @@ def check_files(
     fetch: Fetch | None = None,
 ) -> Report:
     """Group the files at `paths` and check them with `check_units`."""
-    units = units_of(paths, options.workspace(), supplements=True)
-    return check_units(units, options, runner, read_stdin, limits, large, least, fetch)
+    with caching():
+        if not isinstance(runner, Serial):
+            read_on_workers(lambda _: runner, least)
+        units = units_of(paths, options.workspace(), supplements=True)
+        return check_units(units, options, runner, read_stdin, limits, large, least, fetch)
+
+
+def read_on_workers(runner_for: Callable[[Sequence[Unit]], Runner], least: float = FROM) -> None:
+    """Let workers read the standalone files that the active cache's run groups, if that takes `least` CPU seconds."""
+
+    def stage(kinds: Mapping[str, str], workspace: Workspace) -> Mapping[str, Outline]:
+        seconds = [*map(reading_seconds, kinds)]
+        if len(kinds) < 2 or sum(seconds) < least:
+            return {}
+        return read_files(lambda: runner_for([Deployment("", tuple(kinds))]), kinds, seconds, workspace)
+
+    READ_STAGE.put(None, None, stage)
 
 
 def check_units(
@@ -63,6 +81,17 @@ def check_units(
     dominant = None if isinstance(runner, Serial) else _dominant(paths, options)
     results: dict[int, FileResult] = {}
 
+    def check_large(path: Unit, reading: float, tables: Tables | None) -> FileResult:
+        if not isinstance(path, str) and reading >= large and runner.is_remote:
+            # Distributing a query means reading the deployment again here, so the query must take longer than that.
+            check = CheckLargeFile(path, options, max(least, reading), tables)
+            (attempt,) = runner.run(AttemptLargeFile(check, runner.workers), [reading])
+            if attempt.result is not None:
+                return attempt.result
+        with Guard(limits or ShardLimits(), os.getcwd(), runner) as guard:
+            ((_, result),) = guard.run(CheckLargeFile(path, options, least, tables), [0])
+        return result
+
     def check(indices: Iterable[int], tables: Tables | None) -> None:
         spread: list[int] = []
         for index in indices:
@@ -75,8 +104,7 @@ def check_units(
             elif isinstance(path, str) and path in staged:
                 spread.append(index)
             elif index == dominant or (seconds[index] >= large and seconds[index] > sum(seconds) / 2):
-                with Guard(limits or ShardLimits(), os.getcwd(), runner) as guard:
-                    ((_, results[index]),) = guard.run(CheckLargeFile(path, options, least, tables), [0])
+                results[index] = check_large(path, seconds[index], tables)
             else:
                 spread.append(index)
         if spread:

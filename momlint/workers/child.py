@@ -73,6 +73,8 @@ def _listen(stream: IO[bytes], tasks: queue.SimpleQueue[Any]) -> None:
 class _Helper:
     """A runner in a child process that passes work to the parent's runner."""
 
+    is_remote = False
+
     def __init__(self, tasks: queue.SimpleQueue[Any], out: IO[bytes]) -> None:
         self.workers = int(os.environ.get(WORKERS, "0"))
         self._tasks = tasks

@@ -10,7 +10,8 @@ from functools import partial
 from typing import TYPE_CHECKING, Literal, NamedTuple, TypeAlias
 
 from momlint.analysers.interface import EngineChoice
-from momlint.inputs.model import Unit
+from momlint.base.phrasing import counted
+from momlint.inputs.model import Unit, file_count
 from momlint.workers.expected import expected_seconds
 from momlint.workers.guard import DEADLINE, ShardLimits
 from momlint.workers.measured import SPARK_FROM, Measured
@@ -75,7 +76,7 @@ def choose(
     limits = ShardLimits(options.seconds or DEADLINE, options.memory if options.memory is not None else _share(jobs))
     seconds = expected_seconds(paths, engine, limits, inspect=kind == "auto" and options.master is None)
     work = sum(seconds)
-    amount = f"{len(paths):,} file{'' if len(paths) == 1 else 's'}, about {_rounded(work)} s of work"
+    amount = f"{counted(sum(map(file_count, paths)), 'file')}, about {_rounded(work)} s of work"
     if kind == "spark":
         spark = on_spark(options.master or "local[*]", limits, say, options.conf)
         return Choice(spark, f"{amount}: Spark, as requested", limits, spark.fetch)

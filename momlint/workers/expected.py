@@ -3,18 +3,22 @@
 from __future__ import annotations
 
 import os
+import stat
 from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import Any, ClassVar
 
 from momlint.analysers.interface import EngineChoice
 from momlint.base.access import Access
-from momlint.inputs.model import Unit, first_file
+from momlint.base.read_cache import once_per_run
+from momlint.inputs.model import Unit, file_count, first_file
 from momlint.workers.guard import Guard, ShardLimits
 from momlint.workers.work import Fault, Work
 
 #: CPU seconds per file, mostly for the z3 cross-check (bench/bench_fleet.py).
 A_FILE = 0.055
+#: CPU seconds for each further file of a deployment (bench/bench_edges.py).
+A_CONFIG = 0.2e-3
 #: CPU seconds per byte, mostly for parsing.
 A_BYTE = 1.0e-6
 #: CPU seconds per byte with the SMT engine.
@@ -42,7 +46,10 @@ def expected_seconds(
     """
     by_smt = engine == "smt"
     sizes = [*map(size_of_unit, paths)]
-    seconds = [A_FILE + size * (A_BYTE_BY_SMT if by_smt else A_BYTE) for size in sizes]
+    seconds = [
+        A_FILE + (file_count(path) - 1) * A_CONFIG + size * (A_BYTE_BY_SMT if by_smt else A_BYTE)
+        for path, size in zip(paths, sizes, strict=True)
+    ]
     topologies = [index for index, path in enumerate(paths) if isinstance(path, str)] if len(paths) <= FEW else []
     small = [index for index in topologies if 0 < sizes[index] <= SMALL]
     if small and inspect:
@@ -81,12 +88,19 @@ def size_of_unit(unit: Unit) -> int:
     return size_of(unit) if isinstance(unit, str) else sum(map(size_of, unit.files))
 
 
+def reading_seconds(file: str) -> float:
+    """Estimate the CPU seconds needed to read a broker's configuration file."""
+    return A_CONFIG + size_of(file) * A_BYTE
+
+
+@once_per_run
 def size_of(path: str) -> int:
-    """Return the size of a file in bytes, or 0 if it is missing."""
+    """Return the size of a regular file in bytes, or 0 for any other path."""
     try:
-        return os.stat(path).st_size if os.path.isfile(path) else 0
-    except OSError:
+        status = os.stat(path)
+    except (OSError, ValueError):
         return 0  # the check reports the error
+    return status.st_size if stat.S_ISREG(status.st_mode) else 0
 
 
 def _of_colours(path: str, by_smt: bool) -> float:

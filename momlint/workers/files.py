@@ -2,10 +2,12 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
-from typing import Any, ClassVar
+from typing import Any, ClassVar, TypeVar
 
+from momlint.base.credentials import SourceLines, credentials_of
+from momlint.base.read_cache import caching
 from momlint.findings import Finding
 from momlint.inputs.model import first_file
 from momlint.lint import (
@@ -19,6 +21,8 @@ from momlint.lint import (
     undecided_file,
 )
 from momlint.workers.work import Fault, Runner, Work
+
+R = TypeVar("R")
 
 
 @dataclass(frozen=True, slots=True)
@@ -41,14 +45,11 @@ class CheckFiles(Work[FileResult]):
 
     def run(self, unit: int) -> FileResult:
         """Check one topology file or deployment."""
-        services = FleetServices(None, self.excerpts, self.tables)
-        return without_unused_sources(lint_unit(self.paths[unit], self.options, services))
+        return _checked(self.paths[unit], self.options, FleetServices(None, self.excerpts, self.tables))
 
     def undecided(self, unit: int, fault: Fault) -> FileResult:
         """Report the fault as MOM901 on the work unit's first file."""
-        named = self.paths[unit]
-        first = named if isinstance(named, str) else named.files[0]
-        return undecided_file(first, fault.reason, fault.help, self.options)
+        return undecided_file(first_file(self.paths[unit]), fault.reason, fault.help, self.options)
 
 
 @dataclass(frozen=True, slots=True)
@@ -67,9 +68,9 @@ class CheckBytes(Work[FileResult]):
 
     def run(self, unit: int) -> FileResult:
         """Check the input."""
-        return without_unused_sources(
-            lint_bytes(self.data, self.options.stdin_name, self.options, FleetServices(tables=self.tables))
-        )
+        with caching():
+            result = lint_bytes(self.data, self.options.stdin_name, self.options, FleetServices(tables=self.tables))
+        return without_unused_sources(result)
 
     def undecided(self, unit: int, fault: Fault) -> FileResult:
         """Report the fault as MOM901."""
@@ -104,24 +105,80 @@ class CheckLargeFile(Work[FileResult]):
         from momlint.workers.spread import Parts
 
         services = FleetServices(self.helper and Parts(self.helper, self.least), tables=self.tables)
-        return without_unused_sources(lint_unit(self.path, self.options, services))
+        return _checked(self.path, self.options, services)
 
     def undecided(self, unit: int, fault: Fault) -> FileResult:
         """Report the fault as MOM901 on the file."""
         return undecided_file(first_file(self.path), fault.reason, fault.help, self.options)
 
 
+@dataclass(frozen=True, slots=True)
+class Attempt:
+    """The result of a check, or None if its queries should be distributed."""
+
+    result: FileResult | None
+
+
+class _WorkersNeeded(BaseException):
+    """Ends an attempt. It is no `Exception`, because a check reports those as findings."""
+
+
+@dataclass(slots=True)
+class _NoWorkers:
+    """A runner that ends an attempt at its first job."""
+
+    workers: int
+    is_remote: bool = False
+
+    def run(self, work: Work[R], seconds: Sequence[float]) -> Iterator[R]:
+        raise _WorkersNeeded
+
+
+@dataclass(frozen=True, slots=True)
+class AttemptLargeFile(Work[Attempt]):
+    """Runs `check` on one of several `workers`, unless it has a query to distribute. Only the driver can do that."""
+
+    check: CheckLargeFile
+    workers: int
+    result_type: ClassVar[type[Any]] = Attempt
+
+    @property
+    def units(self) -> int:
+        """Return 1, because the file is a single work unit."""
+        return 1
+
+    def run(self, unit: int) -> Attempt:
+        """Check the file, or give up."""
+        self.check.take_helper(_NoWorkers(self.workers))
+        try:
+            return Attempt(self.check.run(unit))
+        except _WorkersNeeded:
+            return Attempt(None)
+
+    def undecided(self, unit: int, fault: Fault) -> Attempt:
+        """Report the fault as MOM901 on the file."""
+        return Attempt(self.check.undecided(unit, fault))
+
+
+def _checked(unit: Unit, options: Options, services: FleetServices) -> FileResult:
+    # The readers of one file share the credentials that they find in it through the cache.
+    with caching():
+        return without_unused_sources(lint_unit(unit, options, services))
+
+
 def without_unused_sources(result: FileResult) -> FileResult:
     """Drop the source lines of files without findings or suppressions.
 
-    Keep their names, because some reports list all files.
+    Keep their names, because some reports list all files. Keep their credentials, because another deployment may have
+    findings in them.
     """
     shown = set(result.suppressions)
     for finding in result.findings:
         shown.update(_files_of(finding))
-    for file in result.sources:
+    for file, lines in result.sources.items():
         if file not in shown:
-            result.sources[file] = ()
+            credentials = credentials_of(lines)
+            result.sources[file] = SourceLines((), credentials) if credentials.ranges or credentials.values else ()
     return result
 
 

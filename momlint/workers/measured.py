@@ -43,6 +43,11 @@ class Measured:
     def __exit__(self, *_: object) -> None:
         self._open.close()
 
+    @property
+    def is_remote(self) -> bool:
+        """Return whether the work has moved to Spark."""
+        return self._spark is not None
+
     def run(self, work: Work[R], seconds: Sequence[float]) -> Iterator[R]:
         """Yield the results of all work units in order. Only the ratios between the `seconds` decide the move."""
         if self._spark is not None:

@@ -45,6 +45,7 @@ class OnSpark:
     """
 
     name = "spark"
+    is_remote = True
 
     def __init__(
         self,

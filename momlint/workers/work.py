@@ -75,6 +75,11 @@ class Runner(Protocol):
 
     workers: int
 
+    @property
+    def is_remote(self) -> bool:
+        """Return whether the workers may be on other machines."""
+        ...
+
     def run(self, work: Work[R], seconds: Sequence[float]) -> Iterator[R]:
         """Yield the results of all work units in order. `seconds` holds the expected time of each work unit."""
         ...

@@ -10,9 +10,11 @@ import pytest
 
 from momlint.cli import main
 from momlint.formats.kubernetes.rendering.errors import reason
+from momlint.lint import FileResult, Options, merge
 from momlint.report.masking import mask_lines
 from momlint.source.credentials import mark
 from momlint.source.decoding import Text
+from momlint.workers.files import without_unused_sources
 from tests.formats.manifests import broker, dump, service, workload
 from tests.inputs.support import write
 
@@ -110,6 +112,14 @@ def test_marks_survive_windows_line_ends_and_a_worker() -> None:
     start = text.text.index(PASSWORD)
     mark(text, start, start + len(PASSWORD))
     assert mask_lines(pickle.loads(pickle.dumps(text.lines)))[2] == f"run {'*' * len(PASSWORD)} now"
+
+
+@pytest.mark.parametrize("order", [1, -1])
+def test_marks_of_a_deployment_without_findings_apply_to_the_others(order: int) -> None:
+    marked, plain = Text(f"run {PASSWORD}"), Text(f"run {PASSWORD}")
+    mark(marked, 4, 4 + len(PASSWORD))
+    results = [without_unused_sources(FileResult(sources={"a": marked.lines})), FileResult(sources={"a": plain.lines})]
+    assert merge(results[::order], Options()).sources["a"] == [f"run {'*' * len(PASSWORD)}"]
 
 
 @pytest.mark.parametrize(

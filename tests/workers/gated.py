@@ -47,6 +47,7 @@ class Watching:
 
     def __init__(self, runner: Runner, gated: type | None = None, gate: Path = Path()) -> None:
         self.runner, self.gated, self.gate = runner, gated, gate
+        self.is_remote = runner.is_remote
         self.jobs: list[Work[Any]] = []
 
     def run(self, work: Work[Any], seconds: Sequence[float]) -> Iterator[Any]:

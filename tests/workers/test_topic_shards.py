@@ -14,6 +14,7 @@ from momlint.lint import Options, lint_files
 from momlint.workers import ShardLimits
 from momlint.workers.check import check_files
 from momlint.workers.processes import Processes
+from momlint.workers.reading import ReadFiles
 from momlint.workers.topics import CheckColours, SearchTopics
 from momlint.workers.work import Fault, Runner, Work
 from tests.workers.gated import Watching
@@ -36,7 +37,7 @@ def test_a_pool_gives_the_same_report(tmp_path: Path, families: int) -> None:
     with Processes(2, ShardLimits()) as pool:
         runner = Watching(pool)
         assert rendered(check_files(files, OPTIONS, runner, least=0)) == rendered(expected)
-    assert [*map(type, runner.jobs)] == [SearchTopics]
+    assert [*map(type, runner.jobs)] == [ReadFiles, SearchTopics]
 
 
 def test_a_lost_shard_is_undecided(tmp_path: Path) -> None:
@@ -72,4 +73,4 @@ def test_colours_in_a_pool_give_the_same_report(tmp_path: Path, shape: str) -> N
 def test_topics_and_colours_on_spark(spark: Runner, tmp_path: Path) -> None:
     files, runner = fleet_with_colours(tmp_path, "dual-homed"), Watching(spark)
     assert rendered(check_files(files, OPTIONS, runner, least=0)) == rendered(lint_files(files, OPTIONS))
-    assert {*map(type, runner.jobs)} == {SearchTopics, CheckColours}
+    assert {*map(type, runner.jobs)} == {ReadFiles, SearchTopics, CheckColours}

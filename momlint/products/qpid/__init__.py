@@ -16,9 +16,7 @@ def _detect(data: bytes) -> bool:
 
 
 _ROUTING = Routing(
-    f"{__name__}.grouping:takes_part",
-    f"{__name__}.grouping:router_peers",
-    f"{__name__}.grouping:relayed_peers",
+    f"{__name__}.grouping:links_of",
     f"{__name__}.grouping:networks",
     f"{__name__}.address_space:bridged_routers",
 )

@@ -6,9 +6,9 @@ from collections.abc import Iterator, Mapping, Sequence
 from itertools import pairwise
 
 from momlint.base.components import connected
-from momlint.base.hosts import is_loopback
 from momlint.network.broker import Broker
 from momlint.network.peers import EXTERNAL, PeerKey, Resolution
+from momlint.network.protocols import RouterLinks
 from momlint.products.qpid.model import ROUTER_ROLES, router_of
 
 
@@ -34,7 +34,7 @@ def networks(routers: Sequence[Broker], peers: Mapping[PeerKey, Resolution]) -> 
     links += [(one.id, meshes.setdefault(mesh.text, one.id)) for one in routers if (mesh := router_of(one).mesh)]
     members = [frozenset(by_id[one].called or one for one in part) for part in connected(by_id, links)]
     if not clients and not all(map(_is_own_mesh, routers)) and len(set(members)) == len(members):
-        links += pairwise(one.id for one in routers if takes_part(one))
+        links += pairwise(one.id for one in routers if links_of(one).takes_part)
     for part in map(set, connected(by_id, links)):
         yield [one for one in routers if one.id in part]
 
@@ -45,32 +45,14 @@ def _is_own_mesh(broker: Broker) -> bool:
     return router.mesh is not None and all(one.role not in ROUTER_ROLES for one in router.connectors)
 
 
-def takes_part(broker: Broker) -> bool:
-    """Return whether a router may be meant to link to other routers."""
-    return router_of(broker).mode != "standalone"
-
-
-def relayed_peers(broker: Broker, peers: Mapping[PeerKey, Resolution]) -> dict[PeerKey, Resolution]:
-    """Keep the addresses of configured brokers, and of the external ones between which the router moves messages."""
-    auto_links = router_of(broker).auto_links
-    phases = {(link.address, link.phase, link.outward) for link in auto_links}
-    relayed = {
-        (link.container.host, link.container.port)
-        for link in auto_links
-        if link.container and (link.address, link.phase, not link.outward) in phases
-    }
-    return {
-        key: found
-        for key, found in peers.items()
-        if found.kind == "foreign" or (found.kind == "external" and key[1:] in relayed)
-    }
-
-
-def router_peers(broker: Broker, peers: Mapping[PeerKey, Resolution]) -> dict[PeerKey, Resolution]:
-    """Keep the addresses that are evidence of a shared network. A shared broker or external host is not."""
-    linking = {(one.address.host, one.address.port) for one in router_of(broker).connectors if one.role in ROUTER_ROLES}
-    return {
-        key: one
-        for key, one in peers.items()
-        if one.kind == "found" or (key[1:] in linking and (one.targets or is_loopback(key[1])))
-    }
+def links_of(broker: Broker) -> RouterLinks:
+    """Return the addresses that join a router to other routers and to brokers."""
+    router = router_of(broker)
+    phases = {(link.address, link.phase, link.outward) for link in router.auto_links}
+    routers = (connector.address for connector in router.connectors if connector.role in ROUTER_ROLES)
+    brokers = (link.container for link in router.auto_links if (link.address, link.phase, not link.outward) in phases)
+    return RouterLinks(
+        router.mode != "standalone",
+        frozenset((address.host, address.port) for address in routers),
+        frozenset((address.host, address.port) for address in brokers if address),
+    )
