@@ -115,9 +115,11 @@ class Decide(Request[Verdict]):
         mine, others = self.question, proved.question
         if self.overlay is not proved.overlay or mine.kind != "connected" or others.kind != "arrive":
             return False
+        if not np.isin(mine.colours, others.colours).all():
+            return False
         keys = self.overlay.keys
-        pairs, known = keys.pair(mine.sources, mine.dests), keys.pair(others.sources, others.dests)
-        return bool(np.isin(mine.colours, others.colours).all() and np.isin(pairs, known).all())
+        same = mine.sources is others.sources and mine.dests is others.dests
+        return same or bool(np.isin(keys.pair(mine.sources, mine.dests), keys.pair(others.sources, others.dests)).all())
 
     def of_parts(self, verdicts: Sequence[Verdict]) -> Verdict:
         """Combine the verdicts of the queries that were merged into this one."""

@@ -18,6 +18,7 @@ from momlint.analysers.routed.overlay.arcs import (
     separated,
     unconnected,
 )
+from momlint.analysers.routed.overlay.columns import Network
 from momlint.analysers.routed.overlay.tables import usable_hops
 from tests.budget import examples
 from tests.oracles import Oracle
@@ -32,14 +33,15 @@ def test_reach_and_live_arcs_against_brute_force(overlay, block, searched):
     every = np.arange(overlay.colours)
     with mock.patch.object(arcs, "_BLOCK", block), mock.patch.object(arcs, "_FEW_ARCS", searched):
         labels = components(overlay, every)
-    dead_hops = Hops.of(overlay).dead(overlay, every)
-    hops = Hops.of(overlay)
+    network, hops = Network(overlay), Hops.of(overlay)
     for c in range(overlay.colours):
         live = oracle.live_arcs(c)
         links = [arc.link for arc in live]
         assert overlay.arc_link[live_arcs(overlay, c)].tolist() == links
         near = {(arc.tail, arc.head) for arc in live}
-        alive = ~dead_hops[c]
+        colour, arc = network.failed_arcs
+        assert arc[colour == c].tolist() == np.flatnonzero(~live_arcs(overlay, c)).tolist()
+        alive = ~np.isin(np.arange(hops.tail.size), network.dead.hop[network.dead.colour == c])
         assert near == set(zip(hops.tail[alive].tolist(), hops.head[alive].tolist(), strict=True))
         table = usable_hops(overlay, c)
         connected = reach(overlay, c)

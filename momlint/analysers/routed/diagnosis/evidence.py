@@ -26,6 +26,7 @@ if TYPE_CHECKING:
 
     from numpy.typing import NDArray
 
+    from momlint.analysers.routed.overlay.columns import Network
     from momlint.analysers.routed.overlay.excerpt import Deliveries
     from momlint.analysers.routed.overlay.sweeps import SweepKind, SweepResult
     from momlint.analysers.routed.query_runner import QueryRunner
@@ -90,6 +91,12 @@ class Evidence(SourceMap):
         """Return the names of the topics that need any of `pairs` (``source * n + dest``), in the order of the file."""
         return TopicNames(self.topology.topics, self.needs.topics_of(pairs))
 
+    @cached_property
+    def _network(self) -> Network:
+        from momlint.analysers.routed.overlay.columns import Network
+
+        return Network(self.overlay)
+
     def swept(self, kind: SweepKind, overlay: Overlay, subject: str) -> Sequence[SweepResult]:
         """Scan the routing tables for faults, and return one result per block of destinations.
 
@@ -98,17 +105,16 @@ class Evidence(SourceMap):
         from momlint.analysers.routed.overlay.columns import Block, Network, blocks
         from momlint.analysers.routed.overlay.sweeps import sweep
 
+        network = self._network if overlay is self.overlay else Network(overlay)
         if self.file_rows is not None and self.file_rows.held is not None:
             suspects = np.flatnonzero(self.file_rows.held) if self.block_report is None else self.block_report.faulty
             inside = (suspects[(suspects >= first) & (suspects < last)].tolist() for first, last in blocks(overlay))
-            scanned, network = [Block(dests[0], dests[-1] + 1) for dests in inside if dests], Network(overlay)
-            return [sweep(kind, overlay, block, network) for block in scanned]
+            return [sweep(kind, overlay, Block(dests[0], dests[-1] + 1), network) for dests in inside if dests]
         if self.ask.spread is not None:
             parts = self.ask.spread.sweep(kind, self.ask.timeout, overlay)
             if parts is not None:
                 self.ask.undecided += [(subject, part.undecided) for part in parts if part.undecided is not None]
                 return parts
-        network = Network(overlay)
         return [sweep(kind, overlay, block, network) for block in blocks(overlay)]
 
     # -- queries -----------------------------------------------------------------------------------------------------

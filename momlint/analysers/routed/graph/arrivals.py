@@ -19,12 +19,11 @@ from functools import cached_property
 import numpy as np
 from numpy.typing import NDArray
 
-from momlint.analysers.routed.overlay.arcs import Hops
-from momlint.analysers.routed.overlay.columns import Block, blocks, towards
+from momlint.analysers.routed.overlay.columns import Block, Network, blocks, towards
 from momlint.analysers.routed.overlay.form import NO_HOP, Overlay
 from momlint.analysers.routed.overlay.keys import Packing
-from momlint.analysers.routed.overlay.ragged import distinct, ramp
-from momlint.analysers.routed.overlay.tables import NEVER, count_hops, only_along
+from momlint.analysers.routed.overlay.ragged import Groups, among, distinct, ramp
+from momlint.analysers.routed.overlay.tables import NEVER, count_hops, only_along, upstream
 from momlint.analysers.routed.questions.question import Question
 from momlint.base.records import dataclass
 
@@ -48,27 +47,20 @@ def failing_walks(overlay: Overlay, question: Question, bound: int) -> NDArray[n
         return np.zeros(0, np.int64)
     sources, dests = question.sources[apart], question.dests[apart]
     colours = np.sort(question.colours).astype(np.int64)
-    parts = list(blocks(overlay, _ENTRIES))
+    parts, network = list(blocks(overlay, _ENTRIES)), Network(overlay)
     if len(parts) == 1:
-        return _failing_towards(overlay, sources, dests, colours, bound)
+        return _failing_towards(_Base(overlay, network, sources, dests, bound), colours)
     found = []
     for block in parts:
         inside = (dests >= block.first) & (dests < block.last)
         if inside.any():
             some = dests[inside]
             asked = towards(overlay, Block(int(some.min()), int(some.max()) + 1))
-            found.append(_failing_towards(asked, sources[inside], some, colours, bound))
+            found.append(_failing_towards(_Base(asked, network, sources[inside], some, bound), colours))
     return np.sort(np.concatenate(found))
 
 
-def _failing_towards(
-    overlay: Overlay,
-    sources: NDArray[np.int32],
-    dests: NDArray[np.int32],
-    colours: NDArray[np.int64],
-    bound: int,
-) -> NDArray[np.int64]:
-    base = _Base(overlay, sources, dests, bound)
+def _failing_towards(base: _Base, colours: NDArray[np.int64]) -> NDArray[np.int64]:
     found = []
     for first in range(0, colours.size, _COLOURS):
         block = colours[first : first + _COLOURS]
@@ -80,9 +72,12 @@ def _failing_towards(
 class _Base:
     """The base routing tables for the queried destinations. Array row i belongs to ``dests[i]``."""
 
-    def __init__(self, overlay: Overlay, sources: NDArray[np.int32], dests: NDArray[np.int32], bound: int) -> None:
+    def __init__(
+        self, overlay: Overlay, network: Network, sources: NDArray[np.int32], dests: NDArray[np.int32], bound: int
+    ) -> None:
         n = self.n = overlay.n
         self.overlay = overlay
+        self.network = network
         self.bound = bound
         self.dests = distinct(dests)
         self.row_of = np.full(n, -1, np.int32)
@@ -99,32 +94,16 @@ class _Base:
         self.place = Packing(n)
 
     @cached_property
-    def network(self) -> Hops:
-        """Return the hops of the routing model, computed on first use."""
-        return Hops.of(self.overlay)
+    def users(self) -> Groups:
+        """Return an index from each hop to the routing entries that use it."""
+        hops = self.network.hops
+        used = np.where(self.hop == NO_HOP, -1, hops.index[np.arange(self.n), self.hop])
+        return Groups(used.ravel(), hops.tail.size)
 
     @cached_property
-    def users(self) -> tuple[NDArray[np.intp], NDArray[np.intp]]:
-        """Return an index from each hop to the routing entries that use it.
-
-        The result is ``(start, places)``, and hop h has the entries ``places[start[h]:start[h + 1]]``.
-        """
-        row, loc = np.nonzero(self.hop != NO_HOP)
-        hop = self.network.index[loc, self.hop[row, loc]]
-        order = np.argsort(hop, kind="stable")
-        start = np.searchsorted(hop[order], np.arange(self.network.tail.size + 1))
-        return start, self.place.pack(row, loc)[order]
-
-    @cached_property
-    def upstream(self) -> tuple[NDArray[np.intp], NDArray[np.intp]]:
-        """Return an index from each routing entry to the brokers that forward messages to it.
-
-        The result is ``(start, locs)``, and entry p has the brokers ``locs[start[p]:start[p + 1]]``.
-        """
-        row, loc = np.nonzero(self.hop != NO_HOP)
-        to = self.place.pack(row, self.hop[row, loc])
-        order = np.argsort(to, kind="stable")
-        return np.searchsorted(to[order], np.arange(self.hop.size + 1)), loc[order]
+    def upstream(self) -> Groups:
+        """Return an index from each routing entry to the entries that forward messages to it."""
+        return upstream(self.hop)
 
     @cached_property
     def below(self) -> NDArray[np.int32]:
@@ -166,7 +145,7 @@ class _Turns:
 def _changes(base: _Base, colours: NDArray[np.int64]) -> tuple[NDArray[np.int64], NDArray[np.int64]]:
     """Return the deliveries that each colour breaks, and those that it restores, compared with the base tables."""
     none = np.zeros(0, np.int64)
-    if not base.overlay.changes:
+    if not base.overlay.delta_key.size and not base.network.failed_arcs[0].size:
         return none, none
     turns = _turns(base, colours)
     gained, lost = [], []
@@ -204,30 +183,25 @@ def _turns(base: _Base, colours: NDArray[np.int64]) -> _Turns:
     case_of = Packing(base.dests.size)  # packs (colour index, array row)
     key = base.place.pack(case_of.pack(which, row), loc)
 
-    harmed = overlay.failed_link[colours].any() or overlay.failed_broker[colours].any()
-    if hop.size or harmed:
-        dead = base.network.dead(overlay, colours)
-        index = base.network.index[loc, hop]  # NO_HOP reads the last column; masked below
-        usable = (hop != NO_HOP) & (hop != loc) & (index >= 0)
-        usable &= ~dead[which, index] if dead.shape[1] else usable
-        hop = np.where(usable, hop, np.int32(NO_HOP))
-        if harmed:
-            # Base hops that failed and that no delta replaces.
-            start, entries = base.users
-            which_hit, hop_hit = np.nonzero(dead)
-            times = start[hop_hit + 1] - start[hop_hit]
-            place = entries[np.repeat(start[hop_hit], times) + ramp(times)]
-            cut = base.place.pack(case_of.pack(np.repeat(which_hit, times), 0), place)
-            if key.size:
-                at = np.minimum(np.searchsorted(key, cut), key.size - 1)
-                cut = cut[key[at] != cut]
-            if cut.size:
-                key = np.concatenate((key, cut))
-                hop = np.concatenate((hop, np.full(cut.size, NO_HOP, np.int32)))
-                order = np.argsort(key, kind="stable")
-                key, hop = key[order], hop[order]
-                case, loc = base.place.split(key)
-                which, row = case_of.split(case)
+    index = base.network.hops.index[loc, hop]  # NO_HOP reads the last column; masked below
+    usable = (hop != NO_HOP) & (hop != loc) & (index >= 0) & ~base.network.is_dead(colours[which], index)
+    hop = np.where(usable, hop, np.int32(NO_HOP))
+
+    dead = base.network.dead
+    begin, end = np.searchsorted(dead.colour, (colours, colours + 1))
+    hit = np.repeat(begin, end - begin) + ramp(end - begin)
+    if hit.size:
+        # Base hops that failed and that no delta replaces.
+        of_hit, place = base.users.members(dead.hop[hit])
+        cut = base.place.pack(case_of.pack(np.searchsorted(colours, dead.colour[hit])[of_hit], 0), place)
+        cut = cut[~among(cut, key)]
+        if cut.size:
+            key = np.concatenate((key, cut))
+            hop = np.concatenate((hop, np.full(cut.size, NO_HOP, np.int32)))
+            order = np.argsort(key, kind="stable")
+            key, hop = key[order], hop[order]
+            case, loc = base.place.split(key)
+            which, row = case_of.split(case)
     case = base.place.first(key)
     number = np.cumsum(np.concatenate(([0], case[1:] != case[:-1]))) if case.size else case
     return _Turns(colours[which], row, loc, hop, number)
@@ -303,11 +277,8 @@ def _visit_upstream(
         asked = base.asked[row, loc]
         gained.append(key[now & ~then & asked])
         lost.append(key[then & ~now & asked])
-        start, locs = base.upstream
-        place = base.place.pack(row, loc)
-        times = start[place + 1] - start[place]
-        turn = np.repeat(turn, times)
-        loc = locs[np.repeat(start[place], times) + ramp(times)]
+        which, place = base.upstream.members(base.place.pack(row, loc))
+        turn, loc = turn[which], base.place.second(place)
         keep = np.flatnonzero(table[base.place.pack(turns.case[turn], loc)] < 0)
         turn, loc = turn[keep], loc[keep]
         depth += 1

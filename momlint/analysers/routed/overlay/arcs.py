@@ -8,7 +8,8 @@ import numpy as np
 from numpy.typing import NDArray
 
 from momlint.analysers.routed.overlay.form import Overlay
-from momlint.analysers.routed.overlay.ragged import segment_starts
+from momlint.analysers.routed.overlay.keys import Packing
+from momlint.analysers.routed.overlay.ragged import Groups, distinct, marked, segment_starts
 from momlint.base.records import dataclass
 
 #: The maximum number of elements in a temporary array.
@@ -35,6 +36,37 @@ def dead_arcs(overlay: Overlay, colours: NDArray[np.integer]) -> NDArray[np.bool
     return dead
 
 
+def failed_arcs(
+    link: NDArray[np.int32],
+    tail: NDArray[np.int32],
+    head: NDArray[np.int32],
+    failed_link: NDArray[np.bool_],
+    failed_broker: NDArray[np.bool_],
+) -> tuple[NDArray[np.int64], NDArray[np.int64]]:
+    """Return the arcs that are down in each colour, as sorted (colour, arc) pairs. The arguments are as in `Overlay`.
+
+    Unlike `dead_arcs`, this starts from the failed elements and builds no array of colours × arcs.
+    """
+    in_colour, found = Packing(link.size), [np.zeros(0, np.int64)]
+    for failed, owners in ((failed_link, [link]), (failed_broker, [tail, head])):
+        colour, element = marked(failed)
+        for owner in owners if colour.size else ():
+            which, arc = Groups(owner, failed.shape[1]).members(element)
+            found.append(in_colour.pack(colour[which], arc))
+    return in_colour.split(distinct(np.concatenate(found)))
+
+
+def failed_hops(
+    colour: NDArray[np.int64], arc: NDArray[np.int64], hop_of_arc: NDArray[np.intp]
+) -> tuple[NDArray[np.int64], NDArray[np.int64]]:
+    """Return the sorted (colour, hop) pairs whose arcs are all in `failed_arcs`. Arcs with hop -1 do not count."""
+    arcs, hop = np.bincount(hop_of_arc + 1)[1:], hop_of_arc[arc]
+    in_colour = Packing(arcs.size)
+    hit = in_colour.pack(colour, hop)[hop >= 0]
+    runs = segment_starts(hit)
+    return in_colour.split(hit[runs][np.diff(runs, append=hit.size) == arcs[in_colour.second(hit[runs])]])
+
+
 @dataclass(frozen=True, slots=True)
 class Hops:
     """The pairs of directly linked brokers, in each direction. Parallel links count as one hop.
@@ -58,13 +90,6 @@ class Hops:
         index = np.full((n, n), -1, np.int32)
         index[tail, head] = np.arange(tail.size, dtype=np.int32)
         return cls(tail, head, np.append(starts, pair.size), index)
-
-    def dead(self, overlay: Overlay, colours: NDArray[np.integer]) -> NDArray[np.bool_]:
-        """Return a mask (bool[K, H]) of the hops that have no working link, for each colour."""
-        arcs = dead_arcs(overlay, colours)
-        if arcs.shape[1] == self.tail.size:
-            return arcs
-        return np.logical_and.reduceat(arcs, self.start[:-1], axis=1)
 
 
 def reach(overlay: Overlay, colour: int) -> NDArray[np.bool_]:
@@ -185,16 +210,12 @@ def known_connected(overlay: Overlay, colours: NDArray[np.integer]) -> NDArray[n
     A colour qualifies if no broker fails and a spanning tree stays intact. A few link failures rarely hit all of
     several disjoint trees. The overlay must satisfy `is_two_way`.
     """
-    whole = np.zeros(colours.size, np.bool_)
-    trees = _spanning_trees(overlay)
-    step = max(1, _BLOCK // max(overlay.links, 1))
-    for first in range(0, colours.size, step):
-        block = colours[first : first + step]
-        failed = overlay.failed_link[block]
-        for links in trees:
-            whole[first : first + step] |= ~failed[:, links].any(axis=1)
-        whole[first : first + step] &= ~overlay.failed_broker[block].any(axis=1)
-    return whole
+    whole = np.zeros(overlay.colours, np.bool_)
+    colour, link = marked(overlay.failed_link)
+    for links in _spanning_trees(overlay):
+        whole |= np.bincount(colour[np.isin(link, links)], minlength=whole.size) == 0
+    whole &= ~overlay.failed_broker.any(axis=1)
+    return whole[colours]
 
 
 def _spanning_trees(overlay: Overlay) -> list[list[int]]:

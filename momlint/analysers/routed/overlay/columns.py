@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 import numpy as np
 
-from momlint.analysers.routed.overlay.arcs import Hops, dead_arcs
+from momlint.analysers.routed.overlay.arcs import Hops, failed_arcs, failed_hops
 from momlint.analysers.routed.overlay.costs import ExactCosts, exact_costs
 from momlint.analysers.routed.overlay.keys import Packing
 from momlint.analysers.routed.overlay.ragged import Finder, ramp
@@ -25,8 +25,6 @@ if TYPE_CHECKING:
 
 #: The approximate number of base entries and deltas per block of destinations.
 _BLOCK = 1 << 20
-#: The number of colours per batch.
-_COLOURS = 256
 
 
 class Block(NamedTuple):
@@ -79,9 +77,16 @@ class Network:
         return exact_costs(self.overlay.n, self.overlay.arc_cost)
 
     @cached_property
+    def failed_arcs(self) -> tuple[NDArray[np.int64], NDArray[np.int64]]:
+        """Return the arcs that are down in each colour, as sorted (colour, arc) pairs."""
+        o = self.overlay
+        return failed_arcs(o.arc_link, o.arc_tail, o.arc_head, o.failed_link, o.failed_broker)
+
+    @cached_property
     def dead(self) -> DeadHops:
         """Return the hops that have no working link, for each colour."""
-        return self._marked(cheapest=False)
+        sizes = np.diff(self.hops.start)
+        return DeadHops(*failed_hops(*self.failed_arcs, np.repeat(np.arange(sizes.size), sizes)))
 
     @cached_property
     def _dead_finder(self) -> Finder:
@@ -94,14 +99,6 @@ class Network:
     @cached_property
     def degraded(self) -> DeadHops:
         """Return the hops whose cheapest directed link has failed. A parallel directed link may still be live."""
-        return self._marked(cheapest=True)
-
-    def _marked(self, *, cheapest: bool) -> DeadHops:
-        overlay, hops = self.overlay, self.hops
-        found = [(np.zeros(0, np.int64), np.zeros(0, np.int64))]
-        for start in range(0, overlay.colours, _COLOURS):
-            block = np.arange(start, min(start + _COLOURS, overlay.colours))
-            dead = dead_arcs(overlay, block)[:, hops.start[:-1]] if cheapest else hops.dead(overlay, block)
-            colour, hop = np.nonzero(dead)
-            found.append((block[colour], hop))
-        return DeadHops(*(np.concatenate(parts) for parts in zip(*found, strict=True)))
+        hop_of_arc = np.full(self.overlay.arc_tail.size, -1)
+        hop_of_arc[self.hops.start[:-1]] = np.arange(self.hops.tail.size)
+        return DeadHops(*failed_hops(*self.failed_arcs, hop_of_arc))

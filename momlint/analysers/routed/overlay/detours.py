@@ -27,10 +27,10 @@ def longer_entries(overlay: Overlay, colour: int, dests: NDArray[np.int64]) -> N
     tail, head = overlay.arc_tail[live], overlay.arc_head[live]
     hop = only_along(next_hops(overlay, colour)[0][dests], dests, tail, head)
     costs = exact_costs(n, overlay.arc_cost[live])
-    cheapest = np.full((n, n), costs.infinite, costs.whole.dtype)
-    np.minimum.at(cheapest, (tail, head), costs.whole)
-    moves = hop != NO_HOP
-    step = np.where(moves, cheapest[np.arange(n), hop], 0)
+    # Parallel arcs are sorted by cost, so the search finds the cheapest.
+    moves, step = hop != NO_HOP, np.zeros(hop.shape, costs.whole.dtype)
+    pair = overlay.keys.pair
+    step[moves] = costs.whole[np.searchsorted(pair(tail, head), pair(np.arange(n), hop)[moves])]
     walked = sum_along(hop, dests, step, costs.infinite)
     result = np.zeros((n, n), np.bool_)
     # Most tables are optimal, and verifying that is faster than computing shortest paths.
@@ -39,7 +39,7 @@ def longer_entries(overlay: Overlay, colour: int, dests: NDArray[np.int64]) -> N
     whole, _ = towards(n, tail, head, overlay.arc_cost[live], overlay.transit, dests)
     row, loc = np.nonzero(moves & (walked < costs.infinite))
     via = hop[row, loc]
-    result[dests[row], loc] = cheapest[loc, via] + whole[row, via] > whole[row, loc]
+    result[dests[row], loc] = step[row, loc] + whole[row, via] > whole[row, loc]
     return result
 
 

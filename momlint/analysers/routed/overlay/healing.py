@@ -8,15 +8,19 @@ never expanded to colours × brokers².
 
 from __future__ import annotations
 
+from collections.abc import Iterator
+from itertools import pairwise
 from typing import Any
 
 import numpy as np
 from numpy.typing import NDArray
 
+from momlint.analysers.routed.overlay.arcs import failed_arcs, failed_hops
 from momlint.analysers.routed.overlay.form import NO_HOP
 from momlint.analysers.routed.overlay.keys import Keys, Packing
 from momlint.analysers.routed.overlay.paths import ShortestPaths
-from momlint.analysers.routed.overlay.ragged import distinct, ramp, segment_starts
+from momlint.analysers.routed.overlay.ragged import Groups, distinct, ramp, segment_starts
+from momlint.analysers.routed.overlay.tables import upstream
 from momlint.base.records import dataclass
 
 #: The number of colours per batch.
@@ -70,135 +74,67 @@ def heal(
     first: int = 0,
 ) -> Healed:
     """Return the new next hop and distance of every routing entry that a failure affects; see `healed_deltas`."""
-    parts = []
-    if before.tail.size:
-        network = _Network(before, arc_link[before.order], first)
-        colours = np.flatnonzero(failed_link.any(axis=1) | failed_broker.any(axis=1))
-        for start in range(0, colours.size, _COLOURS):
-            parts += network.heal(colours[start : start + _COLOURS], failed_link, failed_broker)
+    parts: list[Healed] = []
+    colour, arc = failed_arcs(arc_link[before.order], before.tail, before.head, failed_link, failed_broker)
+    if arc.size:
+        network = _Network(before, first)
+        for begin, end in _batches(colour, _COLOURS):
+            parts += network.heal(colour[begin:end], arc[begin:end])
     if not parts:
         none = np.zeros(0, np.int64)
         return Healed(none, none.astype(np.int32), before.whole.ravel()[:0], none.astype(bool))
-    key = np.concatenate([part.key for part in parts])
-    order = np.argsort(key, kind="stable")
     return Healed(
-        key[order],
-        np.concatenate([part.next for part in parts])[order],
-        np.concatenate([part.whole for part in parts])[order],
-        np.concatenate([part.changed for part in parts])[order],
+        np.concatenate([part.key for part in parts]),
+        np.concatenate([part.next for part in parts]),
+        np.concatenate([part.whole for part in parts]),
+        np.concatenate([part.changed for part in parts]),
     )
 
 
 class _Network:
     """The network before any failure, with the lookup tables that all batches of colours share."""
 
-    def __init__(self, before: ShortestPaths, arc_link: NDArray[np.int32], first: int) -> None:
+    def __init__(self, before: ShortestPaths, first: int) -> None:
         n = self.n = before.n
-        self.first = first
+        self.first = first  # In this class, dest counts from `first`.
         self.before = before
-        self.link = arc_link
-        self.tail, self.head, self.cost = before.tail, before.head, before.costs.whole
-        self.out_start = np.searchsorted(self.tail, np.arange(n + 1))
-        self.into = np.argsort(self.head, kind="stable")
-        self.in_start = np.searchsorted(self.head[self.into], np.arange(n + 1))
-        # A hop is a pair of neighbours; it costs what the cheapest of its parallel arcs costs.
+        self.head, self.cost = before.head, before.costs.whole
+        self.out_start = np.searchsorted(before.tail, np.arange(n + 1))
+        # A hop is a pair of neighbours. It gets worse in a colour when all its cheapest arcs have failed.
         self.keys = Keys(n)
-        pair = self.keys.pair(self.tail, self.head)
+        pair = self.keys.pair(before.tail, self.head)
         starts = segment_starts(pair)
         hop_of_arc = np.cumsum(np.bincount(starts, minlength=pair.size)) - 1
-        cheapest = np.minimum.reduceat(self.cost, starts)
-        self.is_cheap = self.cost == cheapest[hop_of_arc]
-        self.hop_of_arc = hop_of_arc
-        self.hops = starts.size
-        self.cheap_arcs = np.bincount(hop_of_arc[self.is_cheap], minlength=self.hops)
-        self.by_link = np.argsort(self.link, kind="stable")
-        index = np.full(self.keys.cells, -1, np.int32)
-        index[pair[starts]] = np.arange(starts.size, dtype=np.int32)
-        # used[dest, loc]: the hop that the tree of dest uses at loc, -1 where it has none.
-        # In this class, dest counts from `first`.
-        hop = before.next
-        self.used = np.where(
-            hop == NO_HOP, np.int32(-1), index[self.keys.pair(np.arange(n)[None, :], np.maximum(hop, 0))]
-        )
+        is_cheap = self.cost == np.minimum.reduceat(self.cost, starts)[hop_of_arc]
+        self.hop_of_cheap_arc = np.where(is_cheap, hop_of_arc, -1)
+        used = np.searchsorted(pair[starts], self.keys.pair(np.arange(n), before.next))
+        self.users = Groups(np.where(before.next == NO_HOP, -1, used).ravel(), starts.size)
+        self.upstream = upstream(before.next)
+        #: The number of (colour, destination) columns that `table` holds.
+        self.room = max(1, _TABLE // n)
+        self.table = np.zeros(0, np.int32)
 
-    def heal(
-        self,
-        colours: NDArray[np.intp],
-        failed_link: NDArray[np.bool_],
-        failed_broker: NDArray[np.bool_],
-    ) -> list[Healed]:
-        """Recompute the entries affected in `colours`, and return one result per block of destinations."""
-        n = self.n
-        in_colour, arc = self._dead(colours, failed_link, failed_broker)
-        dead = np.zeros((colours.size, self.tail.size), np.bool_)
-        dead[in_colour, arc] = True
-        # A hop gets worse in a colour when all its cheapest arcs have failed.
-        cheap = self.is_cheap[arc]
-        of_colour = Packing(colours.size)
-        hit = np.sort(of_colour.pack(self.hop_of_arc[arc[cheap]], in_colour[cheap]))
-        runs = segment_starts(hit)
-        times = np.diff(runs, append=hit.size)
-        hit = hit[runs]
-        hops, colour_of = of_colour.split(hit[times == self.cheap_arcs[of_colour.first(hit)]])
-        start = np.searchsorted(hops, np.arange(self.hops + 1))
-        # Bound the number of colours that affect each destination's tree.
-        count = np.append(np.diff(start), 0)  # the extra element serves used == -1
-        touched = np.minimum(count[self.used].sum(axis=1), colours.size)
-        parts = []
-        for first, last in _blocks(touched * n, _TABLE):
-            keys = self._below(np.arange(first, last), colour_of, start, count)
-            if keys.size:
-                parts.append(self._settle(keys, colours, dead))
-        return parts
+    def heal(self, colour: NDArray[np.int64], arc: NDArray[np.int64]) -> Iterator[Healed]:
+        """Recompute the entries that the given `failed_arcs` affect, and yield them in ascending batches."""
+        colours = distinct(colour)
+        in_batch = np.searchsorted(colours, colour)
+        dead = np.zeros((colours.size, self.head.size), np.bool_)
+        dead[in_batch, arc] = True
+        in_batch, hop = failed_hops(in_batch, arc, self.hop_of_cheap_arc)
+        which, cell = self.users.members(hop)
+        roots = np.sort(self.keys.in_colour(in_batch[which], cell))
+        for begin, end in _batches(self.keys.column_of(roots), self.room):
+            yield self._settle(self._below(roots[begin:end]), colours, dead)
 
-    def _dead(
-        self, colours: NDArray[np.intp], failed_link: NDArray[np.bool_], failed_broker: NDArray[np.bool_]
-    ) -> tuple[NDArray[np.int64], NDArray[np.int64]]:
-        """Return the directed links that are down in each failure scenario.
-
-        The result holds distinct (index into `colours`, directed link) pairs.
-
-        Starting from the few failed elements avoids scanning all arcs in all colours.
-        """
-        colour, link = np.nonzero(failed_link[colours])
-        bounds = np.searchsorted(self.link[self.by_link], np.array((link, link + 1)))
-        times = bounds[1] - bounds[0]
-        of_links = np.repeat(colour, times), self.by_link[np.repeat(bounds[0], times) + ramp(times)]
-        colour, broker = np.nonzero(failed_broker[colours])
-        times = np.diff(self.out_start)[broker]
-        outward = np.repeat(colour, times), np.repeat(self.out_start[broker], times) + ramp(times)
-        times = np.diff(self.in_start)[broker]
-        inward = np.repeat(colour, times), self.into[np.repeat(self.in_start[broker], times) + ramp(times)]
-        found = Packing(self.tail.size)
-        which, arc = (np.concatenate(parts) for parts in zip(of_links, outward, inward, strict=True))
-        return found.split(distinct(found.pack(which, arc)))
-
-    def _below(
-        self,
-        dests: NDArray[np.intp],
-        colour_of: NDArray[np.intp],
-        start: NDArray[np.intp],
-        count: NDArray[np.intp],
-    ) -> NDArray[np.int64]:
-        """Return the routing entries whose path a failure makes worse.
-
-        The result holds the sorted keys ``(batch colour * n + dest) * n + loc``.
-        """
-        at, loc = np.nonzero(self.used[dests] >= 0)
-        dest = dests[at]
-        here: NDArray[np.integer] = loc
-        found = []
-        while loc.size:
-            hop = self.used[dest, here]
-            times = count[hop]
-            hit = np.flatnonzero(times)
-            times = times[hit]
-            colour = colour_of[np.repeat(start[hop[hit]], times) + ramp(times)]
-            found.append(self.keys.pack(colour, np.repeat(dest[hit], times), np.repeat(loc[hit], times)))
-            here = self.before.next[dest, here]
-            onward = np.flatnonzero(here != dest + self.first)
-            dest, loc, here = dest[onward], loc[onward], here[onward]
-        return distinct(np.concatenate(found)) if found else np.zeros(0, np.int64)
+    def _below(self, roots: NDArray[np.int64]) -> NDArray[np.int64]:
+        """Return the given entries and those that lead to them, as sorted ``(batch colour * n + dest) * n + loc``."""
+        levels, cell = [roots], self.keys.cell_of(roots)
+        start = roots - cell
+        while cell.size:
+            which, cell = self.upstream.members(cell)
+            start = start[which]
+            levels.append(start + cell)
+        return distinct(np.concatenate(levels))
 
     def _settle(self, keys: NDArray[np.int64], colours: NDArray[np.intp], dead: NDArray[np.bool_]) -> Healed:
         """Compute new distances and next hops for the routing entries that a failure affects."""
@@ -208,11 +144,12 @@ class _Network:
         colour, dest = self.keys.split_column(column)
         case = np.cumsum(np.concatenate(([0], column[1:] != column[:-1])))  # numbers the columns
         place = Packing(n)  # packs (case, broker)
-        table = np.full(place.pack(int(case[-1]) + 1, 0), -1, np.int32)
-        table[place.pack(case, loc)] = np.arange(keys.size, dtype=np.int32)
+        if self.table.size < (size := place.pack(int(case[-1]) + 1, 0)):
+            self.table = np.full(size, -1, np.int32)
+        self.table[place.pack(case, loc)] = np.arange(keys.size, dtype=np.int32)
 
         # Unaffected live neighbours keep their old distance. Affected neighbours start at infinity.
-        times = np.diff(self.out_start)[loc]
+        times = self.out_start[loc + 1] - self.out_start[loc]
         item = np.repeat(np.arange(keys.size), times)
         arc = np.repeat(self.out_start[loc], times) + ramp(times)
         segments = np.cumsum(times) - times  # no run is empty: every broker here had a next hop
@@ -220,7 +157,8 @@ class _Network:
         neighbour = self.head[arc]
         if before.stub is not None:
             live &= ~before.stub[neighbour] | (neighbour == dest[item] + self.first)
-        inner = table[place.pack(case[item], neighbour)]
+        inner = self.table[place.pack(case[item], neighbour)]
+        self.table[place.pack(case, loc)] = -1  # The next batch reuses the table.
         through = before.whole[dest[item], neighbour]
         through[inner >= 0] = infinite
         through = through + self.cost[arc]
@@ -228,25 +166,18 @@ class _Network:
         through = np.minimum(through, infinite)
         whole = np.minimum.reduceat(through, segments)
 
+        inside = np.flatnonzero((inner >= 0) & live)
+        into, tail, cost = Groups(inner[inside], keys.size), item[inside], self.cost[arc[inside]]
         moved = np.flatnonzero(whole < infinite)
         while moved.size:
-            count = np.diff(self.in_start)[loc[moved]]
-            source = np.repeat(moved, count)
-            back = self.into[np.repeat(self.in_start[loc[moved]], count) + ramp(count)]
-            target: NDArray[np.integer] = table[place.pack(case[source], self.tail[back])]
-            usable = (target >= 0) & ~dead[colour[source], back]
-            if before.stub is not None:
-                usable &= ~before.stub[loc[source]]
-            usable = np.flatnonzero(usable)
-            source, target = source[usable], target[usable]
-            offer = whole[source] + self.cost[back[usable]]
+            which, back = into.members(moved)
+            target, offer = tail[back], whole[moved[which]] + cost[back]
             better = np.flatnonzero(offer < whole[target])
             target = target[better]
             np.minimum.at(whole, target, offer[better])
-            moved = distinct(target.astype(np.intp))
+            moved = distinct(target)
 
-        inside = np.flatnonzero((inner >= 0) & live)
-        through[inside] = whole[inner[inside]] + self.cost[arc[inside]]
+        through[inside] = whole[inner[inside]] + cost
         tight = (through == whole[item]) & (through < infinite)
         best = np.minimum.reduceat(np.where(tight, neighbour, np.int32(n)), segments)
         hop = np.where(best < n, best, NO_HOP).astype(np.int32)
@@ -254,15 +185,6 @@ class _Network:
         return Healed(key, hop, whole, hop != before.next[dest, loc])
 
 
-def _blocks(size: NDArray[np.integer], limit: int) -> list[tuple[int, int]]:
-    """Split the items into consecutive non-empty ranges that total at most `limit` or hold a single item."""
-    blocks = []
-    first, held = 0, 0
-    for index, value in enumerate(size.tolist()):
-        if held and held + value > limit:
-            blocks.append((first, index))
-            first, held = index, 0
-        held += value
-    if held:
-        blocks.append((first, size.size))
-    return blocks
+def _batches(ordered: NDArray[np.int64], most: int) -> Iterator[tuple[int, int]]:
+    """Split a sorted array into ranges of at most `most` distinct values."""
+    return pairwise([*segment_starts(ordered)[::most].tolist(), ordered.size])

@@ -20,12 +20,13 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
-from momlint.analysers.routed.overlay.arcs import Hops, dead_arcs
+from momlint.analysers.routed.overlay.arcs import Hops
+from momlint.analysers.routed.overlay.columns import Network
 from momlint.analysers.routed.overlay.costs import in_common_unit
 from momlint.analysers.routed.overlay.following import path_steps
 from momlint.analysers.routed.overlay.form import NO_HOP, Overlay
 from momlint.analysers.routed.overlay.keys import Packing
-from momlint.analysers.routed.overlay.ragged import distinct, ramp
+from momlint.analysers.routed.overlay.ragged import Groups, distinct, marked, ramp
 from momlint.analysers.routed.overlay.tables import NEVER
 from momlint.base.decimals import decimal_of
 from momlint.base.records import dataclass
@@ -275,21 +276,9 @@ def _over_failed_arcs(
 ) -> tuple[NDArray[np.int64], NDArray[np.int64]]:
     """Return the routing entries in use whose normal link fails, as arrays of colours and ``dest * n + loc``."""
     used = np.flatnonzero(seen & (first_arc.ravel() >= 0))
-    arc_of = first_arc.ravel()[used]
-    order = np.argsort(arc_of, kind="stable")
-    used, arc_of = used[order], arc_of[order]
-    start = np.searchsorted(arc_of, np.arange(overlay.arc_tail.size + 1))
-    number = np.diff(start)
-    colours: list[NDArray[np.int64]] = [np.zeros(0, np.int64)]
-    cells: list[NDArray[np.int64]] = [np.zeros(0, np.int64)]
-    step = max(1, _BLOCK // max(overlay.arc_tail.size, 1))
-    for first in range(0, overlay.colours if overlay.arc_tail.size else 0, step):
-        block = np.arange(first, min(first + step, overlay.colours))
-        which, arc = np.nonzero(dead_arcs(overlay, block))
-        times = number[arc]
-        colours.append(np.repeat(block[which], times).astype(np.int64))
-        cells.append(used[np.repeat(start[arc], times) + ramp(times)].astype(np.int64))
-    return np.concatenate(colours), np.concatenate(cells)
+    colour, arc = Network(overlay).failed_arcs
+    which, user = Groups(first_arc.ravel()[used], overlay.arc_tail.size).members(arc)
+    return colour[which], used[user]
 
 
 def failed_ends(
@@ -308,15 +297,9 @@ def with_failed_end(
 
     The result is (pair index, colour) as int64 arrays. A pair appears twice if both brokers fail.
     """
-    failed_colour, failed = np.nonzero(overlay.failed_broker)
-    pairs, colours = [], []
-    for end in (source, dest):
-        order = np.argsort(end, kind="stable")
-        start = np.searchsorted(end[order], np.arange(overlay.n + 1))
-        times = start[failed + 1] - start[failed]
-        pairs.append(order[np.repeat(start[failed], times) + ramp(times)].astype(np.int64))
-        colours.append(np.repeat(failed_colour, times).astype(np.int64))
-    return np.concatenate(pairs), np.concatenate(colours)
+    colour, failed = marked(overlay.failed_broker)
+    which, pair = np.concatenate([Groups(end, overlay.n).members(failed) for end in (source, dest)], axis=1)
+    return pair, colour[which]
 
 
 def _merged(

@@ -17,8 +17,8 @@ from momlint.analysers.routed.overlay.columns import Block, DeadHops, Network, t
 from momlint.analysers.routed.overlay.costs import ExactCosts
 from momlint.analysers.routed.overlay.following import cheapest_live_arcs
 from momlint.analysers.routed.overlay.form import NO_HOP, Overlay
-from momlint.analysers.routed.overlay.ragged import Finder, distinct, ramp
-from momlint.analysers.routed.overlay.tables import only_along
+from momlint.analysers.routed.overlay.ragged import Finder, Groups, distinct, ramp
+from momlint.analysers.routed.overlay.tables import only_along, upstream
 from momlint.base.records import dataclass
 
 #: The batch size for entries (each with all its broker's arcs) and for other large arrays.
@@ -171,14 +171,8 @@ def _base_entries(network: Network, block: Block, hop: NDArray[np.int32], dead: 
     """
     keys, hops = network.overlay.keys, network.hops
     row, loc = np.nonzero(hop != NO_HOP)
-    number = hops.index[loc, hop[row, loc]]
-    order = np.argsort(number, kind="stable")
-    cell = keys.cell(row + block.first, loc)[order]
-    uses = np.bincount(number, minlength=hops.tail.size)
-    first = np.cumsum(uses) - uses
-    times = uses[dead.hop]
-    place = np.repeat(first[dead.hop], times) + ramp(times)
-    return np.sort(keys.in_colour(np.repeat(dead.colour, times), cell[place]))
+    which, user = Groups(hops.index[loc, hop[row, loc]], hops.tail.size).members(dead.hop)
+    return np.sort(keys.in_colour(dead.colour[which], keys.cell(row + block.first, loc)[user]))
 
 
 def _changed(overlay: Overlay, network: Network, block: Block, hop: NDArray[np.int32]) -> NDArray[np.int64]:
@@ -187,24 +181,18 @@ def _changed(overlay: Overlay, network: Network, block: Block, hop: NDArray[np.i
     Each entry is encoded as ``(colour * n + dest) * n + broker``, in a sorted int64 array.
     """
     keys = overlay.keys
-    cells = hop.size
     differs = overlay.delta_next != overlay.base.reshape(-1)[keys.cell_of(overlay.delta_key)]
     degraded = _base_entries(network, block, hop, network.degraded)
     turns = distinct(np.concatenate((overlay.delta_key[differs], degraded)))
     turns = turns[keys.dest_of(turns) != keys.loc_of(turns)]
-    # children[first[x] : first[x] + many[x]]: the brokers whose base hop for the same destination is x.
-    parent = np.where(hop != NO_HOP, keys.cell(np.arange(hop.shape[0])[:, None], hop), cells).reshape(-1)
-    children = np.argsort(parent, kind="stable")
-    many = np.bincount(parent, minlength=cells + 1)
-    first = np.cumsum(many) - many
+    children = upstream(hop)
     levels = [turns]
     level = turns
     known = Finder(turns)
     while level.size:
         cell = _cells_in(overlay, block, level)
-        times = many[cell]
-        child = children[np.repeat(first[cell], times) + ramp(times)]
-        level = np.repeat(level - cell, times) + child
+        which, child = children.members(cell)
+        level = (level - cell)[which] + child
         # Turns are already included and expand their own subtrees, so skip them.
         level = level[~known.has(level)]
         levels.append(level)

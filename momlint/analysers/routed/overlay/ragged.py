@@ -36,6 +36,26 @@ def ramp(times: NDArray[np.integer]) -> NDArray[np.intp]:
     return np.arange(int(times.sum())) - np.repeat(first, times)
 
 
+class Groups:
+    """Indexes the positions of an array by their values, from 0 to `size` - 1. Other values are ignored."""
+
+    def __init__(self, values: NDArray[np.integer], size: int) -> None:
+        self._order = np.argsort(values, kind="stable")
+        self._start = np.searchsorted(values[self._order], np.arange(size + 1))
+
+    def members(self, wanted: NDArray[np.integer]) -> tuple[NDArray[np.intp], NDArray[np.intp]]:
+        """Return the sorted pairs (i, position) for which ``values[position] == wanted[i]``."""
+        first = self._start[wanted]
+        times = self._start[wanted + 1] - first
+        which = np.arange(wanted.size).repeat(times)
+        return which, self._order[(first + times - times.cumsum())[which] + np.arange(which.size)]
+
+
+def marked(mask: NDArray[np.bool_]) -> tuple[NDArray[np.int64], NDArray[np.int64]]:
+    """Return the rows and columns of the true cells of a matrix. This is a faster ``np.nonzero`` if they are few."""
+    return np.divmod(np.flatnonzero(mask), mask.shape[1] or 1)
+
+
 def without(values: NDArray[np.int64], gone: NDArray[np.int64]) -> NDArray[np.int64]:
     """Return the sorted distinct values that are not in `gone`. This is a faster ``np.setdiff1d``."""
     values = distinct(values)

@@ -9,6 +9,7 @@ from numpy.typing import NDArray
 
 from momlint.analysers.routed.overlay.arcs import live_arcs
 from momlint.analysers.routed.overlay.form import NO_HOP, Overlay
+from momlint.analysers.routed.overlay.ragged import Groups
 
 T = TypeVar("T", bound=np.generic)
 
@@ -17,10 +18,15 @@ NEVER = -1
 
 
 def next_hops(overlay: Overlay, colour: int) -> tuple[NDArray[np.int32], NDArray[np.int32]]:
-    """Return the next hops and route indices of `colour`, including unusable ones (int32[dest, loc] each)."""
+    """Return the next hops and route indices of `colour`, including unusable ones (int32[dest, loc] each).
+
+    The caller must not change the arrays, because they may be the overlay's own.
+    """
     cells = overlay.n * overlay.n
-    hop, row = overlay.base.copy(), overlay.base_row.copy()
     begin, end = np.searchsorted(overlay.delta_key, [colour * cells, (colour + 1) * cells])
+    if begin == end:
+        return overlay.base, overlay.base_row
+    hop, row = overlay.base.copy(), overlay.base_row.copy()
     at = overlay.delta_key[begin:end] - colour * cells
     hop.reshape(-1)[at] = overlay.delta_next[begin:end]
     row.reshape(-1)[at] = overlay.delta_row[begin:end]
@@ -51,6 +57,12 @@ def only_along(
     moved = np.where(beside[np.arange(n)[None, :], hop], hop, np.int32(NO_HOP))
     moved[np.arange(dests.size), dests] = NO_HOP
     return moved
+
+
+def upstream(hop: NDArray[np.int32]) -> Groups:
+    """Index the entries that forward messages to each entry. An entry is a position in `hop` (int32[dest, loc])."""
+    start = np.arange(len(hop))[:, None] * hop.shape[1]
+    return Groups(np.where(hop == NO_HOP, -1, start + hop).ravel(), hop.size)
 
 
 def hop_count(overlay: Overlay, colour: int) -> NDArray[np.int32]:

@@ -232,10 +232,9 @@ def _base_column(overlay: Overlay, block: Block, network: Hops) -> NDArray[np.in
     n = overlay.n
     at = np.arange(n, dtype=np.int32)[None, :]
     base = overlay.base[block.first : block.last]
-    declared = np.zeros((n, n + 1), np.bool_)
-    declared[network.tail, network.head] = True
+    declared = (base != NO_HOP) & (network.index[at, base] >= 0)
     # Unlike `usable_hops`, keep hops from a broker to itself, because they are loops.
-    column = np.where(declared[at, base] | (base == at), base, np.int32(NO_HOP))
+    column = np.where(declared | (base == at), base, np.int32(NO_HOP))
     column[np.arange(column.shape[0]), np.arange(*block)] = NO_HOP
     return column
 

@@ -17,7 +17,7 @@ import numpy as np
 
 from momlint.analysers.routed.overlay.form import NO_HOP
 from momlint.analysers.routed.overlay.keys import Packing
-from momlint.analysers.routed.overlay.ragged import among, distinct, segment_starts
+from momlint.analysers.routed.overlay.ragged import Groups, among, distinct, marked, segment_starts
 from momlint.analysers.routed.smt.script_data import (
     Cuts,
     Hop,
@@ -34,9 +34,6 @@ if TYPE_CHECKING:
 
     from momlint.analysers.routed.overlay.form import Overlay
     from momlint.analysers.routed.questions.question import Question
-
-#: Live arcs are computed for this many colours at a time, to avoid allocating colours × arcs bytes.
-_CHUNK = 4096
 
 #: The approximate number of hops and deltas per script. Larger scripts are no faster, because clause learning across
 #: destinations costs more than it saves (bench/bench_smt.py).
@@ -73,6 +70,7 @@ class _Arcs:
     - `dead_colour`, `dead_pair`: the pairs without a live arc.
     - `failed_colour`, `failed_broker`: the brokers that are down.
     - `colours`: int64, the queried colours, ascending.
+    - `up`: bool[n], the brokers that are up in at least one of them.
     """
 
     def __init__(self, overlay: Overlay, question: Question) -> None:
@@ -81,34 +79,29 @@ class _Arcs:
         self.colours: NDArray[np.int64] = distinct(question.colours).astype(np.int64)
         self.with_colour = Packing(overlay.colours)
         code = overlay.keys.pair(overlay.arc_tail, overlay.arc_head)
-        order = np.argsort(code, kind="stable")
-        starts = segment_starts(code[order])
-        self.pair = code[order][starts]
-        self.dead_colour, self.dead_pair = self._dead(order, starts)
-        index, broker = np.nonzero(overlay.failed_broker[self.colours])
-        self.failed_colour = self.colours[index]
-        self.failed_broker = broker.astype(np.int64)
+        self.pair = distinct(code)
+        self.failed_colour, self.failed_broker = self._queried(overlay.failed_broker)
+        self.dead_colour, self.dead_pair = self._dead(np.searchsorted(self.pair, code))
+        self.up = np.bincount(self.failed_broker, minlength=self.n) < len(self.colours)
 
-    def _dead(self, order: NDArray[np.intp], starts: NDArray[np.intp]) -> tuple[NDArray[np.int64], NDArray[np.int64]]:
-        """Return the neighbouring brokers that have no working link, as (colour, pair) arrays.
+    def _queried(self, failed: NDArray[np.bool_]) -> tuple[NDArray[np.int64], NDArray[np.int64]]:
+        """Return the (colour, element) pairs that a mask of `Overlay` marks in the queried colours."""
+        colour, element = marked(failed)
+        asked = among(colour, self.colours)
+        return colour[asked], element[asked]
 
-        `order` sorts the arcs by pair, and `starts` holds the offset of each pair.
-        """
-        overlay = self.overlay
-        none = np.zeros(0, dtype=np.int64)
-        if not len(order):
-            return none, none
-        link, tail, head = overlay.arc_link[order], overlay.arc_tail[order], overlay.arc_head[order]
-        colours, pairs = [none], [none]
-        for start in range(0, len(self.colours), _CHUNK):
-            chunk = self.colours[start : start + _CHUNK]
-            broker = overlay.failed_broker[chunk]
-            gone = overlay.failed_link[chunk][:, link]
-            gone |= broker[:, tail] | broker[:, head]
-            index, pair = np.nonzero(np.logical_and.reduceat(gone, starts, axis=1))
-            colours.append(chunk[index])
-            pairs.append(pair.astype(np.int64))
-        return np.concatenate(colours), np.concatenate(pairs)
+    def _dead(self, pair_of_arc: NDArray[np.intp]) -> tuple[NDArray[np.int64], NDArray[np.int64]]:
+        """Return the neighbouring brokers that have no working link, as sorted (colour, pair) arrays."""
+        overlay, in_colour = self.overlay, Packing(len(self.pair))
+        colour, link = self._queried(overlay.failed_link)
+        which, arc = Groups(overlay.arc_link, overlay.links).members(link)
+        hit = np.sort(in_colour.pack(colour[which], pair_of_arc[arc]))
+        times = np.searchsorted(hit, hit, "right") - np.searchsorted(hit, hit)
+        dead = [hit[times == np.bincount(pair_of_arc)[in_colour.second(hit)]]]
+        for end in overlay.keys.split_pair(self.pair):
+            which, pair = Groups(end, self.n).members(self.failed_broker)
+            dead.append(in_colour.pack(self.failed_colour[which], pair))
+        return in_colour.split(distinct(np.concatenate(dead)))
 
     def pair_of(self, tail: NDArray[np.int64], head: NDArray[np.int64]) -> NDArray[np.int64]:
         """Return the index of each (tail, head) pair, or -1 if the brokers are equal or not adjacent."""
@@ -129,8 +122,7 @@ def cuts(overlay: Overlay, question: Question, *, together: bool = True) -> Iter
     There is one script if `together`, else one per destination. An empty query has none.
     """
     arcs = _Arcs(overlay, question)
-    up: NDArray[np.bool_] = np.logical_not(overlay.failed_broker[arcs.colours].all(axis=0))
-    apart = (question.sources != question.dests) & up[question.dests]
+    apart = (question.sources != question.dests) & arcs.up[question.dests]
     starts = Starts.of(overlay, question.sources[apart])
     needs = products(starts.start[question.sources[apart]], question.dests[apart])
     if not needs or not len(arcs.colours):
@@ -205,8 +197,7 @@ class _Encoder:
         self._asked_colour = np.zeros(overlay.colours, dtype=bool)
         self._asked_colour[colours] = True
 
-        up: NDArray[np.bool_] = np.logical_not(overlay.failed_broker[colours].all(axis=0))
-        apart = (question.sources != question.dests) & up[question.dests]
+        apart = (question.sources != question.dests) & self._arcs.up[question.dests]
         order = np.lexsort((question.sources[apart], question.dests[apart]))
         self._sources = question.sources[apart][order].astype(np.int64)
         dests = question.dests[apart][order].astype(np.int64)
