@@ -17,16 +17,16 @@ from numpy.typing import NDArray
 
 from momlint.analysers.routed.overlay.arcs import failed_arcs, failed_hops
 from momlint.analysers.routed.overlay.form import NO_HOP
-from momlint.analysers.routed.overlay.keys import Keys, Packing
+from momlint.analysers.routed.overlay.keys import Keys
 from momlint.analysers.routed.overlay.paths import ShortestPaths
-from momlint.analysers.routed.overlay.ragged import Groups, distinct, ramp, segment_starts
+from momlint.analysers.routed.overlay.ragged import Finder, Groups, distinct, ramp, segment_starts
 from momlint.analysers.routed.overlay.tables import upstream
 from momlint.base.records import dataclass
 
 #: The number of colours per batch.
 _COLOURS = 1024
-#: The size of the lookup table from (colour, destination, broker) to a recomputed entry.
-_TABLE = 1 << 22
+#: The maximum number of entries that are recomputed together.
+_ENTRIES = 1 << 22
 
 
 @dataclass(frozen=True, slots=True)
@@ -110,9 +110,6 @@ class _Network:
         used = np.searchsorted(pair[starts], self.keys.pair(np.arange(n), before.next))
         self.users = Groups(np.where(before.next == NO_HOP, -1, used).ravel(), starts.size)
         self.upstream = upstream(before.next)
-        #: The number of (colour, destination) columns that `table` holds.
-        self.room = max(1, _TABLE // n)
-        self.table = np.zeros(0, np.int32)
 
     def heal(self, colour: NDArray[np.int64], arc: NDArray[np.int64]) -> Iterator[Healed]:
         """Recompute the entries that the given `failed_arcs` affect, and yield them in ascending batches."""
@@ -123,7 +120,7 @@ class _Network:
         in_batch, hop = failed_hops(in_batch, arc, self.hop_of_cheap_arc)
         which, cell = self.users.members(hop)
         roots = np.sort(self.keys.in_colour(in_batch[which], cell))
-        for begin, end in _batches(self.keys.column_of(roots), self.room):
+        for begin, end in _batches(self.keys.column_of(roots), max(1, _ENTRIES // self.n)):
             yield self._settle(self._below(roots[begin:end]), colours, dead)
 
     def _below(self, roots: NDArray[np.int64]) -> NDArray[np.int64]:
@@ -142,11 +139,6 @@ class _Network:
         infinite = before.costs.infinite
         column, loc = self.keys.column_and_loc(keys)
         colour, dest = self.keys.split_column(column)
-        case = np.cumsum(np.concatenate(([0], column[1:] != column[:-1])))  # numbers the columns
-        place = Packing(n)  # packs (case, broker)
-        if self.table.size < (size := place.pack(int(case[-1]) + 1, 0)):
-            self.table = np.full(size, -1, np.int32)
-        self.table[place.pack(case, loc)] = np.arange(keys.size, dtype=np.int32)
 
         # Unaffected live neighbours keep their old distance. Affected neighbours start at infinity.
         times = self.out_start[loc + 1] - self.out_start[loc]
@@ -157,8 +149,7 @@ class _Network:
         neighbour = self.head[arc]
         if before.stub is not None:
             live &= ~before.stub[neighbour] | (neighbour == dest[item] + self.first)
-        inner = self.table[place.pack(case[item], neighbour)]
-        self.table[place.pack(case, loc)] = -1  # The next batch reuses the table.
+        inner = Finder(keys).find((keys - loc)[item] + neighbour)
         through = before.whole[dest[item], neighbour]
         through[inner >= 0] = infinite
         through = through + self.cost[arc]
