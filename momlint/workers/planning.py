@@ -29,8 +29,8 @@ if TYPE_CHECKING:
     from momlint.topology.resolved import Topology
 
 
-#: CPU seconds per destination, colour and broker, with a margin for writing. Single link failures measured 3.6e-9 with
-#: 384 brokers and 1,153 colours, and 1.3e-9 with 3,000 brokers and 9,001 colours.
+#: CPU seconds per destination, colour and broker, with a margin for writing. Single link failures measured 3.7e-9 with
+#: 384 brokers and 1,153 colours, and 3.7e-10 with 10,000 brokers and 30,001 colours.
 SECONDS = 4.0e-9
 #: The maximum number of parts that are not needed to occupy the workers. Each part has an overhead in brokers².
 _PARTS = 64

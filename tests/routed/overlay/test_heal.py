@@ -51,8 +51,8 @@ def test_incremental_update_matches_full_recomputation(case):
 
 @settings(max_examples=examples(150), deadline=None)
 @given(overlays(max_colours=6, max_damage=0), st.integers(1, 3), st.integers(1, 200))
-def test_block_size_does_not_change_the_result(case, colours, table):
-    with mock.patch.object(module, "_COLOURS", colours), mock.patch.object(module, "_ENTRIES", table):
+def test_block_size_does_not_change_the_result(case, colours, entries):
+    with mock.patch.object(module, "_COLOURS", colours), mock.patch.object(module, "_ENTRIES", entries):
         agrees(case.overlay)
 
 

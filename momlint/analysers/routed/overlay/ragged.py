@@ -7,6 +7,8 @@ from typing import TypeVar
 import numpy as np
 from numpy.typing import NDArray
 
+from momlint.analysers.routed.overlay.keys import Packing
+
 T = TypeVar("T", np.int32, np.int64, np.intp)
 
 
@@ -53,7 +55,7 @@ class Groups:
 
 def marked(mask: NDArray[np.bool_]) -> tuple[NDArray[np.int64], NDArray[np.int64]]:
     """Return the rows and columns of the true cells of a matrix. This is a faster ``np.nonzero`` if they are few."""
-    return np.divmod(np.flatnonzero(mask), mask.shape[1] or 1)
+    return Packing(mask.shape[1]).split(np.flatnonzero(mask))
 
 
 def without(values: NDArray[np.int64], gone: NDArray[np.int64]) -> NDArray[np.int64]:

@@ -213,16 +213,14 @@ class _Encoder:
         asked_dest = np.zeros(n, dtype=bool)
         asked_dest[self._dests] = True
         keep = np.flatnonzero(self._asked_colour[colour] & asked_dest[dest] & (loc != dest))
-        keep = keep[np.argsort(dest[keep], kind="stable")]
-        dest = dest[keep]
-        self._delta_colour, self._delta_loc = colour[keep], loc[keep]
-        self._delta_hop = overlay.delta_next[keep].astype(np.int64)
-        pair = arcs.pair_of(self._delta_loc, self._delta_hop)
-        self._delta_live = pair >= 0
-        if len(arcs.dead_pair):
-            dead = np.sort(arcs.with_colour.pack(arcs.dead_pair, arcs.dead_colour))
-            self._delta_live &= ~among(arcs.with_colour.pack(pair, self._delta_colour), dead)
-        self._delta_bounds = np.append(np.searchsorted(dest, self._dests), len(dest))
+        colour, dest, loc, hop = colour[keep], dest[keep], loc[keep], overlay.delta_next[keep].astype(np.int64)
+        # The searches are fastest while the deltas are still sorted by colour.
+        pair, in_colour = arcs.pair_of(loc, hop), Packing(len(arcs.pair))
+        live = (pair >= 0) & ~among(in_colour.pack(colour, pair), in_colour.pack(arcs.dead_colour, arcs.dead_pair))
+        order = np.argsort(dest.astype(np.min_scalar_type(n)), kind="stable")  # numpy radix-sorts narrow integers
+        self._delta_colour, self._delta_loc = colour[order], loc[order]
+        self._delta_hop, self._delta_live = hop[order], live[order]
+        self._delta_bounds = np.append(np.searchsorted(dest[order], self._dests), len(dest))
 
     def scripts(self, batch: int, *, together: bool) -> Iterator[Walks]:
         """Yield the template data for each batch of destinations."""
