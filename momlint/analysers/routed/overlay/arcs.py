@@ -215,7 +215,7 @@ def known_connected(overlay: Overlay, colours: NDArray[np.integer]) -> NDArray[n
     for links in _spanning_trees(overlay):
         whole |= np.bincount(colour[np.isin(link, links)], minlength=whole.size) == 0
     whole &= ~overlay.failed_broker.any(axis=1)
-    return whole[colours]
+    return whole.take(colours)
 
 
 def _spanning_trees(overlay: Overlay) -> list[list[int]]:
