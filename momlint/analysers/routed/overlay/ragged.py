@@ -7,6 +7,8 @@ from typing import TypeVar
 import numpy as np
 from numpy.typing import NDArray
 
+from momlint.analysers.routed.overlay.keys import Packing
+
 T = TypeVar("T", np.int32, np.int64, np.intp)
 
 
@@ -34,6 +36,26 @@ def ramp(times: NDArray[np.integer]) -> NDArray[np.intp]:
     """
     first: NDArray[np.intp] = np.cumsum(times) - times
     return np.arange(int(times.sum())) - np.repeat(first, times)
+
+
+class Groups:
+    """Indexes the positions of an array by their values, from 0 to `size` - 1. Other values are ignored."""
+
+    def __init__(self, values: NDArray[np.integer], size: int) -> None:
+        self._order = np.argsort(values, kind="stable")
+        self._start = np.searchsorted(values[self._order], np.arange(size + 1))
+
+    def members(self, wanted: NDArray[np.integer]) -> tuple[NDArray[np.intp], NDArray[np.intp]]:
+        """Return the sorted pairs (i, position) for which ``values[position] == wanted[i]``."""
+        first = self._start[wanted]
+        times = self._start[wanted + 1] - first
+        which = np.arange(wanted.size).repeat(times)
+        return which, self._order[(first + times - times.cumsum())[which] + np.arange(which.size)]
+
+
+def marked(mask: NDArray[np.bool_]) -> tuple[NDArray[np.int64], NDArray[np.int64]]:
+    """Return the rows and columns of the true cells of a matrix. This is a faster ``np.nonzero`` if they are few."""
+    return Packing(mask.shape[1]).split(np.flatnonzero(mask))
 
 
 def without(values: NDArray[np.int64], gone: NDArray[np.int64]) -> NDArray[np.int64]:
