@@ -62,8 +62,7 @@ class Text:
         self.text = text
         self.parsed = text
         self.restore: Callable[[str], str] | None = None
-        present = [mark for mark in _OLD_BREAKS if mark in text]
-        if present:
+        if not text.isascii() and (present := [mark for mark in _OLD_BREAKS if mark in text]):
             substitutes = _unused_characters(text, len(present))
             self.parsed = text.translate({ord(m): s for m, s in zip(present, substitutes, strict=True)})
             back = {ord(s): m for m, s in zip(present, substitutes, strict=True)}

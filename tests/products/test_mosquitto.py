@@ -147,3 +147,11 @@ def test_included_folder_is_part_of_the_broker() -> None:
 def test_nothing_raises(data: bytes) -> None:
     broker = read_bytes("mosquitto", data, "x.conf")
     assert all(one.code in ("MOM101", "MOM808", "MOM813", "MOM814") for one in broker.problems)
+
+
+@pytest.mark.parametrize("line", ["topic a/#  sideways", "  topic   a/# out  7 ", 'topic "a b" out 7 # note'])
+def test_a_word_has_the_same_location_in_a_plain_file_and_a_template(line: str) -> None:
+    text = f"connection up\naddress hub:1883\n{line}\n"
+    plain, template = (read(text + last) for last in ("", "remote_password ${SECRET}\n"))
+    assert plain.problems
+    assert [problem.span for problem in plain.problems] == [problem.span for problem in template.problems]

@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 from dataclasses import dataclass, field, replace
 from itertools import combinations, product
+from operator import attrgetter
 from typing import Final
 
 from momlint.base.phrasing import phrase
@@ -15,7 +16,7 @@ from momlint.products.builder import BrokerBuilder
 from momlint.products.mqtt.filters import is_filter, overlap
 from momlint.products.mqtt.guarantees import SWITCHES, bridge_guarantees, settings_digest
 from momlint.products.mqtt.samples import record_topic, with_samples
-from momlint.products.mqtt.sessions import bridge_durability, with_levels
+from momlint.products.mqtt.sessions import WITH_QOS, bridge_durability, with_levels
 from momlint.products.settings import widest_filter
 from momlint.products.template_filling import has_block
 from momlint.source.gaps import Effect
@@ -27,6 +28,7 @@ FILTER_HELP: Final = "`+` must be a whole level, and `#` must be the whole last 
 
 #: The maximum number of filter pairs of one bridge that are tested for overlap.
 _MAX_PAIRS: Final = 5_000
+_READING_ORDER: Final = attrgetter("text", "line")
 _SHARED: Final = re.compile(r"\$share/([^/+#]+)/(?=.)")
 
 
@@ -89,14 +91,13 @@ def add_connection(broker: BrokerBuilder, bridge: Connection, *, widen: bool) ->
         lines = [topic for topic in usable if (topic.outward if outward else topic.inward)]
         if not lines:
             continue
-        first = min(lines, key=lambda topic: (topic.at.text, topic.at.line))
-        filters = [_filter(topic, outward=outward)._replace(is_shared=topic.is_shared) for topic in lines]
+        filters, levels = [_filter(topic, outward=outward) for topic in lines], [topic.qos for topic in lines]
         broker.routes.append(
             Route(
                 f"{bridge.name}.{'out' if outward else 'in'}",
-                first.at,
+                min([topic.at for topic in lines], key=_READING_ORDER),
                 outward,
-                with_levels(broker, filters, [topic.qos for topic in lines]),
+                with_levels(broker, filters, levels),
                 remote,
                 durability=bridge_durability(broker, bridge.values, bridge.at, outward=outward),
                 per_replica=True,
@@ -107,7 +108,7 @@ def add_connection(broker: BrokerBuilder, bridge: Connection, *, widen: bool) ->
                 guarantees=guarantees,
                 qos={topic.at: int(topic.qos) for topic in lines if topic.qos in ("1", "2")},
                 extent=extent,
-                unmodelled=_unmodelled(bridge, lines, outward=outward),
+                unmodelled=_unmodelled(bridge, filters, levels),
                 settings=digest,
             )
         )
@@ -123,18 +124,18 @@ def add_connection(broker: BrokerBuilder, bridge: Connection, *, widen: bool) ->
         broker.client_ids.append(ClientId(bridge.name, False, bridge.addresses[0], bridge.at))
 
 
-def _unmodelled(bridge: Connection, lines: list[Topic], *, outward: bool) -> str:
+def _unmodelled(bridge: Connection, filters: list[Filter], levels: list[str]) -> str:
     """Return why the traffic or the guarantees of a bridge are uncertain, or an empty string."""
     if bridge.faulty:
         return "has settings that momlint could not evaluate"
     if names := [name for key, value in bridge.settings if key in SWITCHES for name in unknown_names(value)]:
         return f"depends on the placeholder `{names[0]}`"
-    if len({topic.qos for topic in lines}) == 1:
+    if len({*levels}) == 1:
         return ""
-    levels: dict[str, list[str]] = {}
-    for topic in lines:
-        levels.setdefault(topic.qos or "0", []).append(_filter(topic, outward=outward).pattern)
-    pairs = (pair for first, second in combinations(levels.values(), 2) for pair in product(first, second))
+    patterns: dict[str, list[str]] = {}
+    for entry, level in zip(filters, levels, strict=True):
+        patterns.setdefault(level or "0", []).append(entry.pattern)
+    pairs = (pair for first, second in combinations(patterns.values(), 2) for pair in product(first, second))
     if any(number >= _MAX_PAIRS or overlap(*pair) for number, pair in enumerate(pairs)):
         return "has filters with different QoS levels that may overlap"
     return ""
@@ -150,6 +151,8 @@ def has_unknown_options(broker: BrokerBuilder, words: list[str], at: At) -> bool
 
 def _evaluated(broker: BrokerBuilder, bridge: Connection, topic: Topic, *, widen: bool) -> Topic | None:
     """Return a topic line without placeholders, or None if the line passes nothing."""
+    if not MAY_BE_TEMPLATE(topic.local_prefix + topic.remote_prefix + topic.pattern):
+        return topic
     prefixes = topic.local_prefix, topic.remote_prefix
     if _renames(topic) and broker.is_unknown(" ".join(prefixes), topic.at, "topic line"):
         return _sampled(broker, topic)
@@ -177,9 +180,11 @@ def _sampled(broker: BrokerBuilder, topic: Topic) -> Topic | None:
 
 def _unshared(broker: BrokerBuilder, topic: Topic) -> Topic:
     """Remove the ``$share/group/`` prefix from a topic line, as Mosquitto 2.0.11 does."""
-    found = _SHARED.match(topic.pattern)
-    if found is None or _renames(topic):
-        return replace(topic, is_shared=bool(_SHARED.match(topic.remote_prefix + topic.pattern)))
+    found = _SHARED.match(topic.remote_prefix + topic.pattern)
+    if found is None:
+        return topic
+    if _renames(topic):
+        return replace(topic, is_shared=True)
     report_shared(broker, topic.at, found[1])
     return replace(topic, pattern=topic.pattern[found.end() :], is_shared=True)
 
@@ -202,7 +207,7 @@ def _filter(topic: Topic, *, outward: bool) -> Filter:
     near, far = topic.local_prefix, topic.remote_prefix
     if not outward:
         near, far = far, near
-    return Filter(near + topic.pattern, near, far, topic.at)
+    return Filter(near + topic.pattern, near, far, topic.at, durability=WITH_QOS, is_shared=topic.is_shared)
 
 
 def _is_wrong(broker: BrokerBuilder, topic: Topic) -> bool:

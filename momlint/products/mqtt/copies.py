@@ -2,10 +2,9 @@
 
 from __future__ import annotations
 
-import re
 from collections.abc import Sequence
 from dataclasses import replace
-from itertools import combinations, pairwise
+from itertools import combinations
 from typing import Final
 
 from momlint.base.phrasing import phrase
@@ -23,10 +22,10 @@ MAX_FILTERS: Final = 1_000
 def split_copies(broker: BrokerBuilder, route: Route, remote: BrokerBuilder | None) -> list[Route]:
     """Return one route for each copy that a message can have on `route`."""
     duplicates = len(route.filters) > 1 and _duplicates(broker, route, remote)
-    if duplicates is False:
+    if duplicates is False or not _may_overlap(route.filters):
         return [route]
     if len(route.filters) > MAX_FILTERS:
-        if (duplicates or remote is not None) and _may_overlap(route.filters):
+        if duplicates or remote is not None:
             message = phrase("overlap-not-tested", limit=MAX_FILTERS)
             broker.incomplete(route.at, message, "replace some filters with wildcards")
         return [route]
@@ -65,8 +64,8 @@ def _duplicates(broker: BrokerBuilder, route: Route, remote: BrokerBuilder | Non
 
 def _may_overlap(filters: Sequence[Filter]) -> bool:
     """Return whether the levels before the first wildcard of one filter also begin another."""
-    starts = sorted(re.split("[+#]", f"{entry.pattern}/")[0] for entry in filters)
-    return any(later.startswith(earlier) for earlier, later in pairwise(starts))
+    starts = sorted([f"{entry.pattern}/".partition("+")[0].partition("#")[0] for entry in filters])
+    return any(map(str.startswith, starts[1:], starts))
 
 
 def _layers(filters: Sequence[Filter]) -> list[list[Filter]]:

@@ -35,4 +35,5 @@ def bridge_guarantees(settings: Mapping[str, str], *, tls: bool) -> frozenset[st
 
 def settings_digest(settings: Iterable[tuple[str, str]]) -> str:
     """Return a digest of a bridge's settings, without its name, client ids and addresses."""
-    return hashlib.sha256(ascii(sorted(pair for pair in settings if pair[0] not in _IDENTIFIERS)).encode()).hexdigest()
+    lines = sorted([f"{key}\0{value}" for key, value in settings if key not in _IDENTIFIERS])
+    return hashlib.blake2s("\0".join(lines).encode("utf-8", "surrogatepass")).hexdigest()

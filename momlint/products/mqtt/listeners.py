@@ -84,23 +84,26 @@ class _Linker(Linker):
 
     def connect(self, broker: BrokerBuilder, route: Route) -> Route:
         """Return a route under the settings of the brokers at its addresses."""
-        if route.remote.addresses:
-            route = with_sessions(broker, route, self.broker_at(broker, route.remote.addresses[0]))
-        for address in route.remote.addresses:
-            if (remote := self.broker_at(broker, address)) is not None:
+        for number, address in enumerate(route.remote.addresses):
+            remote = self.broker_at(broker, address)
+            if number == 0:
+                route = with_sessions(broker, route, remote)
+            if remote is not None:
                 route = self._connect(broker, route, address, remote)
-        unconditional = tuple(entry for entry in route.filters if entry.at not in server_of(broker).conditional)
+        if not (conditional := server_of(broker).conditional):
+            return route
+        unconditional = tuple(entry for entry in route.filters if entry.at not in conditional)
         return route if unconditional == route.filters else route.may_block(unconditional)
 
     def _connect(self, broker: BrokerBuilder, route: Route, address: Address, remote: BrokerBuilder) -> Route:
-        server, port, ports = server_of(remote), self.peers.port_at(broker, address), remote.ports
+        server, port = server_of(remote), self.peers.port_at(broker, address)
         if port in server.websockets and not address.text.startswith(("ws:", "wss:")):
             message = phrase("websocket-listener", address=address.text)
             report_wrong_listener(broker, address, message, "use the port of an MQTT listener")
-        if port not in ports and len(ports) == 1 and remote.ports_known:
-            (port,) = ports  # The address has a published port, which can only lead to this listener.
+        if remote.ports_known and len(ports := {listener.port for listener in remote.listeners}) == 1:
+            (port,) = ports  # Another port is a published one, which can only lead to this listener.
         self.report_incoming(remote)
-        if not route.outward and not is_loopback(address.host):
+        if server.stock_acl and not route.outward and not is_loopback(address.host):
             _check_stock_acl(broker, route, server)
         route = _with_echo(broker, route, remote)
         if server.mounts:
@@ -144,6 +147,8 @@ def _skip_republishing(broker: BrokerBuilder, linker: Linker) -> None:
             for address in route.remote.addresses
         )
     }
+    if not own:
+        return
     filters = [entry for route in own.values() for entry in route.filters]
     if len(filters) > MAX_FILTERS or any(
         may_overlap(published(entry), other.pattern) for entry in filters for other in filters

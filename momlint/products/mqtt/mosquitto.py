@@ -45,6 +45,7 @@ _PROGRAM: Final = Program(
     needs_flag=True,
     tool_arguments=("-h", "--help", "--test-config"),
 )
+_TEMPLATE_TAG: Final = re.compile(r"\{%|\{\{|<%|%\{")
 _LATEST: Final = re.compile(r"mosquitto(?::(?:latest|alpine))?$")
 
 
@@ -90,7 +91,8 @@ class _Reader:
     def run(self) -> BrokerBuilder:
         if self.startup.has_config:
             self.read(0)
-        self.read_fragments([self.context.files.read(self.broker.file, name) for name in self.context.siblings])
+        if self.context.siblings:
+            self.read_fragments([self.context.files.read(self.broker.file, name) for name in self.context.siblings])
         for flag, value in options(self.startup.arguments):
             if flag in ("p", "port"):
                 self.listeners.listen(value.value)
@@ -105,7 +107,7 @@ class _Reader:
         return self.broker
 
     def read(self, number: int) -> None:
-        if re.search(r"\{%|\{\{|<%|%\{", self.broker.texts[number][1].text):
+        if _TEMPLATE_TAG.search(self.broker.texts[number][1].text):
             self.refusals.templates.add(number)
         for line in lines_of(self.broker, number, self.context.variables):
             refusals = self.refusals.check(line)
@@ -262,21 +264,22 @@ class _Reader:
             is_sent = settings.get("notifications", "true") == "true" and "notifications_local_only" not in settings
             if will and is_sent and not unknown_names(will.text):
                 self.server.wills[bridge.name] = will
-            check_session(self.broker, bridge.values, [topic.qos for topic in bridge.topics if topic.inward])
+            if "cleansession" in bridge.values:
+                check_session(self.broker, bridge.values, [topic.qos for topic in bridge.topics if topic.inward])
         add_connection(self.broker, bridge, widen=self.context.widen)
 
     def decide_echo(self, bridge: Connection) -> None:
         """Decide whether the remote broker echoes. MQTT 5 bridges use No Local, whatever ``try_private`` says."""
-        private = self.options.get((bridge.name, "try_private"), Token("true", bridge.at))
-        version = self.options.get((bridge.name, "bridge_protocol_version"), Token("", bridge.at))
-        if version.text == "mqttv50":
+        private = self.options.get((bridge.name, "try_private"))
+        version = self.options.get((bridge.name, "bridge_protocol_version"))
+        if version and version.text == "mqttv50":
             if not bridge.faulty:
                 self.server.mqtt5.add(bridge.name)
             return
-        if private.text in ("true", "1"):
+        if private is None or private.text in ("true", "1"):
             self.server.private.add(bridge.name)
             return
-        unknown = next((word for word in (private, version) if unknown_names(word.text)), None)
+        unknown = next((word for word in (private, version) if word and unknown_names(word.text)), None)
         if unknown is not None:
             self.broker.is_unknown(unknown.text, unknown.at, "bridge's loop prevention", effect=Effect.FILTER)
         bridge.remote_echoes = unknown is None or self.context.widen

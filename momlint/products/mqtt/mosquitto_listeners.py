@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Sequence
 from dataclasses import dataclass, field
 from typing import Final
 
@@ -61,19 +60,18 @@ class Listeners:
     def read(self, line: Line) -> None:
         """Record a setting."""
         key, section = line.key, section_of(line.key)
-        if section is None or not line.words or (key in _PLUGINS and _HARMLESS_PLUGIN.search(line.value)):
+        if section is None or not line.arguments or (key in _PLUGINS and _HARMLESS_PLUGIN.search(line.value)):
             return
         if key == "listener":
-            self.listen(line.words[0].text)
+            self.listen(line.arguments[0])
             self.current.at = line.at
-            self.current.host = line.words[1].text if line.words[1:] else ""
-            self._add_hosts(line.words[1:2])
+            if line.arguments[1:]:
+                self._bind(self.current, line.arguments[1])
         elif key == "port":
-            self.default.port, self.default.at = read_port(line.words[0].text), line.at
+            self.default.port, self.default.at = read_port(line.arguments[0]), line.at
             self.declared.append(self.default)
         elif key == "bind_address":
-            self.default.host = line.words[0].text
-            self._add_hosts(line.words[:1])
+            self._bind(self.default, line.arguments[0])
         elif key in _PLUGINS:
             self.plugins.append(line)
         elif (setting := support_of("mosquitto").find(section, key)) and setting.status == "not_modelled":
@@ -83,19 +81,19 @@ class Listeners:
         is_own = section == "listener" or (key in _PER_LISTENER and _flag(self.general, "per_listener_settings"))
         (self.current.settings if is_own else self.general)[key] = line
 
-    def _add_hosts(self, words: Sequence[Token]) -> None:
-        hosts = (
-            word.text.lower() for word in words if not re.search("[/#]", word.text) and not unknown_names(word.text)
-        )
-        add_hosts(self.broker, *(host for host in hosts if host not in ANY_HOST))
+    def _bind(self, listener: _Listener, host: str) -> None:
+        listener.host = host
+        if host not in ANY_HOST and not re.search("[/#]", host) and not unknown_names(host):
+            add_hosts(self.broker, host.lower())
 
     def finish(self) -> None:
         """Record the listeners, after the bridges have been added."""
         for listener in self._active():
             self._add(listener)
         first, *others = every = [*self.server.access.values()]
-        unknown = Access(next((access.at for access in every if access.at), None))
-        self.server.access[None] = first if all(access == first for access in others) else unknown
+        if others.count(first) < len(others):
+            first = Access(next((access.at for access in every if access.at), None))
+        self.server.access[None] = first
         version = self.context.version
         self.server.duplicates = _flag(self.general, "allow_duplicate_messages")
         if self.server.duplicates is None and version.numbers:
@@ -114,7 +112,7 @@ class Listeners:
         has_listener = not self.general.keys().isdisjoint(("listener", "port", "bind_address"))
         for listener in self._active():
             settings = {"allow_anonymous": "false"} if is_2 and has_listener else {}
-            settings |= {key: line.words[0].text for key, line in (self.general | listener.settings).items()}
+            settings |= {key: line.arguments[0] for key, line in (self.general | listener.settings).items()}
             is_local = (is_2 and not has_listener) or (is_loopback(listener.host) and listener.host not in ANY_HOST)
             if listener.port not in self.server.websockets:
                 self.server.admissions.setdefault(listener.port, []).append(Admission(settings, is_local))
@@ -135,21 +133,23 @@ class Listeners:
             self.server.mounts[port] = Token(mount.value, mount.at)
         access = self._access(settings)
         other = self.server.access.get(port, access)  # Listeners on different interfaces can share a port.
-        self.server.access[port] = access if access == other else Access(access.at or other.at)
+        self.server.access[port] = access if access is other or access == other else Access(access.at or other.at)
 
     def _access(self, settings: dict[str, Line]) -> Access:
-        plugin = next((settings[key] for key in _PLUGINS if key in settings), None)
+        plugin = next(filter(None, map(settings.get, _PLUGINS)), None)
         line = plugin or settings.get("acl_file")
-        at = line.at if line else None
+        if line is None:
+            return Access()
         by_certificate = _flag(settings, "use_identity_as_username") or _flag(settings, "use_subject_as_username")
         has_unknown_scope = (scope := settings.get("per_listener_settings")) and unknown_names(scope.value)
         if plugin or by_certificate or has_unknown_scope or self.has_gap:
-            return Access(at)
+            return Access(line.at)
         acl = self._read(line)
         rules = None if acl is None else read_acl(acl)
         has_scopes = _flag(settings, "per_listener_settings") and len(self._active()) > 1
         passwords = None if rules is None or has_scopes else self._read(settings.get("password_file"))
-        return Access(at, rules, bool(_flag(settings, "use_username_as_clientid")), read_user_names(passwords or b""))
+        user_is_client_id = bool(_flag(settings, "use_username_as_clientid"))
+        return Access(line.at, rules, user_is_client_id, read_user_names(passwords or b""))
 
     def _read(self, line: Line | None) -> bytes | None:
         try:
@@ -160,4 +160,4 @@ class Listeners:
 
 def _flag(settings: dict[str, Line], key: str) -> bool | None:
     """Return None for an absent setting. A placeholder counts as true."""
-    return settings[key].words[0].text not in ("false", "0") if key in settings else None
+    return settings[key].arguments[0] not in ("false", "0") if key in settings else None

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from functools import lru_cache
 from typing import Final
@@ -59,7 +59,7 @@ class Refusals:
         self.scopes: dict[object, dict[str, Line]] = {}
         self.listeners: list[Line] = []
 
-    def check(self, line: Line) -> list[Refusal]:
+    def check(self, line: Line) -> Sequence[Refusal]:
         """Return the reasons to refuse a line. `finish` reports unknown settings and indented comments."""
         section = section_of(line.key)
         if line.gap:
@@ -72,9 +72,9 @@ class Refusals:
         else:
             self.known += 1
             if line.at.text in self.templates:
-                return [*check_line(line._replace(raw=f"{line.key} {line.value}"))]
+                return check_line(line.with_words(line.words, f"{line.key} {line.value}"))
             if line.key in ("topic", "address"):  # They open no section, and the bridge reader checks repeats.
-                return [*check_line(line)]
+                return check_line(line)
             return [*check_line(line), *self._check_order(line), *self._check_repeat(line, section)]
         return []
 
@@ -107,6 +107,8 @@ class Refusals:
         """Report the refusals that depend on the whole configuration."""
         for refusal in (*self._check_ports(), *self._check_keys()):
             self.report(refusal)
+        if not self.unknown and not self.layout:
+            return
         # A service manager's or proxy's file can also be called ``mosquitto.conf``.
         names = sum(section_of(key.rstrip("=:")) is not None for key in self.unknown)
         is_foreign = self.known + names < len(self.unknown) - names
@@ -167,8 +169,8 @@ class Refusals:
 
     def _check_ports(self) -> Iterator[Refusal]:
         bound: dict[object, set[str]] = {}
-        for line in self.listeners:
-            port, host, *_ = *(word.text for word in line.words), "", ""
+        for line in self.listeners if len(self.listeners) > 1 else ():
+            port, host, *_ = *line.arguments, "", ""
             scope = self.scopes.get(line.at if line.key == "listener" else None, {})
             is_restricted = not scope.keys().isdisjoint(("bind_interface", "socket_domain", "bind_address"))
             if not read_port(port) or is_restricted or unknown_names(host) or scope.get("port", line) is not line:

@@ -3,9 +3,10 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import dataclass
 from functools import lru_cache
-from typing import Final, NamedTuple
+from typing import Final
 
 from momlint.network.locations import At, Token
 from momlint.products.builder import BrokerBuilder
@@ -21,22 +22,38 @@ _WORD: Final = re.compile(r"[^ \t]+")
 _IGNORE_COMMENT: Final = re.compile(r"[ \t]#[ \t#]{0,4}momlint")
 
 
-class Line(NamedTuple):
+@dataclass(slots=True, eq=False)
+class Line:
     """A setting and its arguments. `gap` is the template text that takes the place of the setting, if there is any.
 
     `raw` is the line with its white space. `key` is empty for an indented comment and for a blank line with a tab.
     """
 
     key: str
-    words: tuple[Token, ...]
+    arguments: list[str]
     at: At
     gap: str
     raw: str
+    #: None until `words` has located the arguments in `raw`.
+    _words: tuple[Token, ...] | None = None
+
+    @property
+    def words(self) -> tuple[Token, ...]:
+        """Return the arguments with their locations. Most lines need these only for a finding."""
+        if self._words is None:
+            row, number = self.at.line, self.at.text
+            _, *matches = _WORD.finditer(self.raw.rstrip())
+            self._words = tuple([Token(word[0], At(row, word.start(), row, word.end(), number)) for word in matches])
+        return self._words
 
     @property
     def value(self) -> str:
         """Return all arguments as one string."""
-        return " ".join([word.text for word in self.words])
+        return " ".join(self.arguments)
+
+    def with_words(self, words: Sequence[Token], raw: str) -> Line:
+        """Return the setting at the same location, with other arguments or white space."""
+        return Line(self.key, [word.text for word in words], self.at, self.gap, raw, tuple(words))
 
 
 @lru_cache(maxsize=512)
@@ -72,11 +89,10 @@ def lines_of(broker: BrokerBuilder, number: int, variables: Mapping[str, str]) -
 def _plain_line(line: str, row: int, number: int) -> Line | None:
     """Split a line without placeholders and suppression comments, whose positions need no mapping."""
     if line.lstrip()[:1] not in ("", "#"):
-        key, *rest = matches = [*_WORD.finditer(line.rstrip())]
-        words = tuple([Token(word[0], At(row, word.start(), row, word.end(), number)) for word in rest])
-        return Line(key[0], words, At(row, key.start(), row, matches[-1].end(), number), "", line)
+        key, *arguments = _WORD.findall(setting := line.rstrip())
+        return Line(key, arguments, At(row, line.index(key), row, len(setting), number), "", line)
     if line.strip(" ") and not line.startswith("#"):
-        return Line("", (), At(row, 0, row, len(line), number), "", line)
+        return Line("", [], At(row, 0, row, len(line), number), "", line, ())
     return None
 
 
@@ -84,16 +100,16 @@ def _rendered_lines(rendered: Rendered) -> Iterator[Line]:
     for line in re.finditer(r"[^\r\n]+", rendered.source):
         if not line[0].strip() or line[0].lstrip().startswith("#"):
             if line[0].strip(" ") and not line[0].startswith("#") and not rendered.has_blocks:
-                yield Line("", (), rendered.place(*line.span()), "", line[0])
+                yield Line("", [], rendered.place(*line.span()), "", line[0], ())
             continue
         comment = _IGNORE_COMMENT.search(line[0])
         end = line.start() + (comment.start() if comment else len(line[0].rstrip()))
         matches = list(_WORD.finditer(rendered.source, line.start(), end))
         words = tuple(Token(reveal(match[0]), rendered.place(*match.span())) for match in matches)
         gap = rendered.original(*line.span()) if has_hidden(matches[0][0]) else ""
-        yield Line(
-            words[0].text, words[1:], words[0].at.to(words[-1].at), gap, reveal(rendered.source[line.start() : end])
-        )
+        key, *arguments = (word.text for word in words)
+        at, raw = words[0].at.to(words[-1].at), reveal(rendered.source[line.start() : end])
+        yield Line(key, arguments, at, gap, raw, words[1:])
 
 
 def _is_harmless(line: str) -> bool:

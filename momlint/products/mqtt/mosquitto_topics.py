@@ -15,28 +15,29 @@ from momlint.source.template_variables import unknown_names
 
 def read_topic(broker: BrokerBuilder, line: Line, refuse: Callable[[Refusal], None]) -> Topic | None:
     """Return the topic line, or report why it cannot be used and return None."""
-    if not line.words:
+    if not line.arguments:
         refuse(Refusal(line.at, phrase("topic-line-without-pattern"), "write `topic <pattern> out`"))
         return None
-    words = _unquoted(line, refuse)
+    if line.arguments[0].startswith('"'):
+        line = line.with_words(_unquoted(line, refuse), line.raw)
+    texts, at = line.arguments, line.at
     # After the direction, `#` starts a comment.
-    texts = [word.text for word in words]
     if "#" in "".join(texts[2:]):
         texts = texts[: next((n for n, text in enumerate(texts) if n > 1 and text.startswith("#")), None)]
-    at = line.at if len(texts) == len(line.words) else line.at.to(words[len(texts) - 1].at)
+        at = at.to(line.words[len(texts) - 1].at)
     if has_unknown_options(broker, texts, at):
         return None
     pattern, direction, qos, local, remote = [*texts, "", "", "", ""][:5]
     if (direction or "out").lower() not in DIRECTIONS:
-        refuse(Refusal(words[1].at, phrase("invalid-direction", direction=direction), "write out, in or both"))
+        refuse(Refusal(line.words[1].at, phrase("invalid-direction", direction=direction), "write out, in or both"))
         return None
     if qos not in ("", "0", "1", "2") and not unknown_names(qos):
         if leading_number(qos) not in (0, 1, 2):
-            refuse(Refusal(words[2].at, phrase("invalid-qos", qos=qos), "write 0, 1 or 2"))
+            refuse(Refusal(line.words[2].at, phrase("invalid-qos", qos=qos), "write 0, 1 or 2"))
             return None
         if not qos.isdigit() and (qos != '""' or local.strip('"')):
             message = phrase("prefix-as-qos", qos=qos)
-            broker.report("MOM812", words[2].at, message, "write 0, 1 or 2 after the direction")
+            broker.report("MOM812", line.words[2].at, message, "write 0, 1 or 2 after the direction")
         qos = str(leading_number(qos))
     if '""' in texts:
         pattern, local, remote = ["" if word == '""' else word for word in (pattern, local, remote)]
@@ -51,7 +52,7 @@ def read_topic(broker: BrokerBuilder, line: Line, refuse: Callable[[Refusal], No
 def _unquoted(line: Line, refuse: Callable[[Refusal], None]) -> Sequence[Token]:
     """Join the words of a quoted pattern. Mosquitto 2.1 looks for the closing quote only after the first space."""
     first, *rest = line.words
-    if not first.text.startswith('"') or first.text.startswith('""') or unknown_names(first.text):
+    if first.text.startswith('""') or unknown_names(first.text):
         return line.words
     last = next((index for index, word in enumerate(rest) if word.text.endswith('"')), None)
     if last is None or first.text[1:].endswith('"'):

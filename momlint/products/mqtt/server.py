@@ -103,7 +103,8 @@ class Server(Settings):
 
 def server_of(broker: BrokerView) -> Server:
     """Return the settings of an MQTT broker."""
-    return broker.settings_as(Server)
+    assert isinstance(broker.settings, Server)
+    return broker.settings
 
 
 def add_server(broker: BrokerBuilder, at: At) -> Server:

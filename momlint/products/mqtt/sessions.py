@@ -26,7 +26,8 @@ _ON: Final = ("true", "1", "on")
 _FOREVER: Final = "4294967295"
 #: The maximum number of filter pairs of one bridge that are tested for overlap.
 _MAX_PAIRS: Final = 5_000
-_WITH_QOS: Final = KEPT._replace(needs_qos=True)
+#: The durability of a topic line with QoS 1 or 2.
+WITH_QOS: Final = KEPT._replace(needs_qos=True)
 
 
 def qos_durability(broker: BrokerView, level: Token) -> Durability:
@@ -37,9 +38,9 @@ def qos_durability(broker: BrokerView, level: Token) -> Durability:
 
 
 def with_levels(broker: BrokerView, filters: Sequence[Filter], levels: Sequence[str]) -> tuple[Filter, ...]:
-    """Give each topic line the durability of its QoS level. It is unknown where an overlapping line may decide."""
+    """Lower each topic line from `WITH_QOS` to its QoS level. It is unknown where an overlapping line may decide."""
     if {*levels} <= {"1", "2"}:
-        return tuple([entry._replace(durability=_WITH_QOS) for entry in filters])
+        return tuple(filters)
     lines = [
         entry._replace(durability=qos_durability(broker, Token(level or "0", entry.at)))
         for entry, level in zip(filters, levels, strict=True)
