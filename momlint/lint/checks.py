@@ -47,7 +47,8 @@ def run_checks(
         result.proof.codes |= {problem.code for problem in loaded.problems}
         if loaded.index in opened.joined:
             for broker in opened.joined[loaded.index].network.brokers.values():
-                add_proof(result.proof, Proof(inside=dict(broker.checked)))
+                if broker.checked:
+                    add_proof(result.proof, Proof(inside=dict(broker.checked)))
         if loaded.topology is not None:
             result.proof.external += tuple(broker.id for broker in loaded.topology.brokers if broker.external)
             topics = loaded.topology.topics

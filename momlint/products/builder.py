@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from collections import Counter
-from dataclasses import dataclass, field, replace
+from collections.abc import Mapping
+from dataclasses import dataclass, field
 
 from momlint.base.phrasing import phrase
 from momlint.findings import Claim, Fix, Problem, Related, Severity
@@ -11,6 +11,7 @@ from momlint.network.addresses import Address
 from momlint.network.broker import Broker, BrokerView, Settings
 from momlint.network.locations import At
 from momlint.network.model import Client, ClientId, Listener, Node, Route
+from momlint.network.protocols import Family
 from momlint.network.rights import Login
 from momlint.source.decoding import Text
 from momlint.source.gaps import Effect, gap
@@ -44,7 +45,7 @@ class BrokerBuilder(BrokerView):
     project: str = ""
     replicas: int | None = 1
     seeds: frozenset[str] = frozenset()
-    checked: Counter[Claim] = field(default_factory=Counter)
+    checked: dict[Claim, int] = field(default_factory=dict)
 
     def __post_init__(self) -> None:
         self.id = self.id or (self.file if self.texts else "")
@@ -75,16 +76,17 @@ class BrokerBuilder(BrokerView):
             broker.project,
             broker.replicas,
             broker.seeds,
-            Counter(broker.checked),
+            {**broker.checked},
         )
 
-    def build(self, base: Broker) -> Broker:
-        """Return `base` with the collected records."""
-        return replace(
-            base,
+    def build(self, family: Family, comments: tuple[str, ...], consulted: tuple[str, ...] = ()) -> Broker:
+        """Return a broker with the collected records. The arguments are the fields that a product does not collect."""
+        return Broker(
             id=self.id,
             kind=self.kind,
+            family=family,
             texts=tuple(self.texts),
+            comments=comments,
             called=self.called,
             settings=self.settings,
             nodes=tuple(self.nodes),
@@ -99,6 +101,10 @@ class BrokerBuilder(BrokerView):
             fragment=self.fragment,
             shares_nodes=self.shares_nodes,
             origins=self.origins,
+            has_config=self.has_config,
+            has_own_network=self.has_own_network,
+            consulted=consulted,
+            project=self.project,
             replicas=self.replicas,
             seeds=self.seeds,
             checked=self.checked,
@@ -112,6 +118,10 @@ class BrokerBuilder(BrokerView):
             self.texts.append((sourced.file, sourced.text))
         start, end = sourced.span
         return At(start.line - 1, start.column - 1, end.line - 1, end.column - 1, names.index(sourced.file))
+
+    def add_checked(self, counts: Mapping[Claim, int]) -> None:
+        """Count more routing settings as checked."""
+        self.checked.update({claim: self.checked.get(claim, 0) + count for claim, count in counts.items()})
 
     def incomplete(self, at: At, message: str, help_: str, *, effect: Effect = Effect.ROUTE) -> None:
         """Record a gap: input that could affect routing and was not evaluated."""

@@ -47,5 +47,6 @@ class Linker:
 
     def build(self) -> Linked:
         """Return the result."""
-        brokers = [builder.build(self.peers.brokers[id_]) for id_, builder in self.by_id.items()]
+        pairs = ((builder, self.peers.brokers[id_]) for id_, builder in self.by_id.items())
+        brokers = [builder.build(read.family, read.comments, read.consulted) for builder, read in pairs]
         return Linked(brokers, self.peers.renamed, self.guard, self.checked_queues, self.attachments, self.mqtt_bridges)

@@ -25,9 +25,8 @@ def read_config(kind: str, file: File, context: Context) -> Broker:
 def read_container(container: Container, context: Context) -> Broker | None:
     """Read the broker that a container runs. Return None if it runs no supported product."""
     if service := MANAGED_SERVICES.get(container.product):
-        broker: Broker = Broker(context.id, service.kind, service.family, (), ("#",))
         built: BrokerBuilder = load(service.build)(container, context)
-        return built.build(broker)
+        return built.build(service.family, ("#",))
     if container.config:
         return read_config(container.product, context.files.read("", container.config), context)
     for product in [PRODUCTS[container.product]] if container.product else PRODUCTS.values():
@@ -52,4 +51,4 @@ def _replicate(builder: BrokerBuilder, container: Container) -> None:
 
 
 def _finished(builder: BrokerBuilder, product: Product) -> Broker:
-    return builder.build(Broker(builder.id, builder.kind, product.family, (), PRODUCTS[builder.kind].comments))
+    return builder.build(product.family, PRODUCTS[builder.kind].comments)

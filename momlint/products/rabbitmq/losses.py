@@ -30,7 +30,7 @@ def find_losses(broker: BrokerBuilder, vhost: Vhost, tapped: Iterable[str], cons
     """
     dead = [queue for queue in vhost.queues.values() if queue.dead is not None]
     alternate = [exchange for exchange in vhost.exchanges.values() if exchange.alternate is not None]
-    broker.checked.update(
+    broker.add_checked(
         {
             Claim("binding", "bindings"): len(vhost.bindings),
             Claim("dead-letter route", "dead-letter routes"): len(dead),
