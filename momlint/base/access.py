@@ -29,6 +29,7 @@ MAX_OF_CONFIGURATION = MEGABYTE
 
 _BLOCK, _SMALL, _PIECE = 1 << 9, 1 << 16, 1 << 20
 _MAGIC = frozenset("*?[")
+_NO_FILES: frozenset[str] = frozenset()
 _KINDS = (
     (stat.S_ISDIR, "a folder"),
     (stat.S_ISFIFO, "a named pipe"),
@@ -173,7 +174,7 @@ class Access:
         self._identities: dict[str, str] = {}
         self.contents: Mapping[str, bytes] = {}
         #: Whether the user has excluded a file. A search skips such a file, but another input may still name it.
-        self.excludes: Callable[[str], bool] = frozenset[str]().__contains__
+        self.excludes: Callable[[str], bool] = _NO_FILES.__contains__
 
     @classmethod
     def of(cls, file: str, root: str | None = None, most: int = MAX_MEGABYTES * MEGABYTE) -> Access:

@@ -24,10 +24,13 @@ def find(network: Network) -> Iterator[Problem]:
     """Yield a problem for each address that is ambiguous, unresolved or on the wrong port."""
     peers = network.peers
     for broker in network.brokers.values():
+        addresses = [address for address in broker.addresses() if _may_fail(peers, broker, address)]
+        if not addresses:
+            continue
         ends = [end for route in broker.routes for end in (route.local, route.remote)]
         linked = {address for end in ends for address in end.addresses[1 if end.broker else 0 :]}
         unattached = {address for end in ends if end.protocol is None for address in end.addresses}
-        for address in dict.fromkeys(broker.addresses()):
+        for address in dict.fromkeys(addresses):
             kind = peers.resolution(broker, address).kind
             if broker.family.is_client and (kind == "service" or (kind == "similar" and address not in linked)):
                 continue  # A client may use any server, and it has its own gap for a guess.
@@ -46,6 +49,11 @@ def find(network: Network) -> Iterator[Problem]:
                 yield _gap(broker, address, message, help_, Effect.ROUTE)
             else:
                 yield from _unresolved(peers, broker, address)
+
+
+def _may_fail(peers: Peers, broker: Broker, address: Address) -> bool:
+    """Return whether an address needs a check. One that is found fails only in a container or a closed manifest."""
+    return peers.manifest.closed or broker.has_own_network or peers.resolution(broker, address).kind != "found"
 
 
 def _other_product(peers: Peers, broker: Broker, address: Address) -> Problem:

@@ -35,6 +35,8 @@ def find(network: Network) -> Iterator[Problem]:
 
 def _clusters(network: Network) -> Iterator[list[Broker]]:
     """Yield the brokers of each cluster. Replicas that join none have their own subscribers, and get one copy each."""
+    if not any(broker.seeds or broker.family.is_client for broker in network.brokers.values()):
+        return iter(())
     groups: Groups[tuple[str, str, str]] = Groups()
     own = {id_: (broker.kind, broker.project, network.peers.name_of(broker)) for id_, broker in network.brokers.items()}
     for id_, broker in network.brokers.items():

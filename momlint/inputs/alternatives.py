@@ -30,7 +30,7 @@ def port_alternatives(groups: Iterable[Sequence[Broker]]) -> Iterator[dict[str, 
         number_of = {broker.file: number for number, group in enumerate(neighbours) for broker in group}
         clashes = _clashes([broker for group in neighbours for broker in group])
         edges = [(number_of[first], number_of[second]) for first, second in clashes]
-        for numbers in connected(range(len(neighbours)), edges):
+        for numbers in connected({number for edge in edges for number in edge}, edges):
             merged = [broker for number in numbers for broker in neighbours[number]]
             if len(numbers) > 1 and not connect_to_each_other(merged):
                 yield _variant_names(sorted(broker.file for broker in merged))
@@ -38,12 +38,12 @@ def port_alternatives(groups: Iterable[Sequence[Broker]]) -> Iterator[dict[str, 
 
 def _clashes(brokers: Sequence[Broker]) -> Iterator[tuple[str, str]]:
     """Yield the pairs of files that bind the same address and port."""
-    dialled = {broker: _local_ports(broker) - broker.ports for broker in brokers}
+    dialled = {broker: ports - broker.ports for broker in brokers if (ports := _local_ports(broker))}
     used = set().union(*dialled.values())
-    offered = {port for broker in brokers for port in broker.ports}
+    offered = {listener.port for broker in brokers for listener in broker.listeners}
     binding: dict[tuple[str, int], list[str]] = defaultdict(list)
     for broker in brokers:
-        shares_machine = bool(broker.ports & used or dialled[broker] & offered)
+        shares_machine = bool(used and (broker.ports & used or dialled.get(broker, set()) & offered))
         for listener in broker.listeners:
             host = listener.bind
             if host and host not in ANY_HOST and not is_loopback(host) and "$" not in host:

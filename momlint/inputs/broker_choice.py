@@ -53,7 +53,7 @@ def through_service(
 
     resolution = decide(candidates, is_open)
     target = next(one for one in candidates if one.broker.id in resolution.targets)
-    return resolution._replace(forwarded=tuple(target.forwarded(host).items()))
+    return Resolution(resolution.kind, resolution.targets, tuple(target.forwarded(host).items()))
 
 
 def through_published(candidates: Sequence[Endpoint], port: int | None) -> Resolution:
@@ -73,6 +73,8 @@ def through_bound(candidates: Sequence[Endpoint], host: str, port: int) -> Resol
 
 
 def decide(candidates: Sequence[Endpoint], is_open: Callable[[Endpoint], bool]) -> Resolution:
+    if len(candidates) == 1:
+        return Resolution("found" if is_open(candidates[0]) else "closed", (candidates[0].broker.id,))
     listening = {one.identity for one in candidates if is_open(one)}
     best = [one for one in candidates if one.identity in listening] or candidates
     if len({one.identity for one in best}) > 1:

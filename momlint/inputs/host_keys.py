@@ -93,9 +93,10 @@ def is_variant_of(source: Endpoint, address: Address) -> bool:
 
     Only products that connect to themselves count, as a shovel or a cluster route does.
     """
+    if source.placement is not None or address not in source.broker.peers or not source.listens(address.port):
+        return False
     names = ([word for word in _words(name) if word not in VARIANT_WORDS] for name in source.file_names)
-    is_own_port = source.listens(address.port) and address in source.broker.peers
-    return source.placement is None and is_own_port and _words(address.host) in names
+    return _words(address.host) in names
 
 
 def first_label(host: str) -> str:

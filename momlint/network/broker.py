@@ -66,8 +66,10 @@ class BrokerView:
 
     def addresses(self) -> Iterator[Address]:
         """Yield every address that the broker connects to, possibly more than once."""
-        yield from (address for route in self.routes for address in route.addresses())
-        yield from (client.address for client in self.client_ids)
+        for route in self.routes:
+            yield from route.local.addresses + route.remote.addresses
+        for client in self.client_ids:
+            yield client.address
         yield from self.peers
 
     def related(self, at: At, message: str) -> Related:

@@ -42,9 +42,12 @@ class EndNames:
         """Yield a link for each route of a broker that leads somewhere."""
         for route, local, remote in self._ends[broker.id]:
             if local is not None and remote is not None:
-                standby = (name for name in dict.fromkeys(self._standby(broker, route)) if name not in (local, remote))
+                standby: tuple[str, ...] = ()
+                if route.remote.standby or len(route.remote.addresses) > 1:
+                    names = dict.fromkeys(self._standby(broker, route))
+                    standby = tuple(name for name in names if name not in (local, remote))
                 tail, head = (local, remote) if route.outward else (remote, local)
-                yield Link(broker, route, tail, head, tuple(standby))
+                yield Link(broker, route, tail, head, standby)
 
     def _local(self, broker: Broker, end: End) -> str | None:
         return self._name(broker, end) if end.broker or end.addresses else self._peers.name(broker.id, end.key)

@@ -20,7 +20,8 @@ def adapt_bridges(peers: Peers) -> Peers:
     """Return `peers` with the adapted bridges, both in their brokers and in `Peers.mqtt_bridges`."""
     bridges: list[MqttBridge] = []
     brokers = {**peers.brokers}
-    for owner in peers.brokers.values():
+    is_mixed = len({broker.family.name for broker in brokers.values()}) > 1
+    for owner in peers.brokers.values() if is_mixed else ():
         for route in owner.routes if owner.family.protocol == "mqtt" else ():
             target = peers.target(owner, route.remote.addresses[0]) if route.remote.addresses else None
             if target is not None and target.family is not owner.family:

@@ -215,8 +215,8 @@ class Peers:
 
     def port_at(self, broker: BrokerView, address: Address) -> int | None:
         """Return the port on which the broker at `address` gets the connection, or None if it is unknown."""
-        forwarded = dict(self.resolution(broker, address).forwarded)
-        return forwarded.get(address.port) if forwarded and address.port else address.port
+        forwarded = self.resolution(broker, address).forwarded
+        return dict(forwarded).get(address.port) if forwarded and address.port else address.port
 
     def name(self, id_: str, key: str = "") -> str:
         """Return the name of a broker's node in reports."""

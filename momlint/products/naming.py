@@ -38,6 +38,10 @@ _FOLDER_WORDS: Final = frozenset(
 COMMON_WORDS: Final = _FILE_WORDS | VARIANT_WORDS | {"mqtt", "amqp", "rabbit", "mq", "amq", "kafka", "iot"}
 #: Folders that lie between a broker's own folder and its configuration.
 _LAYOUT_WORDS: Final = _FOLDER_WORDS | COMMON_WORDS | {"configs", "configuration", "cfg", "files", "templates", "data"}
+_WITH_VARIANT: Final = (
+    re.compile(r"(?P<rest>.+)[._-](?P<variant>[^._-]+)"),
+    re.compile(r"(?P<variant>[^._-]+)[._-](?P<rest>.+)"),
+)
 
 
 @lru_cache(maxsize=1 << 15)
@@ -51,6 +55,7 @@ def stem_of(file: str) -> str:
     return next((folder for folder in reversed(folders) if folder.lower() not in _FOLDER_WORDS), name)
 
 
+@lru_cache(maxsize=1 << 15)
 def host_names_of(file: str) -> frozenset[str]:
     """Return the host names that a path suggests: ``north/mqtt/mosquitto.conf`` gives ``mqtt`` and ``north``."""
     file = file.replace("/gnatsd.conf", "/nats.conf")  # `stem_of` keeps this name, because baselines record it.
@@ -71,8 +76,8 @@ def split_variant(file: str, addressed: Container[str] = ()) -> tuple[str, str]:
         return base, variant or "template"
     folder, slash, name = file.rpartition("/")
     stem = _without_suffix(name)
-    for pattern in (r"(?P<rest>.+)[._-](?P<variant>[^._-]+)", r"(?P<variant>[^._-]+)[._-](?P<rest>.+)"):
-        match = re.fullmatch(pattern, stem)
+    for pattern in _WITH_VARIANT:
+        match = pattern.fullmatch(stem)
         if match is None:
             continue
         base, word = f"{folder}{slash}{match['rest']}{name[len(stem) :]}", match["variant"].lower()
@@ -95,7 +100,7 @@ def unique_names(brokers: Sequence[Broker], preferred: Mapping[str, str]) -> dic
     taken: set[str] = set()
     for broker in sorted(brokers, key=lambda one: one.id not in preferred):
         name = _own_name(broker, preferred)
-        folders = _folders(broker)
+        folders = _folders(broker) if name in taken else []
         while name in taken and folders:
             name = f"{folders.pop()}/{name}"
         names[broker.id] = reserve(name, taken)

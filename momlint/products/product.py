@@ -78,8 +78,8 @@ class ManagedService(NamedTuple):
 
 
 @cache
-def _compiled(pattern: bytes) -> re.Pattern[bytes]:
-    return re.compile(pattern, re.MULTILINE)
+def _compiled(pattern: bytes, start: bytes = b"") -> re.Pattern[bytes]:
+    return re.compile(start + pattern, re.MULTILINE)
 
 
 def has(data: bytes, pattern: bytes) -> bool:
@@ -90,4 +90,4 @@ def has(data: bytes, pattern: bytes) -> bool:
 def has_line(data: bytes, pattern: bytes) -> bool:
     """Return whether a line of `data` starts with the regular expression, ignoring indentation."""
     # Searching for a line break is several times faster than testing `^` at every position.
-    return has(b"\n" + data, rb"\n[ \t]*" + pattern)
+    return _compiled(pattern, rb"\n[ \t]*").search(b"\n" + data) is not None
