@@ -59,7 +59,7 @@ def _valid(context: Context, topology: Topology, filters: Sequence[Filter]) -> l
     valid = []
     for entry in filters:
         mistake = regex_mistake(entry.filter, entry.syntax or topology.syntax, entry.place)
-        if mistake is None and isinstance(entry, LinkFilter):
+        if mistake is None and isinstance(entry, LinkFilter) and (entry.to or entry.to_syntax):
             mistake = _fixed_topic_mistake(entry, topology.syntax)
         if mistake is None:
             valid.append(entry)
@@ -82,14 +82,12 @@ def regex_mistake(text: str, syntax: Syntax, place: Place) -> Draft | None:
 
 
 def _fixed_topic_mistake(entry: LinkFilter, default: Syntax) -> Draft | None:
-    """Return the finding for a link filter that misuses `to` or `to_syntax`, or None."""
+    """Return the finding for a link filter that has `to` or `to_syntax` and misuses it, or None."""
 
     def mistake(key: str, message: str, help_: str) -> Draft:
         return Draft("MOM102", Place(entry.place.document, (*entry.place.path, key), "key"), message, help_)
 
     if entry.to is None:
-        if entry.to_syntax is None:
-            return None
         return mistake("to_syntax", phrase("to-syntax-without-to"), "add `to`, or remove `to_syntax`")
     for key, value in (("strip", entry.strip), ("add", entry.add), ("deny", entry.deny)):
         if value:

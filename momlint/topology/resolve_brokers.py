@@ -70,16 +70,9 @@ class Brokers:
     def _merge(self, index: int, entry: BrokerEntry, place: Place) -> None:
         """Merge settings from a broker's config file into its manifest entry. The manifest takes precedence."""
         broker = self.declared[index]
-        mine, theirs = broker.guard or Guard(), guard_of(entry.guard) or Guard()
-        guard = Guard(
-            mine.split_horizon if mine.split_horizon is not None else theirs.split_horizon,
-            mine.hops if mine.hops is not None else theirs.hops,
-            mine.visited if mine.visited is not None else theirs.visited,
-            mine.once if mine.once is not None else theirs.once,
-        )
         self.declared[index] = replace(
             broker,
-            guard=guard,
+            guard=(broker.guard or Guard()).over(guard_of(entry.guard) or Guard()),
             prefix=broker.prefix or entry.prefix or "",
             transit=broker.transit and entry.transit,
             config_place=place,

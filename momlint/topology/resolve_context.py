@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, TypeVar
 
 from momlint.base.phrasing import phrase
 from momlint.findings import Draft, Place, RelatedDraft
@@ -11,6 +11,8 @@ from momlint.topology.validate import SECTIONS, WITHOUT_BROKERS, Checked, Path
 
 if TYPE_CHECKING:
     from momlint.topology.model import TopologyFile
+
+T = TypeVar("T")
 
 #: The maximum number of related locations in a finding.
 MAX_RELATED = 20
@@ -33,9 +35,8 @@ class Context:
     def _locate_sections(self) -> None:
         for number, checked in enumerate(self.documents):
             for section in checked.order:
-                if section in SECTIONS or section in WITHOUT_BROKERS:
-                    path = tuple(section.split("."))
-                    self.section_places.setdefault(section, Place(number, path, "key"))
+                if section not in self.section_places and (section in SECTIONS or section in WITHOUT_BROKERS):
+                    self.section_places[section] = Place(number, tuple(section.split(".")), "key")
 
     def report_duplicate(self, what: str, place: Place, first: Place) -> None:
         """Report a declaration that occurs in two files. The YAML reader reports duplicates within a file."""
@@ -53,6 +54,11 @@ class Context:
         """Return the source index of a list item, given its index after invalid items were dropped."""
         kept = self.documents[number].kept.get(path)
         return index if kept is None else kept[index]
+
+    def indexed(self, number: int, path: Path, items: Sequence[T]) -> Iterable[tuple[int, T]]:
+        """Pair the valid items of a list with their source indices."""
+        kept = self.documents[number].kept.get(path)
+        return enumerate(items) if kept is None else zip(kept, items, strict=False)
 
     def is_routing_unread(self) -> bool:
         """Return whether the routing protocol is unknown, because it is invalid or depends on an unread config file."""

@@ -49,11 +49,10 @@ def reject_routed_fields(context: Context) -> None:
         for section, key in _ROUTED_ONLY:
             if f"{section}.{key}" in order:
                 found.setdefault(f"{section}.{key}", []).append(Place(number, (section, key), "key"))
-        for position, link in enumerate(model.links or ()):
-            path: Path = ("links", context.source_index(number, ("links",), position))
+        for index, link in context.indexed(number, ("links",), model.links or ()):
             for key, is_given in (("cost", link.cost != 1.0), ("latency_ms", link.latency_ms != 0.0)):
                 if is_given:
-                    found.setdefault(key, []).append(Place(number, (*path, key), "key"))
+                    found.setdefault(key, []).append(Place(number, ("links", index, key), "key"))
         for name, topic in (model.topics or {}).items():
             if topic is not None and topic.max_latency_ms is not None:
                 place = Place(number, ("topics", name, "max_latency_ms"), "key")

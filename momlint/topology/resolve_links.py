@@ -65,8 +65,8 @@ class Links:
     def resolve(self) -> None:
         """Read the links of all documents, dropping those with invalid endpoints."""
         for number, model in self._context.models:
-            for position, entry in enumerate(model.links or ()):
-                self._resolve_link(number, self._context.source_index(number, ("links",), position), entry)
+            for index, entry in self._context.indexed(number, ("links",), model.links or ()):
+                self._resolve_link(number, index, entry)
 
     def find_by_endpoints(self, item: str) -> list[int]:
         """Return the links that match `a--b` or `a->b`, trying every split of the name into two broker ids."""
@@ -104,13 +104,12 @@ class Links:
         one_way = not entry.between
         if one_way:
             ends = (entry.source, entry.target)
-            routes: tuple[Path, Path] = ((*path, "from"), (*path, "to"))
+            routes: tuple[Path, Path] = (("links", index, "from"), ("links", index, "to"))
         else:
             ends = (entry.between[0], entry.between[1])
-            routes = ((*path, "between", 0), (*path, "between", 1))
-        tail, head = (
-            self._brokers.look_up(end, number, route, "value") for end, route in zip(ends, routes, strict=True)
-        )
+            routes = (("links", index, "between", 0), ("links", index, "between", 1))
+        tail = self._brokers.look_up(ends[0], number, routes[0], "value")
+        head = self._brokers.look_up(ends[1], number, routes[1], "value")
         if tail is None or head is None or tail == head:
             names.dropped_ends.add(frozenset(ends))
             if entry.id:
@@ -158,7 +157,7 @@ class Links:
             durable=entry.durable,
             unguarded=entry.unguarded or entry.forgets,
             forgets=entry.forgets,
-            alternatives=self._alternatives(number, path, ends, entry.alternatives or {}),
+            alternatives=self._alternatives(number, path, ends, entry.alternatives) if entry.alternatives else (),
         )
         if not self._check_unique(dense, link, given=bool(entry.id), ends=ends):
             return
@@ -198,7 +197,7 @@ class Links:
         path = (*link, "topics")
         return tuple(
             LinkFilter(
-                Place(number, (*path, self._context.source_index(number, path, position))),
+                Place(number, (*path, index)),
                 entry.filter,
                 entry.strip,
                 entry.add,
@@ -207,7 +206,7 @@ class Links:
                 entry.to,
                 entry.to_syntax,
             )
-            for position, entry in enumerate(entries)
+            for index, entry in self._context.indexed(number, path, entries)
         )
 
     def _by_direction(
@@ -272,11 +271,13 @@ class Links:
         If this link has an explicit id (`given`), only links without one are considered.
         """
         names = self.names
+        firsts = names.first_unnamed if given else names.first
+        if not firsts:
+            return None
         tail, head = link.tail, link.head
         ways = [(min(tail, head), max(tail, head), False), (tail, head, True)]
         if not link.one_way:
             ways.append((head, tail, True))
-        firsts = names.first_unnamed if given else names.first
         found = [firsts[way] for way in ways if way in firsts]
         return min(found, default=None)
 

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import field
-from typing import Literal
+from typing import Literal, NamedTuple
 
 from momlint.base.records import dataclass
 from momlint.findings import Place
@@ -32,9 +32,17 @@ class Guard:
     visited: str | None = None
     once: bool | None = None
 
+    def over(self, other: Guard) -> Guard:
+        """Return these settings, with those of `other` where they are not specified."""
+        return Guard(
+            other.split_horizon if self.split_horizon is None else self.split_horizon,
+            other.hops if self.hops is None else self.hops,
+            other.visited if self.visited is None else self.visited,
+            other.once if self.once is None else self.once,
+        )
 
-@dataclass(frozen=True, slots=True)
-class LinkFilter:
+
+class LinkFilter(NamedTuple):
     """A link's filter entry: forward topics that match `filter`, remove the prefix `strip`, and prepend `add`.
 
     With `deny`, matching topics are blocked. With `to`, they are all forwarded as that topic. A `syntax` of None means

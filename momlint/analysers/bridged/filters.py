@@ -121,8 +121,8 @@ def _foreign_signs(text: str, syntax: Syntax) -> list[str]:
 def other_syntax(relay: Relay) -> Iterator[Draft]:
     """Yield MOM806 for filters that use a wildcard or separator from another protocol."""
     topology = relay.topology
-    given = ((entry.given, entry.place) for arc in relay.arcs for entry in arc.entries if entry.given)
-    written = [(one.filter, one.syntax or topology.syntax, place) for one, place in given]
+    given = [entry.given for arc in relay.arcs for entry in arc.entries if entry.given]
+    written = [(entry.filter, entry.syntax or topology.syntax, entry.place) for entry in given]
     # The config readers have already checked the subscriptions that come from broker config files.
     wanted = [one for one in (*(topology.subscriptions or ()), *(topology.publications or ())) if not one.local]
     written += [(one.filter, one.syntax or topology.syntax, one.place) for one in wanted]
@@ -134,8 +134,8 @@ def other_syntax(relay: Relay) -> Iterator[Draft]:
 
         for spec, formula in valid_specs(topology):
             written += [(text, topology.syntax, spec.place) for text in filters_in([formula])]
-    foreign = {key: _foreign_signs(*key) for key in {one[:2] for one in written}}
-    for text, syntax, place in dict.fromkeys(one for one in written if foreign[one[:2]]):
+    foreign = {key: wrong for key in {one[:2] for one in written} if (wrong := _foreign_signs(*key))}
+    for text, syntax, place in dict.fromkeys(one for one in written if one[:2] in foreign) if foreign else ():
         wrong = foreign[text, syntax]
         signs = listed(wrong)
         declared = "routing.syntax" if syntax == topology.syntax else "syntax"
@@ -170,9 +170,11 @@ def misdirected(outcomes: Outcomes, locate: Callable[[Place], object] = lambda p
     parents = _Parents(outcomes)
     for number, arc in enumerate(relay.arcs):
         for position, entry in enumerate(arc.entries):
-            if entry.given is None or entry.pattern is None or entry.deny or entry.place in reported:
-                continue
             given = entry.given
+            if given is None or not (given.strip or given.add):
+                continue
+            if entry.pattern is None or entry.deny or entry.place in reported:
+                continue
             syntax = given.syntax or relay.language.syntax
             if syntax == "kafka":
                 continue  # Kafka topic names have no levels

@@ -13,13 +13,15 @@ from __future__ import annotations
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, replace
 from functools import cached_property
-from typing import NamedTuple
+from typing import Final, NamedTuple
 
 from momlint.analysers.bridged.automata import floating
 from momlint.analysers.bridged.patterns import Language, Pattern, Tokens
 from momlint.findings import Place
 from momlint.topology.resolved import Broker, Guard, Link, LinkFilter, Topic, Topology
 from momlint.topology.syntaxes import SEPARATORS, Syntax, has_wildcards
+
+_NO_GUARD: Final = Guard()
 
 
 class Entry(NamedTuple):
@@ -314,20 +316,18 @@ def _is_glued(topology: Topology) -> bool:
     interests = (*(topology.subscriptions or ()), *(topology.publications or ()))
     if any(broker.prefix and not broker.prefix.endswith(SEPARATORS[topology.syntax]) for broker in topology.brokers):
         return True
-    if "kafka" in {*(entry.syntax for entry in entries), *(interest.syntax for interest in interests)}:
+    if "kafka" in {entry.syntax for entry in entries} | {interest.syntax for interest in interests}:
         return True
-    return any(
-        _ends_within(topology, entry) and _new_name(entry.syntax or topology.syntax, entry) is None for entry in entries
-    )
+    cutting = (entry for entry in entries if (entry.strip or entry.add) and _ends_within(topology, entry))
+    return any(_new_name(entry.syntax or topology.syntax, entry) is None for entry in cutting)
 
 
 def _has_dollar_topics(topology: Topology) -> bool:
     """Return whether an MQTT topology mentions topics that start with ``$``, which leading wildcards do not match."""
     if topology.syntax != "mqtt":
         return False
-    filters = [
-        text for link in topology.links for entry in link.filters or () for text in (entry.filter, entry.to or "")
-    ]
+    entries = [entry for link in topology.links for entry in link.filters or ()]
+    filters = [*{entry.filter for entry in entries}, *{entry.to or "" for entry in entries}]
     filters += [
         _unshared(interest.filter, topology.syntax)
         for interest in (*(topology.subscriptions or ()), *(topology.publications or ()))
@@ -337,8 +337,6 @@ def _has_dollar_topics(topology: Topology) -> bool:
 
 
 def _ends_within(topology: Topology, given: LinkFilter) -> bool:
-    if not (given.strip or given.add):
-        return False
     separator = SEPARATORS[given.syntax or topology.syntax]
     return any(text and not text.endswith(separator) for text in (given.strip, given.add))
 
@@ -354,9 +352,10 @@ def _new_name(syntax: Syntax, given: LinkFilter) -> str | None:
 def _arcs(topology: Topology, language: Language, index: int, link: Link, counter: int) -> list[Arc]:
     if link.tail == link.head:
         return []
-    entries: tuple[Entry, ...] = (Entry(None, (), (), False, link.place, None),)
-    if link.filters is not None:
-        entries = tuple(_entry(topology, language, given) for given in link.filters)
+    if link.filters is None:
+        entries: tuple[Entry, ...] = (Entry(None, (), (), False, link.place, None),)
+    else:
+        entries = tuple([_entry(topology, language, given) for given in link.filters])
     connection = f"connection {link.connection}" if link.connection is not None else f"link {index}"
     directions = [(link.tail, link.head)] if link.one_way else [(link.tail, link.head), (link.head, link.tail)]
     return [
@@ -385,6 +384,8 @@ def _entry(topology: Topology, language: Language, given: LinkFilter) -> Entry:
         return Entry(
             pattern, (), language.tokens(given.to, given.to_syntax or given.syntax), False, given.place, given, True
         )
+    if not (given.strip or given.add):
+        return Entry(pattern, (), (), given.deny, given.place, given)
     if not language.glued and _ends_within(topology, given):
         name = _new_name(given.syntax or topology.syntax, given)
         assert name is not None  # otherwise `_is_glued` would be true
@@ -408,23 +409,22 @@ def _max_hops(topology: Topology, link: Link, tail: int) -> int | None:
         return link.max_hops
     if link.counter is not None:
         return None
-    guards = (topology.brokers[tail].guard, topology.guard)
-    return next((guard.hops for guard in guards if guard is not None and guard.hops is not None), None)
+    return _guard(topology, topology.brokers[tail]).hops
 
 
 def _guarded(topology: Topology, broker: Broker) -> Guarded:
-    found = [guard.split_horizon for guard in _guards(topology, broker) if guard.split_horizon is not None]
-    once = [guard.once for guard in _guards(topology, broker) if guard.once is not None]
-    return Guarded(found[0] if found else "none", broker.transit, bool(once) and once[0])
+    guard = _guard(topology, broker)
+    return Guarded(guard.split_horizon or "none", broker.transit, bool(guard.once))
 
 
-def _guards(topology: Topology, broker: Broker) -> list[Guard]:
-    return [guard for guard in (broker.guard, topology.guard) if guard is not None]
+def _guard(topology: Topology, broker: Broker) -> Guard:
+    shared = topology.guard or _NO_GUARD
+    return shared if broker.guard is None else broker.guard.over(shared)
 
 
 def _visited(topology: Topology, broker: Broker) -> str | None:
-    found = [guard.visited for guard in _guards(topology, broker) if guard.visited is not None]
-    return found[0] if found and found[0] != "none" else None
+    visited = _guard(topology, broker).visited
+    return None if visited == "none" else visited
 
 
 def _identity(broker: Broker, attribute: str | None) -> str | None:

@@ -6,13 +6,21 @@ from collections.abc import Iterable
 from functools import lru_cache
 
 from momlint.analysers.bridged.form import Entry
-from momlint.analysers.bridged.patterns import Pattern, Tokens, beginning, subtree, whole
+from momlint.analysers.bridged.patterns import Pattern, Tokens, subtree, whole
 
 
 @lru_cache(maxsize=100_000)
 def prefix_of(pattern: Pattern | None) -> Tokens:
     """Return a prefix of every topic that a filter matches. None matches all topics."""
-    return () if pattern is None else beginning(whole(pattern))
+    if pattern is None:
+        return ()
+    tokens = []
+    # A topic may end at an accepting position, so later tokens are optional.
+    for item in pattern.items[: min(pattern.ends, default=None)]:
+        if item.kind != "is":
+            break
+        tokens.append(item.token)
+    return tuple(tokens)
 
 
 @lru_cache(maxsize=100_000)

@@ -77,12 +77,15 @@ class Usage:
 
     def shadows(self, arc: int) -> dict[int, int]:
         """Map each filter that earlier ones cover completely to the first of them."""
-        patterns = tuple(entry.pattern for entry in self._relay.arcs[arc].entries)
+        patterns = tuple([entry.pattern for entry in self._relay.arcs[arc].entries])
         if patterns not in self._shadows:
             self._shadows[patterns] = self._find_shadows([one for one in patterns if one is not None])
         return self._shadows[patterns]
 
     def _find_shadows(self, patterns: list[Pattern]) -> dict[int, int]:
+        prefixes = sorted(map(prefix_of, patterns))
+        if not any(map(overlap, prefixes, prefixes[1:])):
+            return {}
         shadows = {}
         by_prefix, by_levels = PrefixIndex(), WordIndex()
         glued = self._relay.language.glued
