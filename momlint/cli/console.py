@@ -15,6 +15,7 @@ from typing import NoReturn, Self, TextIO
 from momlint.base.access import MAX_MEGABYTES, MEGABYTE, read_stream, reason
 from momlint.base.escaping import printable
 from momlint.base.progress import LISTENERS
+from momlint.base.read_cache import caching, real_path
 from momlint.cli.estimates import Estimate
 
 #: Seconds before the progress line appears.
@@ -69,7 +70,9 @@ def refuse_input(option: str, output: str | None, inputs: Iterable[str]) -> None
     """Raise `UsageError` if `output`, the value of `option`, would overwrite an input file."""
     if output is None or not os.path.exists(output):
         return
-    if any(os.path.realpath(output) == os.path.realpath(file) for file in inputs):
+    with caching():
+        is_input = os.path.realpath(output) in map(real_path, inputs)
+    if is_input:
         from momlint.base.errors import UsageError
 
         raise UsageError(f"{option}: {output} is read by this run and would be overwritten; choose another file")
