@@ -1,4 +1,4 @@
-"""Reports a link that a broker's settings keep from connecting."""
+"""Reports the settings that keep a link from connecting: refused logins, and names that are missing or clash."""
 
 from __future__ import annotations
 
@@ -6,10 +6,10 @@ import re
 
 from momlint.base.hosts import is_loopback
 from momlint.base.phrasing import phrase
-from momlint.findings import Related, Severity
+from momlint.findings import Fix, Related, Severity
 from momlint.network.addresses import Address
 from momlint.network.broker import BrokerView
-from momlint.network.locations import At
+from momlint.network.locations import At, Token
 from momlint.products.builder import BrokerBuilder
 from momlint.products.linker import Linker
 from momlint.source.template_variables import PLACEHOLDER
@@ -21,6 +21,32 @@ def report_refused(broker: BrokerBuilder, at: At, message: str, help_: str, *rel
     The link stays in the topology, so that a loop through it is still found.
     """
     broker.report("MOM808", at, message, help_, label="connection fails", related=related, severity=Severity.WARNING)
+
+
+def report_refused_by(peer: str, broker: BrokerBuilder, at: At, fault: str, help_: str, *related: Related) -> None:
+    """Report that the broker called `peer` refuses a link of `broker`."""
+    report_refused(broker, at, phrase("peer-refuses", broker=peer, fault=fault), help_, *related)
+
+
+def report_missing(
+    broker: BrokerBuilder, name: Token, message: str, help_: str, label: str = "", severity: Severity | None = None
+) -> None:
+    """Report a reference to a name that is not declared (MOM808)."""
+    broker.report("MOM808", name.at, message, help_, label=label, about={"broker": name.text}, severity=severity)
+
+
+def report_same_name(broker: BrokerBuilder, name: Token, message: str, help_: str, label: str, *other: Related) -> None:
+    """Report a name that must be unique (MOM810)."""
+    fix = Fix("make_unique", (name.text,))
+    broker.report("MOM810", name.at, message, help_, label=label, related=other, about={"broker": name.text}, fix=fix)
+
+
+def report_different_names(
+    broker: BrokerBuilder, at: At, names: tuple[str, str], message: str, help_: str, label: str, *other: Related
+) -> None:
+    """Report two names that must be equal (MOM810). The first identifies the finding."""
+    fix = Fix("make_equal", names)
+    broker.report("MOM810", at, message, help_, label=label, related=other, about={"broker": names[0]}, fix=fix)
 
 
 def direct_peer(broker: BrokerBuilder, address: Address, linker: Linker) -> BrokerBuilder | None:

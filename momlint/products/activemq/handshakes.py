@@ -10,7 +10,7 @@ from momlint.products.activemq.model import settings_of
 from momlint.products.activemq.uris import scheme_of
 from momlint.products.builder import BrokerBuilder
 from momlint.products.linker import Linker
-from momlint.products.refused_links import direct_peer, is_literal, report_refused, tls_fault
+from momlint.products.refused_links import direct_peer, is_literal, report_refused_by, tls_fault
 
 #: The parts of the schemes that carry OpenWire over a socket, such as ``auto+nio+ssl``.
 _OPENWIRE: Final = frozenset(("tcp", "nio", "ssl", "auto"))
@@ -27,13 +27,7 @@ def check_transports(broker: BrokerBuilder, linker: Linker) -> None:
         is_scripted = settings_of(broker).is_scripted or settings_of(peer).is_scripted
         if not is_scripted and is_literal(broker, address.at) and is_literal(peer, listeners[0].at):
             related = peer.related(listeners[0].at, "the listener")
-            report_refused(
-                broker,
-                address.at,
-                phrase("peer-refuses", broker=linker.peers.name_of(peer), fault=fault[0]),
-                fault[1],
-                related,
-            )
+            report_refused_by(linker.peers.name_of(peer), broker, address.at, *fault, related)
 
 
 def _fault(address: Address, listener: Address) -> tuple[str, str] | None:

@@ -9,7 +9,7 @@ from momlint.network.locations import At
 from momlint.products.activemq.config import attribute
 from momlint.products.activemq.model import Bridge, settings_of
 from momlint.products.linker import Linker
-from momlint.products.refused_links import report_refused
+from momlint.products.refused_links import report_refused_by
 from momlint.products.xml_syntax import Element
 from momlint.source.template_variables import unknown_names
 
@@ -41,13 +41,7 @@ def check_logins(bridges: Sequence[Bridge], linker: Linker) -> None:
                 fault = phrase("connector-user-unlisted") if user else phrase("connector-without-user")
                 help_ = "set `userName` and `password` to a user that both brokers accept"
                 related = linker.by_id[id_].related(logins[0], "the accepted users")
-                report_refused(
-                    broker,
-                    connector.at,
-                    phrase("peer-refuses", broker=linker.peers.name(id_, key), fault=fault),
-                    help_,
-                    related,
-                )
+                report_refused_by(linker.peers.name(id_, key), broker, connector.at, fault, help_, related)
                 break
 
 

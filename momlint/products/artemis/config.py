@@ -15,6 +15,7 @@ from momlint.products.artemis.model import DISCOVERY, Filters, Selector, Server,
 from momlint.products.artemis.uris import parse_uri
 from momlint.products.builder import BrokerBuilder
 from momlint.products.context import Context
+from momlint.products.refused_links import report_missing
 from momlint.products.support import support_of
 from momlint.products.xml_syntax import Element
 from momlint.products.xml_values import XmlConfig
@@ -133,14 +134,9 @@ class Config(XmlConfig):
             message = phrase("connector-not-in-properties", name=name[:80])
             self.incomplete(ref.text.at, message, "declare it here, or keep `broker.properties` next to `broker.xml`")
         elif not self.partial and not self.broker.is_unknown(" ".join(self.connectors), ref.text.at, "connector name"):
-            self.broker.report(
-                "MOM808",
-                ref.text.at,
-                phrase("undeclared-connector", name=name[:80]),
-                "correct the name, or declare it in `connectors`",
-                label="unknown connector",
-                about={"broker": name[:80]},
-            )
+            message = phrase("undeclared-connector", name=name[:80])
+            help_ = "correct the name, or declare it in `connectors`"
+            report_missing(self.broker, Token(name[:80], ref.text.at), message, help_, "unknown connector")
         return None
 
     def addresses(self, uri: Token) -> list[Address]:

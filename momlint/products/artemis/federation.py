@@ -6,12 +6,14 @@ from collections import deque
 from collections.abc import Iterator
 
 from momlint.base.phrasing import phrase
+from momlint.network.locations import Token
 from momlint.network.model import End, Route
 from momlint.products.artemis.config import Config
 from momlint.products.artemis.durability import federation_durability
 from momlint.products.artemis.filters import filters_apart
 from momlint.products.artemis.model import BY_ADDRESS, Filters
 from momlint.products.artemis.queues import read_queue_policy
+from momlint.products.refused_links import report_missing
 from momlint.products.xml_syntax import Element
 
 
@@ -71,14 +73,9 @@ def _policies(config: Config, stream: Element, known: dict[str, Element]) -> Ite
         if policy is None:
             if config.partial or config.broker.is_unknown(" ".join((ref.text, *known)), ref.at, "policy name"):
                 continue
-            config.broker.report(
-                "MOM808",
-                ref.at,
-                phrase("unknown-federation-policy", name=ref.text[:80]),
-                "correct the name, or declare the policy in this federation",
-                label="unknown policy",
-                about={"broker": ref.text[:80]},
-            )
+            message = phrase("unknown-federation-policy", name=ref.text[:80])
+            help_ = "correct the name, or declare the policy in this federation"
+            report_missing(config.broker, Token(ref.text[:80], ref.at), message, help_, "unknown policy")
         elif id(policy) not in seen:
             seen.add(id(policy))
             if policy.name == "policy-set":

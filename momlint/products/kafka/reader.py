@@ -18,6 +18,7 @@ from momlint.products.kafka.connect_api import connectors_in
 from momlint.products.kafka.connectors import add_connectors
 from momlint.products.kafka.flows import FlowReader
 from momlint.products.properties_syntax import Setting, Value, read_properties
+from momlint.products.refused_links import report_missing
 from momlint.products.support import support_of
 from momlint.products.template_masking import RENDER, mask_template
 from momlint.products.text import read_text
@@ -157,14 +158,9 @@ class _Reader(FlowReader):
         if self.partial:
             return False
         if missing is not None:
-            self.broker.report(
-                "MOM808",
-                at,
-                phrase("unlisted-cluster", name=missing, source=source, target=target),
-                f"correct the alias, or add `{missing}` to `clusters`",
-                label="unknown cluster",
-                about={"broker": missing},
-            )
+            message = phrase("unlisted-cluster", name=missing, source=source, target=target)
+            help_ = f"correct the alias, or add `{missing}` to `clusters`"
+            report_missing(self.broker, Token(missing, at), message, help_, "unknown cluster")
         else:
             message = phrase("flow-disabled", flow=flow)
             help_ = f"add `{flow}.enabled = true`, or remove the setting"

@@ -18,6 +18,7 @@ from momlint.products.nats.permissions import UNKNOWN, read_permissions
 from momlint.products.nats.server import User, allows_leaf, require_jwt, server_of
 from momlint.products.nats.subjects import collide, covers, renaming
 from momlint.products.nats.values import list_of, maps_of, text_of, tokens_of
+from momlint.products.refused_links import report_missing
 from momlint.products.settings import NOT_MODELLED, widest_filter
 from momlint.source.durability import KEPT
 from momlint.source.gaps import Effect
@@ -202,52 +203,33 @@ class Accounts:
         streams = (exported for kind, exported, _ in self.exports[account] if kind == "stream")
         return account in self.open_exports or any(covers(one, subject) for one in streams)
 
-    def _is_exported(self, one: _Import) -> bool:
+    def _is_exported(self, import_: _Import) -> bool:
         """Return whether an export covers an import. Report the import if certainly none does."""
-        if one.source not in self.server.accounts:
+        source, subject, account = import_.source, import_.subject, import_.account
+        if source not in self.server.accounts:
             if self.server.open_accounts:
-                require_jwt(self.server, one.source, self.broker, one.at)
-                return False
-            self.broker.report(
-                "MOM808",
-                one.at,
-                phrase("unknown-import-account", source=one.source),
-                "correct the name, or declare the account",
-                label="unknown account",
-                about={"broker": one.source},
-            )
+                require_jwt(self.server, source, self.broker, import_.at)
+            else:
+                self.report_unknown(Token(source, import_.at), phrase("unknown-import-account", source=source))
             return False
-        covering = [
-            importers
-            for kind, subject, importers in self.exports[one.source]
-            if kind == one.kind and covers(subject, one.subject)
-        ]
+        covering = [only for kind, wide, only in self.exports[source] if kind == import_.kind and covers(wide, subject)]
         # An empty `accounts` list allows every account.
-        if one.source in self.open_exports or any(not importers or one.account in importers for importers in covering):
+        if source in self.open_exports or any(not importers or account in importers for importers in covering):
             return True
         if self.server.operator:
-            message = phrase("import-without-export", subject=one.subject)
-            self.broker.report("MOM808", one.at, message, "export the subject", about={"broker": one.source})
-            return False
-        if covering:
-            self.broker.report(
-                "MOM808",
-                one.at,
-                phrase("export-not-allowed", source=one.source, subject=one.subject, account=one.account),
-                f"add `{one.account}` to the `accounts` of that export",
-                label="exported to others",
-                about={"broker": one.source},
-            )
-            return False
-        self.broker.report(
-            "MOM808",
-            one.at,
-            phrase("no-export", source=one.source, kind=one.kind, subject=one.subject),
-            f'export it there: `exports: [{{{one.kind}: "{one.subject}"}}]`',
-            label="not exported",
-            about={"broker": one.source},
-        )
+            message, help_, label = phrase("import-without-export", subject=subject), "export the subject", ""
+        elif covering:
+            message = phrase("export-not-allowed", source=source, subject=subject, account=account)
+            help_, label = f"add `{account}` to the `accounts` of that export", "exported to others"
+        else:
+            message = phrase("no-export", source=source, kind=import_.kind, subject=subject)
+            help_, label = f'export it there: `exports: [{{{import_.kind}: "{subject}"}}]`', "not exported"
+        report_missing(self.broker, Token(source, import_.at), message, help_, label)
         return False
+
+    def report_unknown(self, account: Token, message: str) -> None:
+        """Report a reference to an account that is not declared."""
+        report_missing(self.broker, account, message, "correct the name, or declare the account", "unknown account")
 
     def _link(self, one: _Import, number: int, *, chains: bool) -> None:
         # Service requests travel from the importer to the exporter.

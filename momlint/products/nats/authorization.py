@@ -56,13 +56,10 @@ def _read_leaf_users(accounts: Accounts, block: Map) -> None:
 
 
 def _check_account(accounts: Accounts, name: Token | None, *implicit: str) -> None:
-    broker = accounts.broker
-    if name is None or unknown_names(name.text) or accounts.server.open_accounts or broker.fragment:
+    if name is None or unknown_names(name.text) or accounts.server.open_accounts or accounts.broker.fragment:
         return
     if name.text not in ("$G", *implicit) and name.text not in accounts.declared:
-        message = phrase("unknown-account", name=name.text)
-        help_ = "correct the name, or declare the account"
-        broker.report("MOM808", name.at, message, help_, label="unknown account", about={"broker": name.text})
+        accounts.report_unknown(name, phrase("unknown-account", name=name.text))
 
 
 def _check_default_user(accounts: Accounts, root: Map) -> None:

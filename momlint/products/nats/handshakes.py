@@ -12,7 +12,7 @@ from momlint.products.linker import Linker
 from momlint.products.nats.passwords import Login, leaf_login, listener_login, url_login
 from momlint.products.nats.server import Connection, server_of
 from momlint.products.nats.values import block_of, is_on, text_of
-from momlint.products.refused_links import direct_peer, is_literal, report_refused, tls_fault
+from momlint.products.refused_links import direct_peer, is_literal, report_refused_by, tls_fault
 from momlint.products.template_tags import TAG
 
 _CERTIFICATE_LOGINS: Final = ("verify_and_map", "verify_cert_and_check_known_urls")
@@ -35,9 +35,7 @@ def check_handshakes(broker: BrokerBuilder, linker: Linker) -> None:
         faults = _leaf_faults if connection.kind == "leafnodes" else _mesh_faults
         fault = next(faults(broker, connection, peer), None)
         if fault and is_literal(broker, address.at) and _is_final(broker) and _is_final(peer):
-            report_refused(
-                broker, address.at, phrase("peer-refuses", broker=linker.peers.name_of(peer), fault=fault[0]), fault[1]
-            )
+            report_refused_by(linker.peers.name_of(peer), broker, address.at, *fault)
 
 
 def _is_final(broker: BrokerBuilder) -> bool:

@@ -8,12 +8,12 @@ from typing import TypeAlias
 
 from momlint.base.phrasing import phrase
 from momlint.base.search import shortest_paths
-from momlint.findings import Fix
 from momlint.network.locations import At
 from momlint.products.builder import BrokerBuilder
 from momlint.products.nats.meshes import Meshes, block_at
 from momlint.products.nats.server import Leaf, server_of
 from momlint.products.nats.validation import assumed
+from momlint.products.refused_links import report_same_name
 
 _Node: TypeAlias = tuple[str, str]
 _Setting: TypeAlias = tuple[BrokerBuilder, At]
@@ -66,23 +66,12 @@ def report_cycle(mesh: Meshes, broker: BrokerBuilder, leaf: Leaf, path: Sequence
         for other, at in path
     )
     if gateways and len(meshes) == 1:
-        broker.report(
-            "MOM801",
-            leaf.at,
-            phrase("supercluster-loop"),
-            "keep the leaf node remote in only one of the clusters",
-            label="closes the cycle",
-            related=related,
-        )
-        return
-    broker.report(
-        "MOM802",
-        leaf.at,
-        phrase("leaf-cycle"),
-        "remove one remote from the cycle: leaf nodes and their hubs must form a tree",
-        label="closes the cycle",
-        related=related,
-    )
+        code, message = "MOM801", phrase("supercluster-loop")
+        help_ = "keep the leaf node remote in only one of the clusters"
+    else:
+        code, message = "MOM802", phrase("leaf-cycle")
+        help_ = "remove one remote from the cycle: leaf nodes and their hubs must form a tree"
+    broker.report(code, leaf.at, message, help_, label="closes the cycle", related=related)
 
 
 def shares_cluster_name(broker: BrokerBuilder, hub: BrokerBuilder | None) -> bool:
@@ -96,16 +85,9 @@ def shares_cluster_name(broker: BrokerBuilder, hub: BrokerBuilder | None) -> boo
         broker.incomplete(mine.at, message, "give each cluster a unique name, as nats-server 2.9 requires")
         return False
     if not any(one.code == "MOM810" and one.span == mine.at.span for one in broker.problems):
-        broker.report(
-            "MOM810",
-            mine.at,
-            phrase("cluster-named-like-hub", name=mine.text),
-            f"give each cluster a unique name; {assumed(version)}",
-            label="the hub's name",
-            related=(hub.related(theirs.at, "the hub's cluster"),),
-            about={"broker": mine.text},
-            fix=Fix("make_unique", (mine.text,)),
-        )
+        message = phrase("cluster-named-like-hub", name=mine.text)
+        help_ = f"give each cluster a unique name; {assumed(version)}"
+        report_same_name(broker, mine, message, help_, "the hub's name", hub.related(theirs.at, "the hub's cluster"))
     return True
 
 
@@ -126,22 +108,14 @@ def report_second(broker: BrokerBuilder, leaf: Leaf, first: Leaf) -> None:
 
 def check_cluster_names(mesh: Meshes, brokers: Sequence[BrokerBuilder]) -> None:
     """Report leaf clusters of one hub that have the same name."""
-    first: dict[str, BrokerBuilder] = {}
+    first: dict[str, tuple[BrokerBuilder, At]] = {}
     for broker in brokers:
         name = server_of(broker).cluster
         if name is None:
             continue
-        other = first.setdefault(name.text, broker)
+        other, at = first.setdefault(name.text, (broker, name.at))
         if mesh.clusters.of[other.id] != mesh.clusters.of[broker.id]:
-            theirs = server_of(other).cluster
-            assert theirs is not None
-            broker.report(
-                "MOM810",
-                name.at,
-                phrase("duplicate-leaf-cluster-name", name=name.text),
-                "give each cluster a unique name, or join them with routes if they are one cluster",
-                label="taken by another cluster",
-                related=(other.related(theirs.at, "the same name"),),
-                about={"broker": name.text},
-                fix=Fix("make_unique", (name.text,)),
-            )
+            message = phrase("duplicate-leaf-cluster-name", name=name.text)
+            help_ = "give each cluster a unique name, or join them with routes if they are one cluster"
+            related = other.related(at, "the same name")
+            report_same_name(broker, name, message, help_, "taken by another cluster", related)

@@ -3,12 +3,14 @@
 from __future__ import annotations
 
 from momlint.base.phrasing import phrase
-from momlint.findings import Problem, Severity
+from momlint.findings import Severity
+from momlint.network.locations import Token
 from momlint.products.builder import BrokerBuilder
 from momlint.products.nats.meshes import Meshes
 from momlint.products.nats.permissions import UNKNOWN, UNRESTRICTED
 from momlint.products.nats.server import Leaf, Server, User, UserClaims, require_jwt, server_of
 from momlint.products.nats.validation import assumed
+from momlint.products.refused_links import report_missing
 from momlint.products.settings import NOT_MODELLED
 from momlint.source.gaps import Effect
 from momlint.source.template_variables import unknown_names
@@ -97,5 +99,4 @@ def _configured_user(broker: BrokerBuilder, leaf: Leaf, hub: Server) -> User | N
 
 def _report_refusal(broker: BrokerBuilder, leaf: Leaf, reason: str) -> None:
     message, help_ = phrase("hub-refuses", why=reason), "log in as a user that the hub accepts for leaf nodes"
-    file, data = broker.texts[leaf.at.text][0], {"broker": leaf.addresses[0].text}
-    broker.problems.append(Problem("MOM808", leaf.at.span, message, help_, (), file, "refused", data, Severity.WARNING))
+    report_missing(broker, Token(leaf.addresses[0].text, leaf.at), message, help_, "refused", Severity.WARNING)

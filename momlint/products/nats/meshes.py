@@ -14,13 +14,13 @@ from collections.abc import Iterable, Sequence
 from typing import NamedTuple
 
 from momlint.base.phrasing import phrase
-from momlint.findings import Fix
 from momlint.network.addresses import Address
-from momlint.network.locations import At
+from momlint.network.locations import At, Token
 from momlint.network.model import End, Filter, Route
 from momlint.products.builder import BrokerBuilder
 from momlint.products.linker import Linker
 from momlint.products.nats.server import core_durability, server_of
+from momlint.products.refused_links import report_different_names, report_missing
 from momlint.products.settings import report_wrong_listener
 from momlint.source.gaps import is_unread
 
@@ -141,20 +141,12 @@ class Meshes:
                 if mine is not None and theirs is not None and mine.text != theirs.text:
                     if self._names_later(other, broker):
                         continue  # The other server reports the mismatch.
-                    back = self._route_to(other, broker)
-                    broker.report(
-                        "MOM810",
-                        address.at,
-                        phrase("route-to-other-cluster", theirs=theirs.text, mine=mine.text),
-                        f"name both clusters `{theirs.text}`, or remove the route",
-                        label="another cluster",
-                        related=(
-                            other.related(theirs.at, "the other cluster's name"),
-                            *((other.related(back, "the route back"),) if back is not None else ()),
-                        ),
-                        about={"broker": theirs.text},
-                        fix=Fix("make_equal", (theirs.text, mine.text)),
-                    )
+                    related = [other.related(theirs.at, "the other cluster's name")]
+                    if back := self._route_to(other, broker):
+                        related.append(other.related(back, "the route back"))
+                    message = phrase("route-to-other-cluster", theirs=theirs.text, mine=mine.text)
+                    names, help_ = (theirs.text, mine.text), f"name both clusters `{theirs.text}`, or remove the route"
+                    report_different_names(broker, address.at, names, message, help_, "another cluster", *related)
                     continue
                 self.named.setdefault((broker.id, other.id), address.at)
                 self.clusters.join(broker.id, other.id)
@@ -186,23 +178,17 @@ class Meshes:
                     cluster = server_of(other).cluster
                     if cluster is not None and cluster.text == gateway.name.text:
                         continue  # The other server reports that its gateway name is wrong.
-                    broker.report(
-                        "MOM810",
-                        gateway.name.at,
-                        phrase(
-                            "gateway-name-differs", address=address.text, theirs=theirs.text, gateway=gateway.name.text
-                        ),
-                        _rename_help(gateway.name.text, theirs.text, found),
-                        label=f"its name is `{theirs.text}`",
-                        related=(other.related(theirs.at, "the gateway's name"),),
-                        about={"broker": theirs.text},
-                        fix=Fix("make_equal", (theirs.text, gateway.name.text)),
-                    )
+                    actual, (expected, at) = theirs.text, gateway.name
+                    message = phrase("gateway-name-differs", address=address.text, theirs=actual, gateway=expected)
+                    help_, label = _rename_help(expected, actual, found), f"its name is `{actual}`"
+                    related = other.related(theirs.at, "the gateway's name")
+                    report_different_names(broker, at, (actual, expected), message, help_, label, related)
                     continue
                 if _rejects(other, broker):
                     message = phrase("gateway-rejects-unknown", address=address.text)
-                    help_ = "add this cluster to its `gateways`"
-                    broker.report("MOM808", address.at, message, help_, about={"broker": address.text})
+                    report_missing(
+                        broker, Token(address.text, address.at), message, "add this cluster to its `gateways`"
+                    )
                     continue
                 self.named.setdefault((broker.id, other.id), address.at)
                 self.meshes.join(broker.id, other.id)

@@ -10,7 +10,6 @@ from urllib.parse import unquote
 
 from momlint.base.hosts import ANY_HOST, is_loopback
 from momlint.base.phrasing import phrase
-from momlint.findings import Fix
 from momlint.network.addresses import Address, read_address, read_port
 from momlint.network.locations import TOP, Token
 from momlint.network.model import Listener, Node
@@ -29,6 +28,7 @@ from momlint.products.nats.subjects import is_valid
 from momlint.products.nats.syntax import read_conf
 from momlint.products.nats.validation import validate
 from momlint.products.nats.values import block_of, is_on, known_text, maps_of, text_of, tokens_of
+from momlint.products.refused_links import report_different_names
 from momlint.products.settings import open_config, peer_address
 from momlint.products.support import support_of
 from momlint.products.template_filling import hide, reveal
@@ -257,14 +257,7 @@ class _Reader:
         if self.server.open_accounts:
             self.accounts.assume(account)
             return account.text
-        self.broker.report(
-            "MOM808",
-            account.at,
-            phrase("unknown-remote-account", account=account.text),
-            "correct the name, or declare the account",
-            label="unknown account",
-            about={"broker": account.text},
-        )
+        self.accounts.report_unknown(account, phrase("unknown-remote-account", account=account.text))
         return None
 
     def nodes(self) -> None:
@@ -275,16 +268,10 @@ class _Reader:
     def check_names(self) -> None:
         cluster, gateway = self.server.cluster, self.server.gateway
         if cluster is not None and gateway is not None and cluster.text != gateway.text:
-            self.broker.report(
-                "MOM810",
-                gateway.at,
-                phrase("gateway-and-cluster-differ", gateway=gateway.text, cluster=cluster.text),
-                f"name both `{cluster.text}`",
-                label="differs from the cluster name",
-                related=(self.broker.related(cluster.at, "the cluster's name"),),
-                about={"broker": gateway.text},
-                fix=Fix("make_equal", (gateway.text, cluster.text)),
-            )
+            message = phrase("gateway-and-cluster-differ", gateway=gateway.text, cluster=cluster.text)
+            help_, label = f"name both `{cluster.text}`", "differs from the cluster name"
+            other = self.broker.related(cluster.at, "the cluster's name")
+            report_different_names(self.broker, gateway.at, (gateway.text, cluster.text), message, help_, label, other)
 
     def check_system_account(self) -> None:
         """Report a server that has gateways and a leaf node listener, but no system account."""

@@ -5,11 +5,11 @@ from __future__ import annotations
 from collections.abc import Hashable, Iterable
 
 from momlint.base.phrasing import phrase
-from momlint.findings import Fix
 from momlint.products.builder import BrokerBuilder
 from momlint.products.linker import Linker
 from momlint.products.nats.meshes import Meshes
 from momlint.products.nats.server import server_of
+from momlint.products.refused_links import report_same_name
 
 
 def check_mesh_names(meshes: Meshes) -> None:
@@ -51,15 +51,9 @@ def _report(broker: BrokerBuilder, other: BrokerBuilder, message: str, linker: L
     name, theirs = server_of(broker).name, server_of(other).name
     assert name is not None
     assert theirs is not None
-    is_shared = broker.related(name.at, "") == other.related(theirs.at, "")
-    users = f"`{linker.peers.name_of(other)}` and `{linker.peers.name_of(broker)}`"
-    broker.report(
-        "MOM810",
-        name.at,
-        message,
-        "give each server a unique name" + (", for example through an environment variable" if is_shared else ""),
-        label=f"{users} both use this setting" if is_shared else "taken by another server",
-        related=() if is_shared else (other.related(theirs.at, "the same name"),),
-        about={"broker": name.text},
-        fix=Fix("make_unique", (name.text,)),
-    )
+    help_, first = "give each server a unique name", other.related(theirs.at, "the same name")
+    if first == broker.related(name.at, "the same name"):
+        label = f"`{linker.peers.name_of(other)}` and `{linker.peers.name_of(broker)}` both use this setting"
+        report_same_name(broker, name, message, f"{help_}, for example through an environment variable", label)
+    else:
+        report_same_name(broker, name, message, help_, "taken by another server", first)

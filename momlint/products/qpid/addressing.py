@@ -11,6 +11,7 @@ from momlint.findings import Severity
 from momlint.products.builder import BrokerBuilder
 from momlint.products.qpid.model import Diversion, router_of
 from momlint.products.qpid.syntax import Section
+from momlint.products.refused_links import report_missing
 from momlint.products.settings import refuse
 from momlint.products.support import support_of
 from momlint.source.gaps import Effect
@@ -42,8 +43,7 @@ def check_containers(broker: BrokerBuilder, sections: Sequence[Section]) -> None
             message = phrase("not-route-container", kind=one.kind, connection=connection.text)
             help_ = "correct the name, or set `role: route-container` on that connector"
             # This is only a warning, because a management client can add the connector later.
-            about = {"broker": connection.text}
-            broker.report("MOM808", connection.at, message, help_, about=about, severity=Severity.WARNING)
+            report_missing(broker, connection, message, help_, severity=Severity.WARNING)
 
 
 def diversions(sections: Sequence[Section]) -> Iterator[Diversion]:

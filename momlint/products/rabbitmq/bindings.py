@@ -14,6 +14,7 @@ from momlint.products.builder import BrokerBuilder
 from momlint.products.rabbitmq.declarations import Vhost
 from momlint.products.rabbitmq.json_objects import JsonObject
 from momlint.products.rabbitmq.model import rabbit
+from momlint.products.refused_links import report_missing
 from momlint.source.template_variables import unknown_names
 from momlint.source.values import Table
 
@@ -64,10 +65,7 @@ def report_undeclared(
     """Report a reference to an undeclared object, unless unknown input could declare it. Return whether it did."""
     if rabbit(broker).definitions.partial or unknown_names(token.text):
         return False
-    help_ = f"correct the name, or declare the {what}"
-    broker.report(
-        "MOM808", token.at, message, help_, label="not declared", about={"broker": token.text}, severity=severity
-    )
+    report_missing(broker, token, message, f"correct the name, or declare the {what}", "not declared", severity)
     return True
 
 

@@ -6,11 +6,11 @@ from collections.abc import Iterator
 
 from momlint.base.components import Groups
 from momlint.base.phrasing import phrase
-from momlint.findings import Fix
 from momlint.products.builder import BrokerBuilder
 from momlint.products.rabbitmq.forwarding import Forwarding
 from momlint.products.rabbitmq.model import rabbit
 from momlint.products.rabbitmq.peers import Pull, VhostId
+from momlint.products.refused_links import report_same_name
 
 #: Before this version, a message records the clusters that it has visited, but not their virtual hosts.
 _VHOSTS_COUNT = (3, 8, 9)
@@ -49,16 +49,10 @@ class ClusterNames:
             if other is broker or broker.id in reported or before is None:
                 continue
             reported.add(broker.id)
-            broker.report(
-                "MOM810",
-                cluster.at,
-                phrase("duplicate-cluster-name", name=cluster.text),
-                "give each cluster a unique name with `rabbitmqctl set_cluster_name`",
-                label="the name of another cluster",
-                related=(other.related(before.at, "the other cluster's name"),),
-                about={"broker": cluster.text},
-                fix=Fix("make_unique", (cluster.text,)),
-            )
+            message = phrase("duplicate-cluster-name", name=cluster.text)
+            help_ = "give each cluster a unique name with `rabbitmqctl set_cluster_name`"
+            related = other.related(before.at, "the other cluster's name")
+            report_same_name(broker, cluster, message, help_, "the name of another cluster", related)
 
     def check_paths(self) -> None:
         """Report multi-hop paths that RabbitMQ before 3.8.9 blocks although `max-hops` allows them (MOM803).

@@ -5,13 +5,12 @@ from __future__ import annotations
 import re
 from collections.abc import Mapping
 
-from momlint.base.phrasing import phrase
 from momlint.formats.containers import Container
 from momlint.network.addresses import read_port
 from momlint.products.builder import BrokerBuilder
 from momlint.products.linker import Linker
 from momlint.products.rabbitmq.model import rabbit
-from momlint.products.refused_links import direct_peer, is_literal, report_refused, tls_fault
+from momlint.products.refused_links import direct_peer, is_literal, report_refused_by, tls_fault
 from momlint.source.origin import Sourced
 
 
@@ -49,6 +48,4 @@ def check_schemes(broker: BrokerBuilder, linker: Linker) -> None:
         fault = tls_fault(address, uses=scheme.lower() == "amqps", expects=expects)
         if fault and is_literal(broker, address.at, scheme):
             help_ = "use `amqps://` with a port from that broker's `listeners.ssl`"
-            report_refused(
-                broker, address.at, phrase("peer-refuses", broker=linker.peers.name_of(peer), fault=fault), help_
-            )
+            report_refused_by(linker.peers.name_of(peer), broker, address.at, fault, help_)

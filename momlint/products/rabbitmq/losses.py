@@ -87,6 +87,13 @@ class _Losses:
     def report(self, token: Token, message: str, help_: str, label: str, **more: Any) -> None:
         self.broker.report("MOM811", token.at, message, help_, label=label, about={"broker": token.text}, **more)
 
+    def _report_undeclared(self, name: Token, message: str, what: str) -> None:
+        self.report(name, message, f"correct the name, or declare the {what}", "not declared")
+
+    def _report_unbound(self, exchange: Token, message: str) -> None:
+        if self.has_bindings:
+            self.report(exchange, message, f"bind a queue to `{exchange.text}`", "nothing is bound to it")
+
     def _is_unknown(self, target: Exchange | None) -> bool:
         """Return whether an application may declare an exchange, and bind to it."""
         return not self.lists_exchanges if target is None else target.assumed
@@ -98,25 +105,17 @@ class _Losses:
         if self._is_unknown(target):
             return
         if target is None:
-            self.report(
-                token,
-                phrase("undeclared-alternate-exchange", name=token.text, exchange=exchange.name),
-                "correct the name, or declare the exchange",
-                "not declared",
-            )
+            message = phrase("undeclared-alternate-exchange", name=token.text, exchange=exchange.name)
+            self._report_undeclared(token, message, "exchange")
             return
         taken = self.routing.bound(exchange.name)
         if exchange.name in self.tapped or target.name in self.tapped or self._routes_everything(exchange, taken):
             return
         caught = [flow.pattern for flow in self.to_queues.get(("exchange", target.name), ())]
         if not caught:
-            if self.has_bindings:
-                self.report(
-                    token,
-                    phrase("unbound-alternate-exchange", target=target.name, exchange=exchange.name),
-                    f"bind a queue to `{target.name}`",
-                    "nothing is bound to it",
-                )
+            self._report_unbound(
+                token, phrase("unbound-alternate-exchange", target=target.name, exchange=exchange.name)
+            )
             return
         if exchange.kind not in ("topic", "direct", "fanout") or target.kind != "direct":
             return
@@ -166,24 +165,14 @@ class _Losses:
         if self._is_unknown(target):
             return False
         if target is None:
-            self.report(
-                token,
-                phrase("undeclared-dead-letter-exchange", name=token.text, queue=queue.name),
-                "correct the name, or declare the exchange",
-                "not declared",
-            )
+            message = phrase("undeclared-dead-letter-exchange", name=token.text, queue=queue.name)
+            self._report_undeclared(token, message, "exchange")
             return True
         if self.routing.cut or target.name in self.tapped or target.kind not in ("topic", "direct", "fanout"):
             return False
         caught = [flow.pattern for flow in self.to_queues.get(("exchange", target.name), ())]
         if not caught:
-            if self.has_bindings:
-                self.report(
-                    token,
-                    phrase("unbound-dead-letter-exchange", target=target.name, queue=queue.name),
-                    f"bind a queue to `{target.name}`",
-                    "nothing is bound to it",
-                )
+            self._report_unbound(token, phrase("unbound-dead-letter-exchange", target=target.name, queue=queue.name))
             return self.has_bindings
         keys = self.keys(queue)
         if self._meets(keys, caught):
@@ -231,12 +220,7 @@ class _Losses:
             return False
         if rabbit(self.broker).definitions.open and not similar_name(key.text, self.vhost.queues):
             return False
-        self.report(
-            key,
-            phrase("undeclared-dead-letter-queue", key=key.text, queue=queue.name),
-            "correct the name, or declare the queue",
-            "not declared",
-        )
+        self._report_undeclared(key, phrase("undeclared-dead-letter-queue", key=key.text, queue=queue.name), "queue")
         return True
 
     def _meets(self, keys: list[Words], caught: list[Words]) -> bool:

@@ -8,6 +8,7 @@ from momlint.products.rabbitmq.declarations import Exchange
 from momlint.products.rabbitmq.model import rabbit
 from momlint.products.rabbitmq.peers import Pull, Wiring
 from momlint.products.rabbitmq.routing import binding_words
+from momlint.products.rabbitmq.settings import report_idle
 
 
 def _binding_keys(wiring: Wiring, first: Pull, exchange: str) -> set[str]:
@@ -71,14 +72,9 @@ def _patterns(wiring: Wiring, pull: Pull, near: Exchange, far: Exchange) -> tupl
     if not rabbit(pull.broker).definitions.partial and all(_takes_nothing(far.kind, key) for key in binding_keys):
         shown = ", ".join(f"`{key}`" for key in sorted(binding_keys)[:3])
         every = "#" if far.kind == "topic" else "<key>"
-        pull.broker.report(
-            "MOM805",
-            pull.route.at,
-            phrase("no-key-crosses", types=types, remote=remote, keys=shown),
-            f"also bind `{local}` with `{every}`, or federate exchanges of the same type",
-            label="nothing crosses",
-            about={"filter": sorted(binding_keys)[0]},
-        )
+        message = phrase("no-key-crosses", types=types, remote=remote, keys=shown)
+        help_ = f"also bind `{local}` with `{every}`, or federate exchanges of the same type"
+        report_idle(pull.broker, pull.route.at, message, help_, "nothing crosses", key=min(binding_keys))
     return tuple(binding_words(far.kind, key) for key in sorted(binding_keys))
 
 

@@ -19,7 +19,9 @@ from momlint.products.rabbitmq.clusters import merge_nodes
 from momlint.products.rabbitmq.declarations import Vhost
 from momlint.products.rabbitmq.model import Federation, ShovelLink, Terminus, at_self, rabbit, upstream_vhost
 from momlint.products.rabbitmq.own_host import is_own_host
+from momlint.products.rabbitmq.settings import report_idle
 from momlint.products.rabbitmq.static_shovels import declare_at
+from momlint.products.refused_links import report_missing
 
 
 class VhostId(NamedTuple):
@@ -232,14 +234,9 @@ class Wiring:
             self.no_vhost(broker, federation.upstream.uris[0].at, source)
             return
         if federation.what == "exchange" and federation.upstream.hops < 1:
-            broker.report(
-                "MOM805",
-                federation.upstream.at,
-                phrase("zero-max-hops", upstream=federation.upstream.name),
-                "set `max-hops` to 1, the default, to receive messages that are published at the upstream",
-                label="no hops allowed",
-                about={"filter": ""},
-            )
+            message = phrase("zero-max-hops", upstream=federation.upstream.name)
+            help_ = "set `max-hops` to 1, the default, to receive messages that are published at the upstream"
+            report_idle(broker, federation.upstream.at, message, help_, "no hops allowed")
             return
         if source == target:
             broker.incomplete(
@@ -257,29 +254,17 @@ class Wiring:
     def no_vhost(self, broker: BrokerBuilder, at: At, spot: VhostId) -> None:
         """Report a URI whose virtual host is not declared."""
         assert spot.broker is not None
-        broker.report(
-            "MOM808",
-            at,
-            phrase("undeclared-virtual-host", vhost=spot.vhost, file=self.leaders[spot.broker].file),
-            "correct the path of the URI, or declare the virtual host",
-            label="not declared",
-            about={"broker": spot.vhost},
-        )
+        message = phrase("undeclared-virtual-host", vhost=spot.vhost, file=self.leaders[spot.broker].file)
+        help_ = "correct the path of the URI, or declare the virtual host"
+        report_missing(broker, Token(spot.vhost, at), message, help_, "not declared")
 
     def check_exchange(self, broker: BrokerBuilder, token: Token, spot: VhostId) -> bool:
         """Return whether an exchange may exist in a virtual host. Report MOM808 if it does not."""
         there = self.vhost(spot)
         if spot.broker is None or there is None or self.is_partial(spot) or token.text in there.exchanges:
             return True
-        file = self.leaders[spot.broker].file
-        broker.report(
-            "MOM808",
-            token.at,
-            phrase("undeclared-remote-exchange", name=token.text, file=file),
-            "correct the name, or declare the exchange",
-            label="not declared",
-            about={"broker": token.text},
-        )
+        message = phrase("undeclared-remote-exchange", name=token.text, file=self.leaders[spot.broker].file)
+        report_missing(broker, token, message, "correct the name, or declare the exchange", "not declared")
         return False
 
     def add_shovel(self, broker: BrokerBuilder, shovel: ShovelLink) -> None:
@@ -325,14 +310,8 @@ class Wiring:
         if kind not in ("topic", "direct") or (end.key is not None and end.key.text):
             return
         every = "#" if kind == "topic" else "<key>"
-        broker.report(
-            "MOM805",
-            end.name.at if end.key is None else end.key.at,
-            phrase("shovel-without-key", exchange=end.name.text),
-            f'add `"src-exchange-key": "{every}"`',
-            label="no key",
-            about={"filter": ""},
-        )
+        message = phrase("shovel-without-key", exchange=end.name.text)
+        report_idle(broker, (end.key or end.name).at, message, f'add `"src-exchange-key": "{every}"`', "no key")
 
     def merge_duplicates(self) -> None:
         """Keep one of several upstreams for the same exchange. They share a queue, so a message crosses only once."""

@@ -12,6 +12,7 @@ from momlint.products.rabbitmq.declarations import Policy, Vhost
 from momlint.products.rabbitmq.federation import federable_objects
 from momlint.products.rabbitmq.model import rabbit
 from momlint.products.rabbitmq.patterns import example_names, respelt
+from momlint.products.rabbitmq.settings import report_idle
 
 
 def check_policies(broker: BrokerBuilder, vhost: Vhost, used: Collection[str], *, has_links: bool) -> None:
@@ -61,15 +62,10 @@ def _report_ignored(broker: BrokerBuilder, vhost: Vhost, policy: Policy, matched
         # A queue that has a policy for its own type, or its own dead-letter exchange, needs no other.
         if key and policy.pattern.search(queue.name[:255]) and not (queue.dead or vhost.policy(queue.name, queue.kind)):
             kind = queue.kind.removesuffix("_queues")
-            broker.report(
-                "MOM805",
-                policy.at,
-                phrase("policy-ignored", kind=kind, queue=queue.name, policy=policy.name, key=key),
-                f"give {kind} queues a policy with only the keys that they support",
-                label="applies to no declared queue",
-                related=(broker.related(queue.at, f"a {kind} queue"),),
-                about={"filter": ""},
-            )
+            message = phrase("policy-ignored", kind=kind, queue=queue.name, policy=policy.name, key=key)
+            help_ = f"give {kind} queues a policy with only the keys that they support"
+            related = broker.related(queue.at, f"a {kind} queue")
+            report_idle(broker, policy.at, message, help_, "applies to no declared queue", related)
             return True
     return False
 
@@ -86,15 +82,11 @@ def _report_misspelt(broker: BrokerBuilder, vhost: Vhost, policy: Policy, used: 
         is_federated = any(other.federates and other.may_match(name, "exchanges") for other in vhost.policies)
         if exchange.declared and not exchange.internal and not is_federated:
             for corrected in respelt(policy.pattern, name):
-                broker.report(
-                    "MOM805",
-                    policy.pattern_at,
-                    phrase("policy-misses-exchange", policy=policy.name, pattern=policy.pattern.pattern, name=name),
-                    f"write `{corrected}`; if clients declare a matching exchange at run time, declare it here too",
-                    label="matches no declared exchange",
-                    related=(broker.related(exchange.at, "this exchange has a similar name"),),
-                    about={"filter": policy.pattern.pattern},
-                )
+                pattern, label = policy.pattern.pattern, "matches no declared exchange"
+                message = phrase("policy-misses-exchange", policy=policy.name, pattern=pattern, name=name)
+                help_ = f"write `{corrected}`; if clients declare a matching exchange at run time, declare it here too"
+                related = broker.related(exchange.at, "this exchange has a similar name")
+                report_idle(broker, policy.pattern_at, message, help_, label, related, key=pattern)
                 return True
     return False
 
@@ -149,7 +141,7 @@ def _check_unused(broker: BrokerBuilder, vhost: Vhost, *, is_partial: bool) -> N
             broker.incomplete(at, message, "if a policy is set at run time, add it to the definitions")
         else:
             help_ = "an upstream starts no link by itself: add a federation policy to the same virtual host"
-            broker.report("MOM805", at, message, help_, label="unused", about={"filter": ""})
+            report_idle(broker, at, message, help_, "unused")
 
 
 def _check_tie(
@@ -178,15 +170,10 @@ def _check_override(broker: BrokerBuilder, vhost: Vhost, policy: Policy, matched
     if not winners or any(one.priority == policy.priority or _replaces(one, policy) for one in winners):
         return
     what = "federation policy" if policy.federates else "policy"
-    broker.report(
-        "MOM805",
-        policy.at,
-        phrase("policy-overridden", what=what, policy=policy.name, winner=winners[0].name),
-        "only one policy applies to an exchange or queue: combine both definitions in one with a higher priority",
-        label="overridden",
-        related=(broker.related(winners[0].at, "this policy applies instead"),),
-        about={"filter": ""},
-    )
+    message = phrase("policy-overridden", what=what, policy=policy.name, winner=winners[0].name)
+    help_ = "only one policy applies to an exchange or queue: combine both definitions in one with a higher priority"
+    related = broker.related(winners[0].at, "this policy applies instead")
+    report_idle(broker, policy.at, message, help_, "overridden", related)
 
 
 def _replaces(winner: Policy, policy: Policy) -> bool:

@@ -6,7 +6,7 @@ from difflib import get_close_matches
 from typing import Final
 
 from momlint.base.phrasing import listed, phrase
-from momlint.findings import Severity
+from momlint.findings import Related, Severity
 from momlint.network.locations import At, Token
 from momlint.products.builder import BrokerBuilder
 from momlint.products.rabbitmq.declarations import FEDERATION_KEYS, Definitions
@@ -90,3 +90,10 @@ def assumption(definitions: Definitions) -> str:
 def refuse(broker: BrokerBuilder, at: At, what: str, help_: str) -> None:
     """Report a declaration that the broker refuses (MOM813)."""
     broker.report("MOM813", at, phrase("declaration-refused", what=what), help_)
+
+
+def report_idle(
+    broker: BrokerBuilder, at: At, message: str, help_: str, label: str, *related: Related, key: str = ""
+) -> None:
+    """Report a link or policy that has no effect (MOM805). `key` is the routing key or pattern at fault, if any."""
+    broker.report("MOM805", at, message, help_, label=label, related=related, about={"filter": key})
