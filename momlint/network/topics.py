@@ -37,8 +37,8 @@ def literal(key: str) -> Words:
     return tuple(quoted(word) for word in key.split(".")) if key else ()
 
 
-def has_wildcard(pattern: str) -> bool:
-    """Return whether the text of a pattern contains a wildcard sign."""
+def has_wildcard(pattern: str | Words) -> bool:
+    """Return whether a pattern has a wildcard word, or whether its text contains a wildcard sign."""
     return "*" in pattern or "#" in pattern
 
 
@@ -99,17 +99,12 @@ def _shared(one: Words, other: Words) -> frozenset[Words]:
     return frozenset(found)
 
 
-def _start(pattern: Words) -> frozenset[int]:
-    return _closed(pattern, {0})
-
-
-def _closed(pattern: Words, places: set[int]) -> frozenset[int]:
-    found = set(places)
-    for number in sorted(places):
-        place = number
-        while place < len(pattern) and pattern[place] == "#":
-            place += 1
-            found.add(place)
+def _closed(pattern: Words, places: Iterable[int] = (0,)) -> frozenset[int]:
+    """Return the places in a pattern, by default its start, and those after each ``#`` that matches no word."""
+    found = [*places]
+    for place in found:
+        if place < len(pattern) and pattern[place] == "#":
+            found.append(place + 1)
     return frozenset(found)
 
 
@@ -127,7 +122,7 @@ def _step(pattern: Words, places: frozenset[int], word: str) -> frozenset[int]:
 
 def matches(pattern: Words, key: Words) -> bool:
     """Return whether a pattern matches a routing key."""
-    places = _start(pattern)
+    places = _closed(pattern)
     for word in key:
         places = _step(pattern, places, word)
     return len(pattern) in places
@@ -135,7 +130,7 @@ def matches(pattern: Words, key: Words) -> bool:
 
 def subsumes(wide: Words, narrow: Words) -> bool:
     """Return whether `wide` covers `narrow` word by word. This is faster than `covered`, but misses unusual cases."""
-    places = _start(wide)
+    places = _closed(wide)
     for word in narrow:
         usable = (place for place in places if word != "#" or wide[place : place + 1] == EVERYTHING)
         places = _step(wide, frozenset(usable), word)
@@ -155,7 +150,7 @@ def example(pattern: Words, without: Collection[Words] = ()) -> Words | None:
     )
     # The fresh word is the best choice for every wildcard, so the other words of `without` never occur.
     patterns, words = (pattern, *_relevant(pattern, without)), (fresh, *sorted(literals(pattern)))
-    first = tuple(_start(one) for one in patterns)
+    first = tuple(_closed(one) for one in patterns)
     seen = {first}
     waiting: list[tuple[tuple[frozenset[int], ...], Words]] = [(first, ())]
     for state, key in waiting:
@@ -184,7 +179,7 @@ def covered(pattern: Words, others: Collection[Words]) -> bool:
     others = _relevant(pattern, others)
     if not others:
         return False
-    if "*" not in pattern and "#" not in pattern:
+    if not has_wildcard(pattern):
         return any(matches(one, pattern) for one in others)
     # `example` skips the empty key, so check it here.
     if matches(pattern, ()) and not any(matches(one, ()) for one in others):
@@ -218,6 +213,14 @@ class Covering:
 def meet(ones: Iterable[Words], others: Collection[Words]) -> bool:
     """Return whether some key matches a pattern in both collections. May raise `TooMany`."""
     return any(shared(one, other) for one in ones for other in others)
+
+
+def may_meet(ones: Iterable[Words], others: Collection[Words]) -> bool:
+    """Like `meet`, but return True if the comparison is too large."""
+    try:
+        return meet(ones, others)
+    except TooMany:
+        return True
 
 
 class FilterSyntax(NamedTuple):

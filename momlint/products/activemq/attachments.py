@@ -16,7 +16,7 @@ from momlint.network.locations import At
 from momlint.network.model import Destination, End, Filter, Node, NodeId, Route
 from momlint.network.peers import Attachment, Request, Unattached
 from momlint.network.queues import QueueRoute, Routes
-from momlint.network.topics import Words, matches
+from momlint.network.topics import Words, has_wildcard, matches
 from momlint.products.activemq.forward_steps import Name, Step, forward_steps
 from momlint.products.activemq.model import Bridge, pattern_of, settings_of
 from momlint.products.activemq.topic_links import ALSO_QUEUES
@@ -97,8 +97,9 @@ class Clients:
             return
         text = ".".join(name.words)
         taken = [".".join(forward.name) for forward in own if forward.is_exact and not forward.keeps]
-        denied = () if name.is_literal else (Filter(pattern, "", "", request.at, denied=True) for pattern in taken)
-        is_taken = name.is_literal and any(forward.is_exact and not forward.keeps for forward in matching)
+        is_pattern = has_wildcard(name.words)
+        denied = (Filter(pattern, "", "", request.at, denied=True) for pattern in taken if is_pattern)
+        is_taken = not is_pattern and any(forward.is_exact and not forward.keeps for forward in matching)
         self._linker.attachments[request] = Attachment(
             Destination(self._space(node, name.kind), text, "queue" if name.kind == "queue" else "topic", request.at),
             "amqp",

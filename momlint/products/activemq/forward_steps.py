@@ -10,7 +10,7 @@ from momlint.base.phrasing import phrase
 from momlint.base.search import reachable
 from momlint.network.locations import At
 from momlint.network.model import NodeId
-from momlint.network.topics import TooMany, Words, matches, meet
+from momlint.network.topics import TooMany, Words, has_wildcard, matches, meet
 from momlint.products.activemq.forwards import built_in
 from momlint.products.activemq.model import Bridge, Forward, Settings, common_name
 from momlint.products.linker import Linker
@@ -22,11 +22,6 @@ class Name(NamedTuple):
 
     kind: str
     words: Words
-
-    @property
-    def is_literal(self) -> bool:
-        """Return whether the pattern has no wildcard."""
-        return "*" not in self.words and "#" not in self.words
 
 
 class Step(NamedTuple):
@@ -93,7 +88,7 @@ def _steps(node: NodeId, forward: Forward, name: Name) -> Iterator[Step]:
     elif name.kind == "queue" and meet([forward.queues(forward.name)], [name.words]):
         prefix, postfix = forward.affixes
         topic = name.words[len(prefix) : len(name.words) - len(postfix)]
-        if not name.is_literal or (topic and matches(forward.name, topic)):
+        if has_wildcard(name.words) or (topic and matches(forward.name, topic)):
             yield Step(node, forward.at, Name("topic", topic), name)
 
 
@@ -105,4 +100,4 @@ def _is_local(step: Step, bridges: Sequence[Bridge]) -> bool:
     kind, words = step.source
     touching = (bridge for bridge in bridges if step.node in (bridge.source, bridge.target))
     is_forwarded = any(common_name([words], bridge.included(kind), bridge.excluded(kind)) for bridge in touching)
-    return step.target.is_literal and not is_forwarded
+    return not has_wildcard(step.target.words) and not is_forwarded

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterable, Sequence
 
-from momlint.network.topics import EVERYTHING, TooMany, Words, example, matches, shared
+from momlint.network.topics import EVERYTHING, TooMany, Words, example, has_wildcard, matches, shared
 from momlint.products.activemq.model import KINDS, Bridge, Forward
 
 #: The largest number of groups that the names of one pattern are split into.
@@ -45,7 +45,7 @@ class Names:
 
 def _examples(pattern: Words, others: Collection[Words]) -> list[Words]:
     """Return a name that matches `pattern` for each combination of `others` that can match it too."""
-    if not {"*", "#"} & {*pattern}:
+    if not has_wildcard(pattern):
         return [pattern]
     groups: list[tuple[Words, list[Words]]] = [(pattern, [])]
     for other in sorted(others):

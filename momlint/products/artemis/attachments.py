@@ -15,7 +15,7 @@ from momlint.network.peers import Attachment, Request, Unattached
 from momlint.network.topics import has_wildcard
 from momlint.products.artemis.durability import queue_durability
 from momlint.products.artemis.ends import Brokers, filter_for, overlaps
-from momlint.products.artemis.model import ANYCAST, BY_CLUSTER, MULTICAST, STOCK_QUEUES, Server, Terminus, is_match
+from momlint.products.artemis.model import ANYCAST, MULTICAST, STOCK_QUEUES, Server, Terminus, is_match
 from momlint.source.gaps import is_unread
 from momlint.source.template_variables import unknown_names
 
@@ -122,12 +122,7 @@ def attach_termini(brokers: Brokers) -> None:
     """Answer the requests that have a terminus. Call this when the routes are complete."""
     termini = brokers.termini
     # The queues of one name count as one queue in a cluster, behind a queue policy, and in a mirror.
-    groups = {
-        end: route.connection or end
-        for owner, route in (brokers.routes() if termini else ())
-        if route.counter == BY_CLUSTER
-        for end in brokers.ends(owner, route)
-    }
+    groups = brokers.clusters() if termini else {}
     consumers: dict[tuple[str, str], set[str]] = defaultdict(set)
     for request, terminus in termini.items():
         if request.consumes and terminus.queue:

@@ -7,6 +7,7 @@ from typing import Final
 from momlint.network.locations import At
 from momlint.network.model import Listener
 from momlint.network.protocols import Protocol
+from momlint.network.topics import has_wildcard
 from momlint.products.artemis.config import Config
 from momlint.products.artemis.durability import REMOVING, declared_durability
 from momlint.products.artemis.model import ANYCAST, MULTICAST, DeclaredQueue, Prefix, Wildcards
@@ -95,7 +96,7 @@ def _read_addresses(config: Config, core: Element) -> None:
         types = " ".join(
             [*(child.name for child in address.children), *(value.text.lower() for value in stated if value)]
         )
-        if "cast" in types and name.text and not {"*", "#"} & {*name.text}:
+        if "cast" in types and name.text and not has_wildcard(name.text):
             (config.server.multicast if "multicast" in types else config.server.anycast).add(config.dotted(name.text))
         routing_types = frozenset(kind for kind in (ANYCAST, MULTICAST) if kind in types)
         config.server.addresses[name.text] = routing_types

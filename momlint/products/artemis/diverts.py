@@ -11,6 +11,7 @@ from typing import Final
 from momlint.base.phrasing import phrase
 from momlint.network.locations import Token
 from momlint.network.model import End, Filter, Node, Route
+from momlint.network.topics import has_wildcard
 from momlint.products.artemis.config import Config
 from momlint.products.artemis.ends import Brokers, blocked, filter_for
 from momlint.products.artemis.model import BY_CLUSTER, DIVERTS, Divert, Server, is_match
@@ -66,7 +67,7 @@ def _read_divert(config: Config, element: Element) -> list[Token]:
         return []
     names = (Token(part.strip(), forwarding.at) for part in forwarding.text.split(",") if part.strip())
     targets = [target for target in map(config.pattern, names) if target is not None]
-    if any({"*", "#"} & {*target.text} for target in (source, *targets)):
+    if any(has_wildcard(target.text) for target in (source, *targets)):
         config.incomplete(source.at, phrase("wildcard-divert"))
         return []
     exclusive = config.truth("exclusive", element.value("exclusive"), default=False) and selector is None

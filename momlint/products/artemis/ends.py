@@ -6,8 +6,8 @@ from collections.abc import Callable, Iterable, Iterator
 
 from momlint.network.model import Filter, Route
 from momlint.network.peers import Request
-from momlint.network.topics import TooMany, meet, words_of
-from momlint.products.artemis.model import Server, Terminus, is_match, server_of
+from momlint.network.topics import may_meet, words_of
+from momlint.products.artemis.model import BY_CLUSTER, Server, Terminus, is_match, server_of
 from momlint.products.builder import BrokerBuilder
 from momlint.products.linker import Linker
 
@@ -56,6 +56,11 @@ class Brokers:
         sender, receiver = self.ends(owner, route)
         return sender == end != receiver
 
+    def clusters(self) -> dict[str, str]:
+        """Return the split-horizon group of each end that a cluster, a mirror or a queue policy links."""
+        linking = ((owner, route) for owner, route in self.routes() if route.counter == BY_CLUSTER)
+        return {end: route.connection or end for owner, route in linking for end in self.ends(owner, route)}
+
     def used(self, end: str, *, only_consumed: bool = False) -> set[str]:
         """Return the address patterns that transfers use at a broker."""
         requests = (request for request in self.termini if request.consumes or not only_consumed)
@@ -73,10 +78,7 @@ class Brokers:
 
 def overlaps(pattern: str, other: str) -> bool:
     """Return whether two wildcard patterns may match the same address."""
-    try:
-        return meet([words_of(pattern)], [words_of(other)])
-    except TooMany:
-        return True
+    return may_meet([words_of(pattern)], [words_of(other)])
 
 
 def filter_for(route: Route, address: str) -> Filter | None:

@@ -7,6 +7,7 @@ from collections.abc import Collection
 from momlint.base.phrasing import phrase
 from momlint.network.locations import Token
 from momlint.network.model import End, Route
+from momlint.network.topics import has_wildcard
 from momlint.products.artemis.config import Config
 from momlint.products.artemis.ends import Brokers, filter_for
 from momlint.products.artemis.model import DIVERTS, STOCK_QUEUES, QueuePolicy, has_match
@@ -60,7 +61,7 @@ class QueueNames:
         multicast = {address for _, server in brokers for address in server.multicast} - declared
         subscribed = {pattern for broker, _ in brokers for pattern in brokers.peers.subscribed(broker, "")}
         self._queues |= {
-            (address, address) for address in (subscribed | anycast) - declared if not {"*", "#"} & {*address}
+            (address, address) for address in (subscribed | anycast) - declared if not has_wildcard(address)
         }
         routes = [route for _, route in brokers.routes() if route.remote.key != DIVERTS]
         self._bridged = {

@@ -13,6 +13,7 @@ from typing import Final, NamedTuple, TypeAlias
 from momlint.base.search import reachable
 from momlint.network.locations import At
 from momlint.network.model import Route
+from momlint.network.topics import has_wildcard
 from momlint.products.artemis.config import SELECTOR_NOTE
 from momlint.products.artemis.ends import Brokers, filter_for
 from momlint.products.artemis.model import BY_CLUSTER, Selector
@@ -55,22 +56,19 @@ class _Graph:
     def __init__(self, brokers: Brokers) -> None:
         routes = [(broker, route) for broker, route in brokers.routes() if not _ends_divert(broker, route)]
         self._brokers = brokers
-        self._clusters = {
-            end: route.connection or end
-            for broker, route in routes
-            if route.counter == BY_CLUSTER
-            for end in brokers.ends(broker, route)
-        }
+        self._clusters = brokers.clusters()
         self._edges: dict[tuple[str, At], list[_Edge]] = defaultdict(list)
         self._leaving: dict[_Node, dict[_Edge, _Node]] = defaultdict(dict)
         self._entering: dict[_Node, dict[_Edge, _Node]] = defaultdict(dict)
         self._counts: Counter[tuple[str, _Node, _Node]] = Counter()
         routes = [(broker, route) for broker, route in routes if route.counter != BY_CLUSTER]
         filters = [entry for _, route in routes for entry in route.filters]
-        addresses = {name for entry in filters for name in (entry.pattern, entry.add) if name and _is_literal(name)}
+        addresses = {
+            name for entry in filters for name in (entry.pattern, entry.add) if name and not has_wildcard(name)
+        }
         has_prefixes = any((entry.add or entry.strip) and entry.strip != entry.pattern for entry in filters)
         self._is_complete = len(addresses) <= MAX_ADDRESSES and not has_prefixes
-        self._wild = {(broker.id, route.at) for broker, route in routes if not all(map(_is_literal, _filters(route)))}
+        self._wild = {(broker.id, route.at) for broker, route in routes if any(map(has_wildcard, _filters(route)))}
         for broker, route in routes if self._is_complete else ():
             for address in addresses if (broker.id, route.at) in self._wild else _filters(route):
                 self._add(broker, route, address)
@@ -110,7 +108,3 @@ def _ends_divert(broker: BrokerBuilder, route: Route) -> bool:
 
 def _filters(route: Route) -> set[str]:
     return {entry.pattern for entry in route.filters}
-
-
-def _is_literal(address: str) -> bool:
-    return "*" not in address and "#" not in address

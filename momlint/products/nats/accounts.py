@@ -259,11 +259,8 @@ class Accounts:
 def _cycles(imports: list[_Import], may_export: Callable[[str, str], bool]) -> Iterator[list[_Import]]:
     """Yield the import cycles that the server detects, at most one for each account."""
     reported: set[str] = set()
-    for one in imports:
-        if one.account in reported:
-            continue
-        cycle = _cycle_from(one, imports, may_export)
-        if cycle is not None:
+    for first in imports:
+        if first.account not in reported and (cycle := _cycle_from(first, imports, may_export)):
             reported.update(other.account for other in cycle)
             yield cycle
 

@@ -37,7 +37,7 @@ from momlint.products.nats.permissions import Rule, reachable
 from momlint.products.nats.route_permissions import restrict_routes
 from momlint.products.nats.server import Leaf, User, core_durability, server_of
 from momlint.products.nats.server_names import check_leaf_names, check_mesh_names
-from momlint.products.nats.subjects import covers
+from momlint.products.nats.subjects import covers, is_wild
 from momlint.products.refused_links import report_refused
 from momlint.products.settings import NOT_MODELLED
 from momlint.source.link_traits import TLS
@@ -88,7 +88,8 @@ class _Remote(NamedTuple):
 
     def forwards(self, subject: str) -> bool:
         """Return whether a subscription is forwarded to the hub. The server treats its wildcards as literal tokens."""
-        return not any(_denies(one.text, subject) for one in self.incoming.deny)
+        literal = ".".join("*" if token == ">" else token for token in subject.split("."))
+        return not any(covers(denied.text, literal) for denied in self.incoming.deny)
 
 
 class _Leaves:
@@ -149,7 +150,7 @@ class _Leaves:
     def deny_outwards(self, remote: _Remote, held: Held) -> None:
         """Block the denied incoming subjects on the outward link too, if a wildcard subscription covers one."""
         denied = remote.incoming.deny
-        wildcards = (one for one in self.subscriptions(remote) if _is_wild(one) and remote.forwards(one))
+        wildcards = (one for one in self.subscriptions(remote) if is_wild(one) and remote.forwards(one))
         if any(covers(wildcard, one.text) for wildcard in wildcards for one in denied):
             blocking = (Filter(subject.text, "", "", subject.at, denied=True) for subject in denied)
             held.set_filters(reachable([*blocking, *held.route.filters]))
@@ -250,18 +251,3 @@ def _check_shared_accounts(remotes: Sequence[_Remote]) -> None:
                 message = phrase("remotes-share-account")
                 help_ = "upgrade both servers, or use a different hub account for each remote"
                 report_refused(broker, leaf.at, message, help_, broker.related(first.at, "the other remote"))
-
-
-def _is_wild(subject: str) -> bool:
-    return not {"*", ">"}.isdisjoint(subject.split("."))
-
-
-def _denies(denied: str, subject: str) -> bool:
-    """Return whether a denied filter matches `subject`, whose wildcards count as literal tokens."""
-    names, words = denied.split("."), subject.split(".")
-    for place, name in enumerate(names):
-        if name == ">":
-            return place < len(words)
-        if place >= len(words) or name not in ("*", words[place]):
-            return False
-    return len(names) == len(words)

@@ -37,6 +37,11 @@ def is_valid(subject: str) -> bool:
     return all(tokens) and ">" not in tokens[:-1] and " " not in subject
 
 
+def is_wild(subject: str) -> bool:
+    """Return whether a subject has a wildcard token."""
+    return not {"*", ">"}.isdisjoint(subject.split("."))
+
+
 def mapping_fault(source: str, target: str) -> str:
     """Return advice if the server refuses a mapping, or else an empty string."""
     plain = re.sub(r"\{\{[^{}]*\}\}", "x", target)

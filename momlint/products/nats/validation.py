@@ -12,7 +12,7 @@ from momlint.network.locations import At
 from momlint.products.builder import BrokerBuilder
 from momlint.products.config_tree import Entry, Items, Map, Scalar, Value
 from momlint.products.nats import schema
-from momlint.products.nats.subjects import is_valid, mapping_fault
+from momlint.products.nats.subjects import is_valid, is_wild, mapping_fault
 from momlint.products.nats.values import block_of, is_on, known_text, list_of, tokens_of
 from momlint.products.settings import MAX_UNKNOWN, refuse, report_unknown_setting
 from momlint.products.support import support_of
@@ -149,7 +149,7 @@ class _Validator:
             case "subject":
                 return is_valid(text.partition(" ")[0])  # A queue group may follow.
             case "prefix":
-                return {"*", ">"}.isdisjoint(text.split("."))
+                return not is_wild(text)
         return kind in ("string", "scalar")
 
     def account(self, entry: Entry) -> None:

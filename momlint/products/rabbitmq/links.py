@@ -14,7 +14,7 @@ from momlint.network.peers import Linked, Peers, Transfer
 from momlint.products.linker import Linker
 from momlint.products.rabbitmq.bindings import check_bindings
 from momlint.products.rabbitmq.clients import admit_clients, attach_clients
-from momlint.products.rabbitmq.cluster_names import ClusterNames
+from momlint.products.rabbitmq.cluster_names import check_cluster_names
 from momlint.products.rabbitmq.crossings import crossing_route, forget_crossing_addresses
 from momlint.products.rabbitmq.forwarding import Forwarding
 from momlint.products.rabbitmq.handshakes import check_schemes
@@ -71,9 +71,7 @@ def link(brokers: Sequence[Broker], peers: Peers) -> Linked:
     for broker in linker.brokers:
         check_plugins(broker, linker)
         check_schemes(broker, linker)
-    names = ClusterNames(forwarding)
-    names.check_names()
-    names.check_paths()
+    check_cluster_names(forwarding)
     return linker.build()
 
 

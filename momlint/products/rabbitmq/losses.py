@@ -13,7 +13,7 @@ from typing import Any
 from momlint.base.phrasing import phrase
 from momlint.findings import Claim, Fix
 from momlint.network.locations import Token
-from momlint.network.topics import EVERYTHING, TooMany, Words, covered, example, literal, meet
+from momlint.network.topics import EVERYTHING, TooMany, Words, covered, example, literal, may_meet
 from momlint.products.builder import BrokerBuilder
 from momlint.products.rabbitmq.bindings import similar_name
 from momlint.products.rabbitmq.dead_letter_cycles import CycleSearch
@@ -175,7 +175,7 @@ class _Losses:
             self._report_unbound(token, phrase("unbound-dead-letter-exchange", target=target.name, queue=queue.name))
             return self.has_bindings
         keys = self.keys(queue)
-        if self._meets(keys, caught):
+        if may_meet(keys, caught):
             if queue.dead_key is None:
                 self._partial_loss(queue, token, caught)
             return False
@@ -222,12 +222,6 @@ class _Losses:
             return False
         self._report_undeclared(key, phrase("undeclared-dead-letter-queue", key=key.text, queue=queue.name), "queue")
         return True
-
-    def _meets(self, keys: list[Words], caught: list[Words]) -> bool:
-        try:
-            return meet(keys, caught)
-        except TooMany:
-            return True
 
     def keys(self, queue: Queue) -> list[Words]:
         """Return the routing keys that a queue's dead-lettered messages can have."""

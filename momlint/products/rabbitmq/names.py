@@ -70,8 +70,6 @@ def mqtt_words(filter_: str) -> Words:
     """Convert an MQTT filter to the binding key that the MQTT plugin uses. It matches at least one word."""
     if filter_ == "#":
         return ("*", "#")
-    words = filter_.split("/")
-    rest = words[-1] == "#"
-    named = words[:-1] if rest else words
-    found = ["*" if word == "+" else quoted(word) for word in named]
-    return normal([*found, "#"] if rest else found)
+    *levels, last = filter_.split("/")
+    words = ["*" if level == "+" else quoted(level) for level in levels]
+    return normal([*words, {"+": "*", "#": "#"}.get(last) or quoted(last)])

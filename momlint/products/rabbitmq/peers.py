@@ -16,7 +16,7 @@ from momlint.products.builder import BrokerBuilder
 from momlint.products.linker import Linker
 from momlint.products.rabbitmq.bindings import check_direct_key
 from momlint.products.rabbitmq.clusters import merge_nodes
-from momlint.products.rabbitmq.declarations import Vhost
+from momlint.products.rabbitmq.declarations import Definitions, Vhost
 from momlint.products.rabbitmq.model import Federation, ShovelLink, Terminus, at_self, rabbit, upstream_vhost
 from momlint.products.rabbitmq.own_host import is_own_host
 from momlint.products.rabbitmq.settings import report_idle
@@ -159,9 +159,13 @@ class Wiring:
         vhost = self.vhost(spot)
         return vhost is not None and name in vhost.queues and vhost.queues[name].kind == "streams"
 
+    def definitions(self, spot: VhostId) -> Definitions | None:
+        """Return the definitions of the cluster that has a virtual host, or None if it is external."""
+        return None if spot.broker is None else rabbit(self.leaders[spot.broker]).definitions
+
     def is_partial(self, spot: VhostId) -> bool:
         """Return whether a virtual host may have objects that its definitions do not declare."""
-        definitions = None if spot.broker is None else rabbit(self.leaders[spot.broker]).definitions
+        definitions = self.definitions(spot)
         return definitions is None or definitions.partial or definitions.open
 
     def spot(self, broker: BrokerBuilder, address: Address | None, vhost: str) -> VhostId:
@@ -193,9 +197,8 @@ class Wiring:
 
     def vhost(self, spot: VhostId) -> Vhost | None:
         """Return the declarations of a virtual host, or None if it is external."""
-        if spot.broker is None:
-            return None
-        return rabbit(self.leaders[spot.broker]).definitions.vhosts.get(spot.vhost)
+        definitions = self.definitions(spot)
+        return definitions.vhosts.get(spot.vhost) if definitions else None
 
     def known_objects(self, spot: VhostId) -> Vhost | None:
         """Return the declarations of a virtual host, including those that static shovels make on an external one."""

@@ -13,7 +13,7 @@ from typing import Final, NamedTuple
 
 from momlint.base.phrasing import phrase
 from momlint.network.locations import At
-from momlint.network.topics import TooMany, Words, example, literal, shared
+from momlint.network.topics import TooMany, Words, example, has_wildcard, literal, shared
 from momlint.products.builder import BrokerBuilder
 from momlint.products.rabbitmq.declarations import Queue, Vhost
 from momlint.products.rabbitmq.routing import Flow, Routing, takes
@@ -52,7 +52,7 @@ class RetrySearch:
             for (kind, name), flows in routing.flows(("queue", queue)).items():
                 for flow in flows if kind == "exchange" else ():
                     self._entries[queue].append((name, flow))
-                    self._flows[name][None if _has_wildcard(flow.pattern) else flow.pattern].append((queue, flow))
+                    self._flows[name][None if has_wildcard(flow.pattern) else flow.pattern].append((queue, flow))
         waits = (queue.name for queue in vhost.queues.values() if queue.expires and queue.dead)
         #: The exchanges that lead to a wait queue.
         self._delaying = {exchange for name in waits for exchange, _ in self._entries[name]}
@@ -105,12 +105,12 @@ class RetrySearch:
         """Yield exchanges and keys that reach a queue: one for each pattern, and one for each overlap with another."""
         for exchange, flow in self._entries[queue.name]:
             patterns = [flow.pattern]
-            if _has_wildcard(flow.pattern):
+            if has_wildcard(flow.pattern):
                 for name in (exchange, queue.dead.text if queue.dead else ""):
                     others = {other.pattern for flows in self._flows[name].values() for _, other in flows}
                     self._spend(len(others))
                     patterns += (both for other in sorted(others) for both in shared(flow.pattern, other))
-            keys = (example(pattern, flow.without) if _has_wildcard(pattern) else pattern for pattern in patterns)
+            keys = (example(pattern, flow.without) if has_wildcard(pattern) else pattern for pattern in patterns)
             yield from ((exchange, ".".join(key)) for key in keys if key is not None)
         if not self._entries[queue.name]:
             yield "", queue.name
@@ -142,7 +142,3 @@ class RetrySearch:
         self._steps += steps
         if self._steps > _MAX_STEPS:
             raise TooMany
-
-
-def _has_wildcard(pattern: Words) -> bool:
-    return "*" in pattern or "#" in pattern

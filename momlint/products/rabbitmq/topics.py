@@ -7,7 +7,7 @@ from functools import cache
 
 from momlint.network.locations import At
 from momlint.network.model import Filter
-from momlint.network.topics import EVERYTHING, Covering, Words
+from momlint.network.topics import EVERYTHING, Covering, Words, quoted
 from momlint.products.rabbitmq.declarations import BUILT_IN
 from momlint.products.rabbitmq.routing import Entry, Flow
 
@@ -28,15 +28,11 @@ class Labels:
         if kind == "queue":
             return "amq.default." + self._queues(name)
         label = self._exchanges(name)
-        return label if key is None else f"{label}={_plain(key)}"
+        return label if key is None else f"{label}={_escaped(key, '/')}"
 
 
-def _plain(name: str) -> str:
-    return "/".join(_word(word) for word in name.split("."))
-
-
-def _word(word: str) -> str:
-    return {"*": "%2A", "#": "%23", "+": "%2B", ">": "%3E", "": "%"}.get(word, word)
+def _escaped(name: str, separator: str) -> str:
+    return separator.join(quoted(word) or "%" for word in name.split("."))
 
 
 def _prefix_free(names: set[str]) -> Callable[[str], str]:
@@ -53,8 +49,8 @@ def _prefix_free(names: set[str]) -> Callable[[str], str]:
         if name == "amq":
             return "amq%"
         if begins_like_another or name == "amq.default" or name.startswith("amq.default."):
-            return _plain(name)
-        return ".".join(_word(word) for word in parts)
+            return _escaped(name, "/")
+        return _escaped(name, ".")
 
     return write
 

@@ -8,6 +8,7 @@ from collections.abc import Iterator
 from typing import NamedTuple
 
 from momlint.base.phrasing import phrase
+from momlint.base.search import reachable
 from momlint.findings import Severity
 from momlint.network.model import End, NodeId, Route
 from momlint.products.builder import BrokerBuilder
@@ -182,13 +183,11 @@ class Homes:
 
     def _same_account(self, start: NodeId) -> set[NodeId]:
         """Return the accounts that connections between servers join to `start`, whatever their permissions are."""
-        found, pending = {start}, [start]
-        for node in pending:
-            for target, _ in self._leaving[node]:
-                if target and target.broker != node.broker and target not in found:
-                    found.add(target)
-                    pending.append(target)
-        return found
+
+        def joined(node: NodeId) -> Iterator[NodeId]:
+            return (target for target, _ in self._leaving[node] if target and target.broker != node.broker)
+
+        return set(reachable([start], joined))
 
     def _is_cut(self, starts: list[NodeId], subject: str, ends: list[NodeId]) -> bool:
         """Return whether messages on a subject certainly reach none of `ends` under that name."""
