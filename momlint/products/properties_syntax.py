@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Sequence
 from typing import Final, NamedTuple
 
 from momlint.network.locations import At, Token
@@ -13,7 +13,11 @@ from momlint.source.files import File
 from momlint.source.template_variables import PLACEHOLDER
 
 _ESCAPES: Final = {"t": "\t", "n": "\n", "r": "\r", "f": "\f"}
-_HEX: Final = re.compile(r"[0-9A-Fa-f]{4}")
+#: One character: a Unicode escape, another escape or a plain one.
+_LETTER: Final = re.compile(r"(?s)\\u([0-9A-Fa-f]{4})|\\(.)|.")
+#: An item of a comma-separated list, without the spaces around it.
+ITEM: Final = re.compile(r"[^,\s](?:[^,]*[^,\s])?")
+_SEPARATOR: Final = re.compile(r"[ \t\f]*(?:[=:][ \t\f]*)?")
 _BLANK: Final = " \t\f"
 
 
@@ -45,16 +49,7 @@ class Value(NamedTuple):
 
     def items(self) -> Iterator[Token]:
         """Yield the comma-separated items of the value, without surrounding spaces."""
-        start = 0
-        for place in (*(number for number, letter in enumerate(self.letters) if letter.text == ","), len(self.letters)):
-            part = self.letters[start:place]
-            start = place + 1
-            while part and part[0].text.isspace():
-                part = part[1:]
-            while part and part[-1].text.isspace():
-                part = part[:-1]
-            if part:
-                yield Token("".join(letter.text for letter in part), _location(part))
+        return (_token(self.letters[item.start() : item.end()]) for item in ITEM.finditer(self.text))
 
 
 class Setting(NamedTuple):
@@ -72,42 +67,22 @@ def property_values(file: File) -> dict[str, str]:
 
 def read_properties(text: Text) -> Iterator[Setting]:
     """Yield the settings of a file in order. A trailing backslash continues a line."""
-    lines = text.lines
-    row = 0
-    while row < len(lines):
-        bare = lines[row].lstrip(_BLANK)
-        if not bare or bare[0] in "#!":
-            row += 1
-            continue
-        letters: list[_Letter] = []
-        while True:
-            line = lines[row] if row < len(lines) else ""
+    letters: list[_Letter] = []
+    continues = False
+    for row, line in enumerate([*text.lines, ""]):
+        if continues or not line.lstrip(_BLANK).startswith(("#", "!")):
             continues = (len(line) - len(line.rstrip("\\"))) % 2 == 1
             letters += _letters(line[:-1] if continues else line, row)
-            row += 1
-            if not continues or row >= len(lines):
-                break
-        setting = _setting(letters)
-        if setting is not None:
-            yield setting
+        if letters and not continues:
+            yield from filter(None, [_setting(letters)])
+            letters = []
 
 
 def _letters(line: str, row: int) -> Iterator[_Letter]:
-    column = len(line) - len(line.lstrip(_BLANK))
-    while column < len(line):
-        letter = line[column]
-        if letter != "\\" or column + 1 >= len(line):
-            yield _Letter(letter, row, column, 1, True)
-            column += 1
-            continue
-        following = line[column + 1]
-        code = _HEX.match(line, column + 2) if following == "u" else None
-        if code is not None:
-            yield _Letter(chr(int(code[0], 16)), row, column, 6, False)
-            column += 6
-        else:
-            yield _Letter(_ESCAPES.get(following, following), row, column, 2, False)
-            column += 2
+    for match in _LETTER.finditer(line, len(line) - len(line.lstrip(_BLANK))):
+        code, escaped = match.groups()
+        text = chr(int(code, 16)) if code else _ESCAPES.get(escaped, escaped) if escaped else match[0]
+        yield _Letter(text, row, match.start(), len(match[0]), match.lastindex is None)
 
 
 def _setting(letters: list[_Letter]) -> Setting | None:
@@ -117,26 +92,17 @@ def _setting(letters: list[_Letter]) -> Setting | None:
         # A template fills a placeholder before Java reads the file, so a space or colon in it does not end the key.
         placeholder = PLACEHOLDER.match(source, end)
         end = placeholder.end() if placeholder else end + 1
-    start = end
-    while start < len(letters) and letters[start].plain and letters[start].text in _BLANK:
-        start += 1
-    if start < len(letters) and letters[start].plain and letters[start].text in "=:":
-        start += 1
-        while start < len(letters) and letters[start].plain and letters[start].text in _BLANK:
-            start += 1
-    key, value = letters[:end], letters[start:]
-    if not key:
+    # An escaped character is never a separator.
+    separator = _SEPARATOR.match("".join(letter.text if letter.plain else "x" for letter in letters), end)
+    if separator is None or end == 0:
         return None
-    key_at = _location(key)
+    key, value = _token(letters[:end]), letters[separator.end() :]
     # An empty value is located at the end of its key.
-    nowhere = At(key_at.end_line, key_at.end_column, key_at.end_line, key_at.end_column)
-    written = "".join(letter.text for letter in value)
-    return Setting(
-        Token("".join(letter.text for letter in key), key_at),
-        Value(written, _location(value) if value else nowhere, tuple(value)),
-    )
+    empty = Token("", key.at._replace(line=key.at.end_line, column=key.at.end_column))
+    return Setting(key, Value(*(_token(value) if value else empty), tuple(value)))
 
 
-def _location(letters: list[_Letter] | tuple[_Letter, ...]) -> At:
+def _token(letters: Sequence[_Letter]) -> Token:
     first, last = letters[0], letters[-1]
-    return At(first.line, first.column, last.line, last.column + last.width)
+    at = At(first.line, first.column, last.line, last.column + last.width)
+    return Token("".join(letter.text for letter in letters), at)

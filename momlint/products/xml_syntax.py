@@ -16,7 +16,7 @@ from momlint.products.builder import BrokerBuilder
 from momlint.products.template_masking import RENDER, mask_template
 from momlint.source.template_variables import PLACEHOLDER
 
-_ATTRIBUTE = re.compile(r"""[\s]([^\s=<>"'/]+)\s*=\s*(?:"([^"]*)"|'([^']*)')""")
+_ATTRIBUTE = re.compile(r"""\s++([^\s=<>"'/]+)\s*=\s*(?:"([^"]*)"|'([^']*)')""")
 _NAME = re.compile(r"<[^\s/>]*")
 #: Marks an unclosed element as a placeholder, such as ``<HOST>`` or ``<broker_ip>``. No broker has such elements.
 _PLACEHOLDER_NAME = re.compile(r"_|^[A-Z0-9-]+$|^your|(?:^|-)(?:ip|hostname)$")
@@ -46,6 +46,10 @@ class Element:
         """Return the text of the first direct child with this name."""
         child = self.child(name)
         return None if child is None else child.text
+
+    def attribute(self, name: str, default: str = "") -> Token:
+        """Return an attribute, or else `default` at the location of the element."""
+        return self.attributes.get(name) or Token(default, self.at)
 
     def walk(self) -> Iterator[Element]:
         """Yield this element and all its descendants in document order."""
@@ -153,20 +157,13 @@ class _Reader:
         """Add source locations to the attributes that Expat found."""
         places: dict[str, At] = {}
         for _ in given:
-            found = _ATTRIBUTE.match(self.source, self.blank(index))
+            found = _ATTRIBUTE.match(self.source, index)
             if found is None:
                 break
             group = 2 if found[2] is not None else 3
             places[found[1]] = self.place(found.start(group), found.end(group))
             index = found.end()
         return {_local(name): Token(value, places.get(name, at)) for name, value in given.items()}
-
-    def blank(self, index: int) -> int:
-        """Return the index of the last character in the run of white space that starts at `index`."""
-        end = index
-        while end < len(self.source) and self.source[end].isspace():
-            end += 1
-        return max(index, end - 1)
 
     def end(self, _name: str) -> None:
         element = self.open.pop()

@@ -14,6 +14,7 @@ from momlint.products.kafka.acls import with_acls
 from momlint.products.kafka.connect_api import Connector
 from momlint.products.kafka.flows import FlowReader, ListValue
 from momlint.products.kafka.hosts import identifiers
+from momlint.products.properties_syntax import ITEM
 from momlint.source.origin import Sourced
 from momlint.source.slicing import Slicer
 from momlint.source.template_variables import PLACEHOLDER, unknown_names
@@ -62,7 +63,7 @@ class _Reader(FlowReader):
         cut, at = Slicer(scalar).cut, self.broker.at(scalar.sourced())
         parts = [
             Token(one[0], self.broker.at(cut(*one.span()).sourced()) if text == scalar.value else at)
-            for one in re.finditer(r"[^,\s](?:[^,]*[^,\s])?", text)
+            for one in ITEM.finditer(text)
         ]
         return ListValue(text, at, parts)
 

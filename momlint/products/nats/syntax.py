@@ -8,7 +8,7 @@ refers to the key NAME in the nearest enclosing map, or else to an environment v
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator, Mapping
+from collections.abc import Mapping
 from typing import Final
 
 from momlint.base.phrasing import phrase
@@ -117,8 +117,10 @@ class _Parser(Parser):
         if opener in "{[":
             self.nest()
             self.at += 1
-            found = self.map(start) if opener == "{" else self.items(start)
+            found = (self.map if opener == "{" else self.items)(self.place(start, self.at))
+            self.at += 1
             self.depth -= 1
+            found.at = self.place(start, self.at)
             return found
         if opener == "(":
             return self.block(start)
@@ -138,25 +140,20 @@ class _Parser(Parser):
             return Scalar(text[1:], False, self.place(start, self.at), variable=True)
         return Scalar(expand(reveal(text), self.variables), False, self.place(start, self.at))
 
-    def map(self, start: int) -> Map:
-        found = Map(self.place(start, start + 1))
+    def map(self, opener: At) -> Map:
+        found = Map(opener)
         self.entries(found, "}")
-        self.at += 1
-        found.at = self.place(start, self.at)
         return found
 
-    def items(self, start: int) -> Items:
-        found = Items(self.place(start, start + 1))
+    def items(self, opener: At) -> Items:
+        found = Items(opener)
         while True:
             self.skip(_BLANK)
             if self.at >= len(self.source):
-                raise BadSyntax(phrase("unclosed-bracket"), found.at)
+                raise BadSyntax(phrase("unclosed-bracket"), opener)
             if self.source[self.at] == "]":
-                break
+                return found
             found.values.append(self.value())
-        self.at += 1
-        found.at = self.place(start, self.at)
-        return found
 
     def block(self, start: int) -> Scalar:
         end = re.compile(r"^[ \t]*\)", re.MULTILINE).search(self.source, start + 1)
@@ -179,31 +176,17 @@ def _unescape(match: re.Match[str]) -> str:
     return chr(int(match[1], 16)) if match[1] else _ESCAPES.get(match[2], match[0])
 
 
-def _look_up(value: Value, around: list[Map], used: set[str], variables: Mapping[str, str]) -> None:
-    """Replace the variables below `value`, and add their names to `used`."""
-    scopes = [*around, value] if isinstance(value, Map) else around
-    for holder, index, one in _children(value):
-        if isinstance(one, Scalar) and one.variable:
-            used.add(one.text)
-            _put(holder, index, _variable(one, scopes, variables))
-        elif not isinstance(one, Scalar):
-            _look_up(one, scopes, used, variables)
-
-
-def _children(value: Value) -> Iterator[tuple[Value, int, Value]]:
+def _look_up(value: Value, scopes: list[Map], used: set[str], variables: Mapping[str, str]) -> Value:
+    """Return `value` with its variables replaced, and add their names to `used`. Maps and lists change in place."""
     if isinstance(value, Map):
-        for index, entry in enumerate(value.entries):
-            yield value, index, entry.value
+        for entry in value.entries:
+            entry.value = _look_up(entry.value, [*scopes, value], used, variables)
     elif isinstance(value, Items):
-        for index, one in enumerate(value.values):
-            yield value, index, one
-
-
-def _put(holder: Value, index: int, value: Value) -> None:
-    if isinstance(holder, Map):
-        holder.entries[index].value = value
-    elif isinstance(holder, Items):
-        holder.values[index] = value
+        value.values = [_look_up(item, scopes, used, variables) for item in value.values]
+    elif value.variable:
+        used.add(value.text)
+        return _variable(value, scopes, variables)
+    return value
 
 
 def _variable(reference: Scalar, scopes: list[Map], variables: Mapping[str, str]) -> Value:
@@ -236,5 +219,6 @@ def _relocate(value: Value, at: At) -> None:
     value.at = at
     for entry in value.entries if isinstance(value, Map) else ():
         entry.key_at = at
-    for _, _, child in _children(value):
-        _relocate(child, at)
+        _relocate(entry.value, at)
+    for item in value.values if isinstance(value, Items) else ():
+        _relocate(item, at)
