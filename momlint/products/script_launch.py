@@ -17,6 +17,7 @@ from momlint.network.model import Node
 from momlint.products.builder import BrokerBuilder
 from momlint.products.context import Context
 from momlint.products.product import Product
+from momlint.products.text import optional_file
 from momlint.source.decoding import decode
 from momlint.source.files import File
 from momlint.source.origin import Sourced
@@ -127,10 +128,7 @@ class ScriptLaunch:
 
     def optional(self, path: str) -> File | None:
         """Return the file at a container path, or None if the repository does not provide it."""
-        try:
-            return self._files.read("", path)
-        except (OSError, ValueError):
-            return None
+        return optional_file(self._files, "", path)
 
     def required(self, path: Sourced) -> File | None:
         """Return the file at a container path. Record why if it cannot be read."""

@@ -1,4 +1,4 @@
-"""Decodes a broker configuration file."""
+"""Finds and decodes a broker configuration file."""
 
 from __future__ import annotations
 
@@ -8,6 +8,7 @@ from dataclasses import replace
 from momlint.base.phrasing import fields_of, phrase, reason_of
 from momlint.findings import Problem
 from momlint.source.decoding import Text, decode
+from momlint.source.files import File, Files
 
 
 def read_text(data: bytes, file: str, *, latin1: bool = False) -> tuple[Text, list[Problem], bool]:
@@ -21,6 +22,14 @@ def read_text(data: bytes, file: str, *, latin1: bool = False) -> tuple[Text, li
         data = re.sub("[\udc80-\udcff]+", _from_latin1, escaped).encode()
     text, problems, is_text = decode(data)
     return text, [_for_config(problem, file) for problem in problems], is_text
+
+
+def optional_file(files: Files, parent: str, path: str) -> File | None:
+    """Return the file at a path in the file `parent`, or None if the repository does not provide it."""
+    try:
+        return files.read(parent, path)
+    except (OSError, ValueError):
+        return None
 
 
 def _from_latin1(match: re.Match[str]) -> str:

@@ -13,7 +13,7 @@ from momlint.products.builder import BrokerBuilder
 from momlint.products.context import Context
 from momlint.products.java_placeholders import fill
 from momlint.products.template_masking import RENDER
-from momlint.products.text import read_text
+from momlint.products.text import optional_file, read_text
 from momlint.products.xml_syntax import Element, read_xml
 from momlint.source.files import File
 from momlint.source.gaps import Effect
@@ -63,12 +63,9 @@ class XmlConfig:
         """Return the file that a Spring resource or an XInclude names, or None if the repository lacks it."""
         written = fill(_CONFIG_FOLDER.sub("", path.text.strip()), self.context.variables)
         # Artemis resolves a relative path against its working folder, which is above the configuration folder.
-        for name in dict.fromkeys((written, re.sub(r"^(?:\.\.?/)?etc/", "", written))):
-            try:
-                return self.context.files.read(self.broker.texts[path.at.text][0], name)
-            except (OSError, ValueError):
-                continue
-        return None
+        names = dict.fromkeys((written, re.sub(r"^(?:\.\.?/)?etc/", "", written)))
+        files = (optional_file(self.context.files, self.broker.file_of(path.at), name) for name in names)
+        return next(filter(None, files), None)
 
     def include(self, element: Element, path: Token) -> None:
         """Replace `element` with the root of the file at `path`. Report MOM816 if that is not possible."""

@@ -23,11 +23,7 @@ class Config(XmlConfig):
         """Convert a boolean attribute."""
         return self.truth(key, element.attributes.get(key), default=default, unknown=unknown)
 
-    def number(self, element: Element, key: str, default: int) -> int:
-        """Convert a hop limit."""
-        return self.whole(key, element.attributes.get(key), default)
-
 
 def attribute(element: Element, key: str, default: str = "") -> str:
     """Return the text of an attribute."""
-    return element.attributes[key].text if key in element.attributes else default
+    return element.attribute(key, default).text

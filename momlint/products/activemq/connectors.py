@@ -74,8 +74,9 @@ def read_connector(config: Config, element: Element, node: str) -> Connector | N
 
 def _ttls(config: Config, element: Element) -> list[int | None]:
     """Return the message and consumer TTLs. Spring applies attributes alphabetically, so `networkTTL` wins."""
-    both, written = config.number(element, "networkTTL", 1), element.attributes.get("networkTTL")
-    ttls = {key: config.number(element, key, both) for key in _TTLS}
+    written = element.attributes.get("networkTTL")
+    both = config.whole("networkTTL", written, 1)
+    ttls = {key: config.whole(key, element.attributes.get(key), both) for key in _TTLS}
     for key, ttl in ttls.items():
         if written is not None and ttl != both and not unknown_names(written.text + element.attributes[key].text):
             config.broker.report(

@@ -123,7 +123,7 @@ def check_names(config: Config, broker: Element, connectors: Sequence[Element]) 
         if not peers.get(element.at, set()) & peers.get(first.at, set()):
             config.broker.report(
                 "MOM813",
-                element.attributes["name"].at if "name" in element.attributes else element.at,
+                element.attribute("name").at,
                 phrase("duplicate-connector-name", name=name[:80]),
                 "give each connector a unique `name`",
                 label="already in use",

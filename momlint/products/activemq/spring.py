@@ -40,7 +40,7 @@ def load_context(config: XmlConfig, file: File) -> Element:
         path = element.attributes.get({"import": "resource", "include": "href"}.get(element.name, ""))
         if path is not None and not _CONSOLE.search(path.text):
             config.include(element, path)
-        bean = element.attributes["class"].text if "class" in element.attributes else ""
+        bean = element.attribute("class").text
         if element.name in _UNMODELLED:
             config.incomplete(element.at, phrase("feature-not-checked", what=_UNMODELLED[element.name]))
         elif _FORWARDING_CLASS.search(bean):
@@ -58,7 +58,7 @@ def _properties(config: XmlConfig, configurer: Element) -> Iterator[tuple[str, s
             yield prop.attributes["key"].text, "" if prop.text is None else prop.text.text
     locations = [configurer.attributes.get("location")]
     for child in configurer.children:
-        if "name" in child.attributes and child.attributes["name"].text in ("location", "locations"):
+        if child.attribute("name").text in ("location", "locations"):
             locations += [child.attributes.get("value"), *(value.text for value in child.all("value"))]
     for location in filter(None, locations):
         for path in location.text.split(","):

@@ -45,10 +45,8 @@ class ActiveMQWriter(Writer):
         """Set ``messageTTL`` if the connector uses the separate TTLs, otherwise ``networkTTL``."""
         element = self.element(site)
         names = element.attributes.keys()
-        if "networkTTL" in names or names.isdisjoint(("messageTTL", "consumerTTL")):
-            self.write(element, "networkTTL", str(hops))
-        else:
-            self.write(element, "messageTTL", str(hops))
+        is_combined = "networkTTL" in names or names.isdisjoint(("messageTTL", "consumerTTL"))
+        self.write(element, "networkTTL" if is_combined else "messageTTL", str(hops))
 
     def limit_subscriptions(self, site: Site, away: int) -> None:
         """Set ``consumerTTL``, or raise ``networkTTL``, which would override it."""
@@ -94,16 +92,12 @@ class ActiveMQWriter(Writer):
     def end_of(self, start: int) -> int:
         """Return the end offset of the element at `start`, which must not contain an element of the same name."""
         text = self.patches.text.text
-        name = re.match(r"<[^\s/>]*", text[start:])
-        opened = _OPENING.match(text, start)
-        if name is None or opened is None:
+        ending = _OPENING.match(text, start)
+        if ending and not ending[0].endswith("/>"):
+            ending = re.compile(rf"</{re.escape(ending[1])}\s*>").search(text, ending.end())
+        if ending is None:
             raise Unpatchable("cannot find the end of the XML element")
-        if opened[0].endswith("/>"):
-            return opened.end()
-        closing = re.compile(rf"</{re.escape(name[0][1:])}\s*>").search(text, opened.end())
-        if closing is None:
-            raise Unpatchable("cannot find the end of the XML element")
-        return closing.end()
+        return ending.end()
 
 
-_OPENING = re.compile(r"""<(?:[^"'>]|"[^"]*"|'[^']*')*>""")
+_OPENING = re.compile(r"""<(?=([^\s/>]*))(?:[^"'>]|"[^"]*"|'[^']*')*>""")

@@ -23,16 +23,13 @@ from momlint.source.template_variables import unknown_names
 def read_amqp(config: Config, element: Element) -> None:
     """Add the links of an ``amqp-connection``."""
     config.check(element, "amqp-connection", "an AMQP connection")
-    name, start = element.attributes.get("name"), element.attributes.get("auto-start")
     if config.lacks_xml and "uri" not in element.attributes:
         config.incomplete(element.at, phrase("connection-address-unknown"), "set its `uri`")
         return
     uri = config.uri_of(element, "connection", "tcp://host:5672")
-    if uri is None:
+    if uri is None or not config.truth("auto-start", element.attributes.get("auto-start"), default=True, unknown=False):
         return
-    if not config.truth("auto-start", start, default=True, unknown=False):
-        return
-    called = "amqp" if name is None else name.text
+    called = element.attribute("name", "amqp").text
     addresses = config.addresses(uri)
     if not addresses:
         return
@@ -66,15 +63,13 @@ def _federate(config: Config, element: Element, called: str, remote: End) -> Non
         filters = config.matches(policy)
         config.report_unmodelled(policy)
         for child in policy.children:
-            key = child.attributes.get("key")
-            if child.name == "property" and key is not None and key.text == "ignoreAddressBindingFilters":
+            if child.name == "property" and child.attribute("key").text == "ignoreAddressBindingFilters":
                 message = phrase("copies-depend-on-filters")
                 config.incomplete(child.at, message, "make sure that the subscribers' filters do not overlap")
         if not _includes_any(config, policy):
             continue
-        name = policy.attributes.get("name")
         route = Route(
-            config.unique_id(f"{called}.{policy.name if name is None else name.text}"),
+            config.unique_id(f"{called}.{policy.attribute('name', policy.name).text}"),
             at,
             policy.name == "remote-address-policy",
             route_filters(filters, ()),
@@ -88,18 +83,11 @@ def _federate(config: Config, element: Element, called: str, remote: End) -> Non
 
 def _includes_any(config: Config, policy: Element) -> bool:
     """Return whether an AMQP policy has an `include`. Without one it matches nothing, which is reported."""
-    if any(child.name == "include" for child in policy.children):
-        return True
-    if config.partial:
-        return False
-    config.broker.report(
-        "MOM805",
-        policy.at,
-        phrase("policy-without-include"),
-        'add `<include address-match="#"/>` for all addresses',
-        label="nothing passes",
-    )
-    return False
+    has_include = policy.child("include") is not None
+    if not has_include and not config.partial:
+        help_ = 'add `<include address-match="#"/>` for all addresses'
+        config.broker.report("MOM805", policy.at, phrase("policy-without-include"), help_, label="nothing passes")
+    return has_include
 
 
 def _bridge(config: Config, element: Element, called: str, remote: End) -> None:
@@ -113,7 +101,7 @@ def _bridge(config: Config, element: Element, called: str, remote: End) -> None:
 
 def _bridge_addresses(config: Config, element: Element, called: str, remote: End) -> None:
     """Read an address policy of a bridge."""
-    settings, name = _settings(element), element.attributes.get("name", Token(element.name, element.at))
+    settings, name = _settings(element), element.attribute("name", element.name)
     config.report_unmodelled(element)
     is_open = "filter" not in settings or config.passes_selector(settings["filter"].at)
     other = next((settings[key] for key in ("remoteaddress", "remoteaddresssuffix") if key in settings), None)
@@ -180,7 +168,7 @@ def _mirror(config: Config, element: Element, called: str, remote: End, connecti
     if not config.context.version.at_least(2, 18):
         config.incomplete(element.at, phrase("old-mirror"), "upgrade the broker")
         return
-    given = element.attributes.get("address-filter", Token("", element.at))
+    given = element.attribute("address-filter")
     unmodelled = "also mirrors queues and acknowledgements"
     route = Route(config.unique_id(f"{called}.mirror"), given.at, True, (), remote, unmodelled=unmodelled)
     expiry = address_durability(config.broker, config.server, None)

@@ -16,43 +16,36 @@ from momlint.source.durability import worst
 def read_bridge(config: Config, element: Element) -> None:
     """Add the link for a core bridge."""
     config.check(element, "bridge", "a bridge")
-    name, queue = element.attributes.get("name"), element.child("queue-name")
-    at = element.at if name is None else name.at
-    if queue is None or queue.text is None:
+    (name, at), queue = element.attribute("name", "bridge"), element.value("queue-name")
+    if queue is None:
         if config.lacks_xml:
             config.incomplete(at, phrase("source-queue-unknown"), "set `queueName`")
-        if config.partial or config.lacks_xml:
-            return
-        config.broker.report(
-            "MOM813",
-            at,
-            phrase("bridge-without-queue"),
-            "add `<queue-name>…</queue-name>` with the bridge's source queue",
-            label="no source queue",
-        )
+        elif not config.partial:
+            help_ = "add `<queue-name>…</queue-name>` with the bridge's source queue"
+            config.broker.report("MOM813", at, phrase("bridge-without-queue"), help_, label="no source queue")
         return
     addresses = config.failover_addresses(element)
     config.broker.peers += addresses[:1]
     config.report_unmodelled(element)
-    address = config.bound_to(queue.text)
-    source = config.pattern(Token(address, queue.text.at))
+    address = config.bound_to(queue)
+    source = config.pattern(Token(address, queue.at))
     forwarding = element.value("forwarding-address")
     target = None if forwarding is None else config.pattern(forwarding)
     if source is None or not addresses or (forwarding is not None and target is None):
         return
     own = _renamed(config, source, target)
     if own is not None:
-        called = config.unique_id("bridge" if name is None else name.text)
-        consumes = f"consumes the queue `{queue.text.text}`, which could fill up"
+        called = config.unique_id(name)
+        consumes = f"consumes the queue `{queue.text}`, which could fill up"
         route = Route(called, at, True, (own,), End(addresses=tuple(addresses)), unguarded=True, unmodelled=consumes)
-        source_queue = queue_durability(config.broker, config.server, queue.text.text)
+        source_queue = queue_durability(config.broker, config.server, queue.text)
         route = route._replace(durability=worst(reconnection(config.broker, element), source_queue))
         config.broker.routes.append(_with_diverts(config, route, address, target or source))
-        read_routing_type(config, element, queue.text.text, called)
-        config.server.bridges[called] = queue.text.text
-        config.add_selector(config.selector(element) or config.queue_filters.get(queue.text.text), at)
-        if config.is_undeclared(queue.text):
-            config.server.undeclared[called] = queue.text
+        read_routing_type(config, element, queue.text, called)
+        config.server.bridges[called] = queue.text
+        config.add_selector(config.selector(element) or config.queue_filters.get(queue.text), at)
+        if config.is_undeclared(queue):
+            config.server.undeclared[called] = queue
 
 
 def report_undeclared(brokers: Brokers) -> None:

@@ -44,7 +44,7 @@ def expand_uris(config: Config, core: Element) -> None:
 def read_cluster(config: Config, element: Element) -> None:
     """Record a cluster connection."""
     config.check(element, "cluster-connection", "a cluster connection")
-    name, limit = element.attributes.get("name", Token("cluster", element.at)), element.value("max-hops")
+    name, limit = element.attribute("name", "cluster"), element.value("max-hops")
     cluster = Cluster(name.text, (limit or name).at, hops=config.whole("max-hops", limit, 1))
     cluster.announced = config.advertise(element.child("connector-ref"))
     static = element.child("static-connectors")

@@ -105,7 +105,7 @@ class Config(XmlConfig):
         """Return the addresses of each static connector or discovery group. An unusable connector has none."""
         found = []
         for group in element.all("discovery-group-ref"):
-            name = group.attributes.get("discovery-group-name", Token("", group.at)).text
+            name = group.attribute("discovery-group-name").text
             key = self.groups.get(name, "")
             self.server.discovers.update([key] if key else [])
             found.append([Address(f"{DISCOVERY} {name[:80]}".strip(), key, None, group.at, DISCOVERY, unknown=True)])
@@ -225,10 +225,7 @@ class Config(XmlConfig):
     def limit(self, policy: Element) -> tuple[At, int]:
         """Return the location and value of a policy's ``max-hops``, which defaults to 0."""
         given = policy.attributes.get("max-hops")
-        if given is None:
-            name = policy.attributes.get("name")
-            return policy.at if name is None else name.at, 0
-        return given.at, self.whole("max-hops", given, 0)
+        return (given or policy.attribute("name")).at, self.whole("max-hops", given, 0)
 
     def report_unmodelled(self, element: Element) -> None:
         """Report the transformers of a policy, bridge or divert."""

@@ -15,7 +15,7 @@ from momlint.products.artemis.routing_types import targets
 from momlint.products.artemis.uris import options, parameters, parse_uri, transport_uri
 from momlint.products.xml_syntax import Element
 
-_ADDRESS_SETTINGS: Final = ("redistribution-delay", "auto-create-addresses", "default-address-routing-type")
+_ADDRESS_SETTINGS: Final = ("redistribution-delay", "auto-create-addresses", "default-address-routing-type", *REMOVING)
 _PROTOCOLS: Final[dict[str, Protocol]] = {
     "AMQP": "amqp10",
     "MQTT": "mqtt",
@@ -133,13 +133,9 @@ def _read_queues(config: Config, core: Element) -> None:
 def _read_address_settings(config: Config, core: Element) -> None:
     for setting in core.all("address-setting"):
         match = setting.attributes.get("match")
-        for name in REMOVING:
-            if match is not None and (value := setting.value(name)) is not None:
-                config.server.removing.setdefault(name, {})[config.wildcards.standard(match.text)] = value
         for name in _ADDRESS_SETTINGS:
             if match is not None and (value := setting.value(name)) is not None:
-                values = config.server.address_settings.setdefault(name, {})
-                values[config.wildcards.standard(match.text)] = value.text.lower()
+                config.server.address_settings.setdefault(name, {})[config.wildcards.standard(match.text)] = value
 
 
 def _backup(core: Element) -> At | None:

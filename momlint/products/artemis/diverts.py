@@ -74,7 +74,7 @@ def _read_divert(config: Config, element: Element) -> list[Token]:
     if bridges := config.bridged_diverts.get(id(element)):
         config.server.diverts.append(Divert(source, exclusive, tuple(bridges), config.dotted(forwarding.text)))
         return []
-    name = element.attributes.get("name", Token("divert", element.at))
+    name = element.attribute("name", "divert")
     config.add_selector(selector, name.at)
     filters = (Filter(source.text, source.text, target.text, source.at) for target in targets)
     routes = [_local_route(config, name, (entry,), outward=True) for entry in filters]

@@ -53,7 +53,7 @@ def address_durability(broker: BrokerView, server: Server, address: str | None) 
     """Return whether the address settings let messages wait. Without `address`, any of the settings may apply."""
     parts = []
     for key, off in REMOVING.items():
-        stated = server.removing.get(key, {})
+        stated = server.address_settings.get(key, {})
         values = [value for match, value in stated.items() if address is None or is_match(match, address)]
         for value in values:
             reason = phrase("messages-expire", key=key) if off == "-1" else phrase("queue-purged")
@@ -68,7 +68,7 @@ def address_durability(broker: BrokerView, server: Server, address: str | None) 
 
 def federation_durability(broker: BrokerView, policy: Element) -> Durability:
     """Return whether the upstream broker keeps the queue of a core address policy. By default it does for an hour."""
-    flag = policy.attributes.get("auto-delete", Token("true", policy.at))
+    flag = policy.attribute("auto-delete", "true")
     if "auto-delete-message-count" in policy.attributes and flag.text != "false":
         return unknown(broker, flag.at, phrase("setting-may-apply", key="auto-delete"), 'set `auto-delete="false"`')
     advice = 'set `auto-delete="false"`, and delete the upstream queue yourself when you remove the federation'

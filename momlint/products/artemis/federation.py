@@ -8,9 +8,10 @@ from collections.abc import Iterator
 from momlint.base.phrasing import phrase
 from momlint.network.locations import Token
 from momlint.network.model import End, Route
+from momlint.network.topics import TooMany
 from momlint.products.artemis.config import Config
 from momlint.products.artemis.durability import federation_durability
-from momlint.products.artemis.filters import filters_apart
+from momlint.products.artemis.filters import route_filters
 from momlint.products.artemis.model import BY_ADDRESS, Filters
 from momlint.products.artemis.queues import read_queue_policy
 from momlint.products.refused_links import report_missing
@@ -20,8 +21,7 @@ from momlint.products.xml_syntax import Element
 def read_federation(config: Config, element: Element) -> None:
     """Add a link for each address policy of each upstream and downstream."""
     config.check(element, "federation", "a federation")
-    name = element.attributes.get("name")
-    called = "federation" if name is None else name.text
+    called = element.attribute("name", "federation").text
     known = {
         key.text: child
         for child in element.children
@@ -42,8 +42,7 @@ def read_federation(config: Config, element: Element) -> None:
         addresses = config.failover_addresses(child)
         config.broker.peers += addresses[:1]
         remote = End(addresses=tuple(addresses))
-        key = child.attributes.get("name")
-        stream = f"{called}.{child.name if key is None else key.text}"
+        stream = f"{called}.{child.attribute('name', child.name).text}"
         _check_has_policy(config, child)
         taken: list[Filters] = []
         policies, outward = list(_policies(config, child, known)), child.name == "downstream"
@@ -99,20 +98,23 @@ def _federate(
     if not config.has_room():
         return
     filters = config.matches(policy, independent=last)
-    is_open = not any(child.name == "include" for child in policy.children)
     config.report_unmodelled(policy)
-    name = policy.attributes.get("name")
+    try:
+        apart = route_filters(filters, taken)
+    except TooMany:
+        config.incomplete(at, phrase("too-many-overlaps"), "use address patterns that do not overlap")
+        apart = route_filters(filters, ())
     route = Route(
-        config.unique_id(f"{stream}.{'policy' if name is None else name.text}"),
+        config.unique_id(f"{stream}.{policy.attribute('name', 'policy').text}"),
         at,
         outward,
-        filters_apart(filters, taken, lambda why, help_: config.incomplete(at, why, help_)),
+        apart,
         remote,
         durability=federation_durability(config.broker, policy),
         # In Artemis' source, a limit of 0 (the default) admits only messages that have made no hop.
         max_hops=None if hops == -1 else max(hops, 1),
         counter=BY_ADDRESS,
-        unfiltered=is_open and not filters.excludes and not taken,
+        unfiltered=not (policy.child("include") or filters.excludes or taken),
     )
     taken.append(filters)
     if route.filters and remote.addresses:

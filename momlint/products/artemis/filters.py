@@ -2,10 +2,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Iterator, Sequence
 from itertools import islice
 
-from momlint.base.phrasing import phrase
 from momlint.network.locations import Token
 from momlint.network.model import Filter
 from momlint.network.topics import TooMany, shared, words_of
@@ -31,16 +30,6 @@ def route_filters(filters: Filters, taken: Sequence[Filters]) -> tuple[Filter, .
     if len(left) > _MAX_FILTERS:
         raise TooMany
     return *denied, *left
-
-
-def filters_apart(filters: Filters, taken: Sequence[Filters], report: Callable[[str, str], None]) -> tuple[Filter, ...]:
-    """Return link filters that skip addresses already matched. If too complex, report that and allow overlaps."""
-    try:
-        return route_filters(filters, taken)
-    except TooMany:
-        why = phrase("too-many-overlaps")
-        report(why, "use address patterns that do not overlap")
-        return route_filters(filters, ())
 
 
 def _left(includes: Sequence[Token], taken: tuple[Filters, ...]) -> Iterator[Filter]:

@@ -190,10 +190,8 @@ class Server(Member):
     #: The routing types of each address, and the queues. These names are written as in the file.
     addresses: dict[str, frozenset[str]] = field(default_factory=dict)
     declared_queues: dict[str, DeclaredQueue] = field(default_factory=dict)
-    #: The address settings that remove waiting messages, by name and match.
-    removing: dict[str, dict[str, Token]] = field(default_factory=dict)
-    #: The lower-case values of some address settings, by name and address pattern.
-    address_settings: dict[str, dict[str, str]] = field(default_factory=dict)
+    #: The address settings that affect routing or remove waiting messages, by name and address pattern.
+    address_settings: dict[str, dict[str, Token]] = field(default_factory=dict)
     prefixes: list[Prefix] = field(default_factory=list)
     #: Whether the host that the broker gives to its peers is filled in at start-up.
     is_template: bool = False
@@ -208,10 +206,11 @@ class Server(Member):
     routed_ports: set[int | None] = field(default_factory=set)
 
     def setting(self, name: str, address: str) -> str | None:
-        """Return the most specific value of an address setting."""
+        """Return the most specific value of an address setting, in lower case."""
         values = self.address_settings.get(name, {})
         found = [match for match in values if is_match(match, address)]
-        return values[max(found, key=lambda match: ("#" not in match, "*" not in match, len(match)))] if found else None
+        best = max(found, key=lambda match: ("#" not in match, "*" not in match, len(match)), default=None)
+        return None if best is None else values[best].text.lower()
 
     def creates_addresses(self, address: str) -> bool:
         """Return whether a client certainly creates an address that it uses."""
@@ -219,8 +218,8 @@ class Server(Member):
 
     def may_create(self, pattern: str) -> bool:
         """Return whether a client may create an address that matches a pattern."""
-        values = {self.setting("auto-create-addresses", pattern)}
-        return not values.union(self.address_settings.get("auto-create-addresses", {}).values()) <= {"false", "0"}
+        stated = (value.text.lower() for value in self.address_settings.get("auto-create-addresses", {}).values())
+        return not {self.setting("auto-create-addresses", pattern), *stated} <= {"false", "0"}
 
     def queues_of(self, address: str, *, only_anycast: bool = False) -> list[str]:
         """Return the names of the queues that are declared for an address."""

@@ -25,7 +25,7 @@ def read_queue_policy(config: Config, element: Element, owner: str, remote: End,
         address, queue = (config.pattern(match) if match and match.text else Token("#", child.at) for match in given)
         if address and queue:
             found[child.name].append((address.text, queue.text))
-    name = element.attributes.get("name", Token(element.name, element.at))
+    name = element.attribute("name", element.name)
     unmodelled = "moves queued messages to their consumers"
     route = Route(config.unique_id(f"{owner}.{name.text}"), name.at, outward, (), remote, unmodelled=unmodelled)
     is_bridge = element.name.startswith("bridge-")

@@ -27,6 +27,7 @@ from momlint.products.kafka.hosts import NAMESPACE, canonical
 from momlint.products.kafka.topic_lists import read_topic_list
 from momlint.products.properties_syntax import property_values
 from momlint.products.support import support_of
+from momlint.products.text import optional_file
 from momlint.source.durability import Durability, worst
 from momlint.source.gaps import Effect, Gap
 from momlint.source.link_traits import TLS
@@ -142,10 +143,8 @@ class FlowReader(ABC):
         if reference is None or reference[1] not in self.providers:
             return fill(placeholder, self.context.variables)
         _, path, key = reference.groups()
-        try:
-            values = property_values(self.context.files.read(self.broker.file, path)) if path else {}
-        except (OSError, ValueError):
-            values = {}  # The placeholder is reported where routing depends on it.
+        file = optional_file(self.context.files, self.broker.file, path) if path else None
+        values = property_values(file) if file else {}  # A placeholder is reported where routing depends on it.
         return self.context.variables.get(key, values.get(key, "${" + key + "}"))
 
     def is_unknown(self, value: Value | Token | None, what: str) -> bool:

@@ -9,6 +9,7 @@ from typing import Final
 
 from momlint.products.rabbitmq import has_static_shovels
 from momlint.products.rabbitmq.users import OTHER_RIGHTS
+from momlint.products.text import optional_file
 from momlint.source.decoding import decode
 from momlint.source.files import File, Files
 
@@ -50,10 +51,8 @@ def _has_shovels(file: File) -> bool:
 
 
 def _optional(files: Files, parent: File, name: str) -> list[File]:
-    try:
-        return [files.read(parent.name, name)]
-    except (OSError, ValueError):
-        return []  # Discovery reports a file that exists and cannot be read.
+    # Discovery reports a file that exists and cannot be read.
+    return [*filter(None, [optional_file(files, parent.name, name)])]
 
 
 def _extends(file: File, base: File) -> bool:
