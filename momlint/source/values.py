@@ -205,6 +205,15 @@ def table_of(**entries: Scalar) -> Table:
     return table
 
 
+def overlaid(*tables: Table) -> Table:
+    """Return a new mapping with the entries of all `tables`. The last value of a key wins."""
+    result = Table()
+    for table in tables:
+        result.update(table)
+        result.at.update(table.at)
+    return result
+
+
 def walk(value: Value, path: tuple[str, ...] = ()) -> Iterator[tuple[tuple[str, ...], Scalar]]:
     """Yield every string in a value, with the keys that lead to it."""
     if isinstance(value, Scalar):

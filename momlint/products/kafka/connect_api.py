@@ -14,7 +14,7 @@ from momlint.source.decoding import Text
 from momlint.source.gaps import as_fault
 from momlint.source.json_values import parse_json
 from momlint.source.template_variables import unknown_names
-from momlint.source.values import Invalid, Scalar, Source, Table, Value, folder_of
+from momlint.source.values import Invalid, Scalar, Source, Table, Value, folder_of, overlaid
 
 _HALTED: Final = ("PAUSED", "STOPPED")
 
@@ -33,7 +33,7 @@ def connectors_in(broker: BrokerBuilder, file: str, text: Text) -> list[Connecto
     if not text.text.lstrip().startswith(("{", "[")):
         return list(_search(properties_table(source)))
     try:
-        return list(_search(parse_json(Scalar(text.text, source, 0, len(text.text), text.text))))
+        return list(_search(parse_json(source.whole())))
     except Invalid as error:
         is_template = unknown_names(text.text) or "{%" in text.text
         broker.problems.append(error.problem if is_template else as_fault(error.problem, "MOM101"))
@@ -92,7 +92,7 @@ def apply_requests(broker: BrokerBuilder, requests: Sequence[Request]) -> list[C
                 running = name not in connectors or connectors[name].running
                 connectors.update((name, Connector(name, one.config, running)) for one in _search(body))
             case "PATCH", ["connectors", name, "config"] if name in connectors and isinstance(body, Table):
-                connectors[name] = connectors[name]._replace(config=merged(connectors[name].config, body))
+                connectors[name] = connectors[name]._replace(config=overlaid(connectors[name].config, body))
             case "PUT", ["connectors", name, "pause" | "stop" | "resume" as action] if name in connectors:
                 connectors[name] = connectors[name]._replace(running=action == "resume")
             case "DELETE", ["connectors", name]:
@@ -102,12 +102,3 @@ def apply_requests(broker: BrokerBuilder, requests: Sequence[Request]) -> list[C
 
 def _is_unknown(body: Value) -> bool:
     return not isinstance(body, Table) or isinstance(body.get("config"), Scalar)
-
-
-def merged(*configs: Table) -> Table:
-    """Return the settings of several configurations. The last value of a key wins."""
-    result = Table()
-    for config in configs:
-        result.update(config)
-        result.at.update(config.at)
-    return result

@@ -10,7 +10,7 @@ import re
 from abc import ABC, abstractmethod
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
-from typing import Final, NamedTuple, Protocol
+from typing import Final, NamedTuple, TypeAlias
 
 from momlint.base.phrasing import phrase
 from momlint.findings import Problem
@@ -25,6 +25,7 @@ from momlint.products.java_placeholders import fill
 from momlint.products.kafka.globs import covers, without_covered
 from momlint.products.kafka.hosts import NAMESPACE, canonical
 from momlint.products.kafka.topic_lists import read_topic_list
+from momlint.products.properties_syntax import Value as PropertyValue
 from momlint.products.properties_syntax import property_values
 from momlint.products.support import support_of
 from momlint.products.text import optional_file
@@ -44,23 +45,8 @@ _FORMERLY_INTERNAL: Final = ("*-internal", "*.internal")
 _EXCLUDED: Final = ("*.replica", "mm2*.internal")
 
 
-class Value(Protocol):
-    """The value of a setting."""
-
-    @property
-    def text(self) -> str:
-        """Return the whole value."""
-
-    @property
-    def at(self) -> At:
-        """Return its location."""
-
-    def items(self) -> Iterator[Token]:
-        """Yield its comma-separated items."""
-
-
 class ListValue(NamedTuple):
-    """A `Value` that is already split into its items."""
+    """A value that is already split into its items."""
 
     text: str
     at: At
@@ -69,6 +55,10 @@ class ListValue(NamedTuple):
     def items(self) -> Iterator[Token]:
         """Yield the items."""
         return iter(self.parts)
+
+
+#: The value of a setting, with its `text`, its location `at` and its comma-separated `items`.
+Value: TypeAlias = ListValue | PropertyValue
 
 
 class Flow(NamedTuple):
@@ -151,10 +141,10 @@ class FlowReader(ABC):
         """Report MOM816 and return True if a value contains a placeholder."""
         return value is not None and self.broker.is_unknown(value.text, value.at, what)
 
-    def is_true(self, flow: str, key: str) -> bool:
-        """Return the value of a boolean setting that defaults to true."""
+    def is_true(self, flow: str, key: str, *, default: bool = True) -> bool:
+        """Return the value of a boolean setting. Any text but ``false`` counts as true."""
         value = self.value(flow, key)
-        return value is None or value.text.strip().lower() != "false"
+        return default if value is None else value.text.strip().lower() != "false"
 
     def read_flow(self, flow: str, source: str, target: str, place: At, *, is_tls: bool) -> Flow | None:
         """Return the flow between two clusters, or None if it carries nothing or an alias is unknown.
@@ -172,8 +162,7 @@ class FlowReader(ABC):
         filters = self.filters(flow, add, place)
         if all(entry.denied for entry in filters):
             return None
-        offsets = self.value(flow, "sync.group.offsets.enabled")
-        has_offsets = offsets is not None and offsets.text.strip().lower() != "false"
+        has_offsets = self.is_true(flow, "sync.group.offsets.enabled", default=False)
         route = Route(
             flow,
             place,
@@ -251,7 +240,7 @@ class FlowReader(ABC):
             message = phrase("alias-without-separator")
             self.broker.incomplete(given.at, message, DECLARE_LINKS)
             return None
-        separator = "." if given is None else given.text
+        separator = self.separator(flow)
         return alias + separator, separator or None
 
     def separator(self, flow: str) -> str:

@@ -5,7 +5,6 @@ from __future__ import annotations
 import re
 
 from momlint.base.phrasing import phrase
-from momlint.network.locations import Token
 from momlint.network.model import Destination, Filter, NodeId
 from momlint.network.peers import Attachment, Request, Unattached
 from momlint.network.protocols import translated
@@ -87,6 +86,5 @@ def user_of(server: Server, login: str | None, protocol: str = "nats") -> User |
 
 
 def _allows(rule: Rule, subject: str) -> bool:
-    allow: tuple[Token, ...] | None = rule.allow
-    is_listed = allow is None or any(covers(allowed.text, subject) for allowed in allow)
+    is_listed = rule.allow is None or any(covers(allowed.text, subject) for allowed in rule.allow)
     return is_listed and not any(collide(denied.text, subject) for denied in rule.deny)

@@ -95,7 +95,6 @@ class _Remote(NamedTuple):
 class _Leaves:
     def __init__(self, meshes: Meshes, linker: Linker) -> None:
         self.mesh, self.linker = meshes, linker
-        self.resolve = linker.broker_at
         self.links: list[Held] = []
         #: The remotes and their outward links by the leaf's (id, account), and the remotes by the hub's.
         self.uplinks: dict[tuple[str, str], list[tuple[_Remote, Held]]] = {}
@@ -105,7 +104,7 @@ class _Leaves:
         """Yield the remotes whose account at the hub is known."""
         for broker in self.mesh.brokers:
             for number, leaf in enumerate(server_of(broker).leaves, 1):
-                hubs = [(address, hub) for address in leaf.addresses if (hub := self.resolve(broker, address))]
+                hubs = [(address, hub) for address in leaf.addresses if (hub := self.mesh.resolve(broker, address))]
                 for address, other in hubs:
                     self.mesh.check_port(broker, address, other, "leafnodes")
                 hub = hubs[0][1] if hubs else None
@@ -233,7 +232,7 @@ class _Leaves:
 
     def others(self, broker: BrokerBuilder, leaf: Leaf, other: BrokerBuilder | None, far: str) -> list[NodeId]:
         """Return the failover servers at a remote's other URLs."""
-        found = (self.resolve(broker, address) for address in leaf.addresses)
+        found = (self.mesh.resolve(broker, address) for address in leaf.addresses)
         return [
             NodeId(one.id, far)
             for one in found

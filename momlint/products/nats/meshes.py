@@ -197,26 +197,11 @@ class Meshes:
         """Add a link in each direction to an external server."""
         if not addresses:
             return
-        group = self.gateway_group(broker)
         for node in broker.nodes:
-            bridge, at = f"{id_prefix(node.key)}{name}", addresses[0].at
-            for outward in (True, False):
-                route = Route(
-                    f"{bridge}.{'out' if outward else 'in'}",
-                    at,
-                    outward,
-                    (Filter(">", "", "", at),),
-                    End(key=node.key, addresses=tuple(addresses)),
-                    End(key=node.key),
-                    durability=core_durability(),
-                    connection=group,
-                    global_connection=True,
-                    bridge=bridge,
-                    removable=False,
-                )
-                held = Held.add(broker, route)
-                if name.startswith("route"):
-                    self.routes.append(held)
+            bridge, remote = f"{id_prefix(node.key)}{name}", End(key=node.key, addresses=tuple(addresses))
+            route = self._mesh_link(broker, f"{bridge}.out", addresses[0].at, remote)._replace(bridge=bridge)
+            for direction in (route, route._replace(id=f"{bridge}.in", outward=False)):
+                self._add(broker, direction, is_route=name.startswith("route"))
 
     def _share_imports(self) -> None:
         """Keep one link for an import that several servers of a mesh declare. Imports are the only links so far.
@@ -225,19 +210,13 @@ class Meshes:
         the same deliveries, but overstates the effect of that server's failure.
         """
         owners: dict[object, BrokerBuilder] = {}
+
+        def is_first(broker: BrokerBuilder, route: Route) -> bool:
+            key = self.meshes.of[broker.id], route.local.key, route.remote.key, route.connection, route.filters[0][:3]
+            return owners.setdefault(key, broker) is broker
+
         for broker in self.brokers:
-            kept = []
-            for route in broker.routes:
-                key = (
-                    self.meshes.of[broker.id],
-                    route.local.key,
-                    route.remote.key,
-                    route.connection,
-                    route.filters[0][:3],
-                )
-                if owners.setdefault(key, broker) is broker:
-                    kept.append(route)
-            broker.routes[:] = kept
+            broker.routes[:] = [route for route in broker.routes if is_first(broker, route)]
 
     def _mesh(self) -> None:
         for broker, other in ((one, other) for one in self.brokers for other in self.meshes.around(one)):
@@ -249,24 +228,29 @@ class Meshes:
             name = other.called or other.file
             if other.id != other.file or (other.called and self._names[other.called] > 1):
                 name = self.linker.peers.name_of(other)
-            for node in broker.nodes:
-                if node.key not in theirs:
-                    continue
-                route = Route(
-                    f"{id_prefix(node.key)}to.{name}",
-                    at,
-                    True,
-                    (Filter(">", "", "", at),),
-                    End(other.id, node.key),
-                    End(key=node.key),
-                    durability=core_durability(),
-                    connection=self.gateway_group(broker),
-                    global_connection=True,
-                    removable=False,
-                )
-                held = Held.add(broker, route)
-                if is_route:
-                    self.routes.append(held)
+            for key in (node.key for node in broker.nodes if node.key in theirs):
+                route = self._mesh_link(broker, f"{id_prefix(key)}to.{name}", at, End(other.id, key))
+                self._add(broker, route, is_route=is_route)
+
+    def _mesh_link(self, broker: BrokerBuilder, id_: str, at: At, remote: End) -> Route:
+        """Return the link that sends all subjects of an account to another server of the mesh."""
+        return Route(
+            id_,
+            at,
+            True,
+            (Filter(">", "", "", at),),
+            remote,
+            End(key=remote.key),
+            durability=core_durability(),
+            connection=self.gateway_group(broker),
+            global_connection=True,
+            removable=False,
+        )
+
+    def _add(self, broker: BrokerBuilder, route: Route, *, is_route: bool) -> None:
+        held = Held.add(broker, route)
+        if is_route:
+            self.routes.append(held)
 
     def group(self, broker: BrokerBuilder) -> str:
         """Return the split-horizon group of a server's mesh, named after a cluster or the first server."""

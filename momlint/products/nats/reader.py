@@ -196,8 +196,7 @@ class _Reader:
                 self.broker.incomplete(remote.at, phrase("gateway-without-url"), "add `url: nats://host:7222`")
             self.server.gateways.append(Gateway(self.name(remote, "gateway name"), addresses))
 
-    def leafnodes(self, entry: Entry, block: Map) -> None:
-        del entry
+    def leafnodes(self, _entry: Entry, block: Map) -> None:
         self.listener(block, "leafnodes")
         for remote in maps_of(self.broker, block.get("remotes")):
             self.remote(remote)

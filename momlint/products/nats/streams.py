@@ -12,7 +12,7 @@ from momlint.formats.containers import Request
 from momlint.formats.strings import unknown_value
 from momlint.products.nats.packaging.api import tables_of, unlisted
 from momlint.source.template_variables import unknown_names
-from momlint.source.values import Invalid, Scalar, Table, Value, walk
+from momlint.source.values import Invalid, Scalar, Table, Value, overlaid, walk
 
 
 class Transform(NamedTuple):
@@ -63,12 +63,8 @@ def read_streams(requests: Sequence[Request], problems: list[Problem]) -> list[S
             current[key] = request
         else:
             earlier = current.get(key, request._replace(is_certain=False))
-            body, is_certain = Table(), earlier.is_certain and request.is_certain
-            for part in (earlier.body, request.body):
-                assert isinstance(part, Table)
-                body.update(part)
-                body.at.update(part.at)
-            current[key] = earlier._replace(body=body, is_certain=is_certain)
+            body = overlaid(*(part for part in (earlier.body, request.body) if isinstance(part, Table)))
+            current[key] = earlier._replace(body=body, is_certain=earlier.is_certain and request.is_certain)
     streams = []
     for request in current.values():
         try:

@@ -43,11 +43,9 @@ def check_bindings(broker: BrokerBuilder, vhost: Vhost, client_keys: Collection[
             message = phrase("ignored-header", header=header.text[:80])
             help_ = "set `x-match` to `all-with-x` or `any-with-x`, which need RabbitMQ 3.10"
             broker.report("MOM805", header.at, message, help_, label="never used")
-        elif source.kind == "direct" and binding.key.text not in fixed:
-            policy = vhost.policy(source.name, "exchanges")
-            # A federated exchange passes its binding keys to the upstream, which may be a topic exchange.
-            if not (policy and policy.federates):
-                check_direct_key(broker, binding.key, source.name)
+        # A federated exchange passes its binding keys to the upstream, which may be a topic exchange.
+        elif source.kind == "direct" and binding.key.text not in fixed and not vhost.is_federated(source.name):
+            check_direct_key(broker, binding.key, source.name)
 
 
 def ignored_header(binding: JsonObject) -> Token | None:

@@ -42,6 +42,11 @@ class Exchange:
     alternate: Token | None = None
     assumed: bool = False
 
+    @property
+    def routes_by_key(self) -> bool:
+        """Return whether the routing key alone selects the bindings. Other types use headers, hashes or chance."""
+        return self.kind in ("topic", "direct", "fanout")
+
 
 class Queue(NamedTuple):
     """A queue. `dead` and `dead_key` are its dead-letter exchange and routing key.
@@ -186,6 +191,11 @@ class Vhost:
     def policy(self, name: str, kind: str) -> Policy | None:
         """Return the matching policy with the highest priority, or None if there is none or it is unknown."""
         return _known(self.best_policies(name, kind))
+
+    def is_federated(self, exchange: str) -> bool:
+        """Return whether the policy of an exchange names federation upstreams."""
+        policy = self.policy(exchange, "exchanges")
+        return policy is not None and policy.federates
 
     def best_policies(self, name: str, kind: str) -> list[Policy]:
         """Return the matching policies with the highest priority. Call this only after all policies are added."""

@@ -148,11 +148,16 @@ class JsonObject:
         if not self.is_unknown(key) and isinstance(value, list):
             yield from filter(None, (self._object(item, key) for item in value))
 
+    def unchecked_children(self, key: str) -> list[JsonObject]:
+        """Return the objects in a list value. Unlike `children`, report no placeholder."""
+        value = self.table.get(key)
+        tables = [item for item in value if isinstance(item, Table)] if isinstance(value, list) else []
+        return [JsonObject(table, self.document, self.table.at[key]) for table in tables]
+
     def names_in(self, key: str) -> list[str]:
         """Return the names of the objects in a list value. Placeholders are not reported."""
-        value = self.table.get(key)
-        items = (item.get("name") for item in value if isinstance(item, Table)) if isinstance(value, list) else ()
-        return [self.document.expand(name.value) for name in items if isinstance(name, Scalar)]
+        names = (child.table.get("name") for child in self.unchecked_children(key))
+        return [self.document.expand(name.value) for name in names if isinstance(name, Scalar)]
 
     def _object(self, value: Value, key: str) -> JsonObject | None:
         if isinstance(value, Table):

@@ -19,7 +19,7 @@ from momlint.products.rabbitmq.crossings import crossing_route, forget_crossing_
 from momlint.products.rabbitmq.forwarding import Forwarding
 from momlint.products.rabbitmq.handshakes import check_schemes
 from momlint.products.rabbitmq.losses import find_losses
-from momlint.products.rabbitmq.model import packaging_problems, rabbit
+from momlint.products.rabbitmq.model import has_unread_packaging, rabbit
 from momlint.products.rabbitmq.peers import Move, Pull, Use, VhostId, Wiring
 from momlint.products.rabbitmq.permissions import apply_permissions
 from momlint.products.rabbitmq.plugins import check_plugins
@@ -27,7 +27,6 @@ from momlint.products.rabbitmq.policies import check_policies
 from momlint.products.rabbitmq.queue_delivery import check_queue_delivery
 from momlint.products.rabbitmq.queues import check_federated_queues, merge_competing_shovels
 from momlint.products.rabbitmq.run_time import dead_letter_shovel_queues, federate_run_time_objects
-from momlint.source.gaps import is_unread
 
 
 def transfers(brokers: Sequence[Broker], peers: Peers) -> Iterator[Transfer]:
@@ -36,12 +35,7 @@ def transfers(brokers: Sequence[Broker], peers: Peers) -> Iterator[Transfer]:
         return
     wiring = _wire(brokers, peers)
     apply_permissions(wiring)
-    for broker in wiring.brokers:
-        broker.routes = []
-    for move in wiring.crossings:
-        move.broker.routes.append(crossing_route(wiring, move))
-    for broker in wiring.brokers:
-        yield from (Transfer(broker.id, route) for route in broker.routes)
+    yield from (Transfer(move.broker.id, crossing_route(wiring, move)) for move in wiring.crossings)
 
 
 def link(brokers: Sequence[Broker], peers: Peers) -> Linked:
@@ -80,10 +74,7 @@ def _wire(brokers: Sequence[Broker], peers: Peers) -> Wiring:
     linker = Linker(brokers, peers)
     for broker in linker.brokers:
         broker.settings = server = rabbit(broker).copy(broker)
-        # A command that was not evaluated may declare anything.
-        plugin_gap = server.node and server.node.plugin_gap
-        has_gap = any(is_unread(problem) and problem != plugin_gap for problem in packaging_problems(broker))
-        server.definitions.partial |= server.definitions.open and has_gap
+        server.definitions.partial |= server.definitions.open and has_unread_packaging(broker)
     wiring = Wiring(linker)
     wiring.resolve()
     forget_crossing_addresses(wiring)

@@ -48,7 +48,8 @@ class _Losses:
         self.consumed = consumed
         self.routing = Routing(vhost, tapped)
         self.to_queues = self.routing.flows(QUEUES)
-        self.tapped = tapped | self._federated()
+        # Other brokers often use federated exchanges as upstreams, so those need no local queue.
+        self.tapped = tapped | {*filter(vhost.is_federated, vhost.exchanges)}
         definitions = rabbit(broker).definitions
         self.has_bindings = definitions.has_bindings
         self.lists_exchanges = not definitions.open or any(one.declared for one in vhost.exchanges.values())
@@ -60,15 +61,6 @@ class _Losses:
         for binding in vhost.bindings:
             if not binding.to_exchange:
                 self.bindings_to[binding.destination.text].append(binding)
-
-    def _federated(self) -> set[str]:
-        """Return the federated exchanges. Other brokers often use these as upstreams, so they need no local queue."""
-        found = set()
-        for exchange in self.vhost.exchanges.values():
-            policy = self.vhost.policy(exchange.name, "exchanges")
-            if policy is not None and policy.federates:
-                found.add(exchange.name)
-        return found
 
     def run(self, dead: list[Queue], alternate: list[Exchange]) -> None:
         for exchange in alternate:
@@ -109,7 +101,7 @@ class _Losses:
             self._report_undeclared(token, message, "exchange")
             return
         taken = self.routing.bound(exchange.name)
-        if exchange.name in self.tapped or target.name in self.tapped or self._routes_everything(exchange, taken):
+        if self.tapped & {exchange.name, target.name} or (exchange.routes_by_key and covered(EVERYTHING, taken)):
             return
         caught = [flow.pattern for flow in self.to_queues.get(("exchange", target.name), ())]
         if not caught:
@@ -117,7 +109,7 @@ class _Losses:
                 token, phrase("unbound-alternate-exchange", target=target.name, exchange=exchange.name)
             )
             return
-        if exchange.kind not in ("topic", "direct", "fanout") or target.kind != "direct":
+        if not exchange.routes_by_key or target.kind != "direct":
             return
         others = self._ring(exchange)
         if any(one.at > token.at for one in others):
@@ -150,11 +142,6 @@ class _Losses:
             one = following
         return []
 
-    def _routes_everything(self, exchange: Exchange, taken: list[Words]) -> bool:
-        if exchange.kind not in ("topic", "direct", "fanout"):
-            return False
-        return covered(EVERYTHING, taken)
-
     def dead(self, queue: Queue) -> bool:
         """Report and return whether all of a queue's dead-lettered messages are lost."""
         token = queue.dead
@@ -168,7 +155,7 @@ class _Losses:
             message = phrase("undeclared-dead-letter-exchange", name=token.text, queue=queue.name)
             self._report_undeclared(token, message, "exchange")
             return True
-        if self.routing.cut or target.name in self.tapped or target.kind not in ("topic", "direct", "fanout"):
+        if self.routing.cut or target.name in self.tapped or not target.routes_by_key:
             return False
         caught = [flow.pattern for flow in self.to_queues.get(("exchange", target.name), ())]
         if not caught:

@@ -18,6 +18,7 @@ from momlint.products.builder import BrokerBuilder
 from momlint.products.context import Context
 from momlint.products.rabbitmq.declarations import Definitions, Upstream, Vhost
 from momlint.source.files import File
+from momlint.source.gaps import is_unread
 from momlint.source.origin import Sourced
 
 What: TypeAlias = Literal["exchange", "queue"]
@@ -166,6 +167,12 @@ def rabbit(broker: BrokerView) -> Rabbit:
 def packaging_problems(broker: BrokerView) -> list[Problem]:
     """Return the problems of a broker that are not in its definitions, Erlang configuration or API calls."""
     return [problem for problem in broker.problems if problem not in rabbit(broker).input_problems]
+
+
+def has_unread_packaging(broker: BrokerView) -> bool:
+    """Return whether a command or file that was not evaluated may declare objects or permissions."""
+    node = rabbit(broker).node
+    return any(is_unread(problem) and problem != (node and node.plugin_gap) for problem in packaging_problems(broker))
 
 
 def at_self(address: Address | None) -> bool:

@@ -272,24 +272,7 @@ class Wiring:
 
     def add_shovel(self, broker: BrokerBuilder, shovel: ShovelLink) -> None:
         """Resolve a shovel, or report why it carries nothing."""
-        ends: list[VhostId | None] = []
-        for end in (shovel.source, shovel.target):
-            if foreign := self._foreign(broker, end):
-                ends.append(VhostId(None, end.written, foreign=foreign))
-                continue
-            spot = self.spot(broker, end.address, end.vhost)
-            there = self.vhost(spot)
-            if spot.broker is not None and there is None:
-                self.no_vhost(broker, shovel.route.at if end.address is None else end.address.at, spot)
-                ends.append(None)
-                continue
-            if end.what == "exchange" and not self.check_exchange(broker, end.name, spot):
-                ends.append(None)
-                continue
-            if there is not None and end is shovel.source and end.what == "exchange":
-                self.check_key(broker, end, there)
-            ends.append(spot)
-        source, target = ends
+        source, target = (self._shovel_end(broker, shovel, end) for end in (shovel.source, shovel.target))
         if source is None or target is None:
             return
         if source.foreign or target.foreign:
@@ -303,6 +286,21 @@ class Wiring:
         elif not any(address.unknown for address in shovel.route.addresses()):
             help_ = "add the definitions of either broker, and list its `hosts` in a topology file"
             broker.incomplete(shovel.route.at, phrase("external-shovel"), help_)
+
+    def _shovel_end(self, broker: BrokerBuilder, shovel: ShovelLink, end: Terminus) -> VhostId | None:
+        """Return the virtual host at one end of a shovel. Report a missing one or a missing exchange."""
+        if foreign := self._foreign(broker, end):
+            return VhostId(None, end.written, foreign=foreign)
+        spot = self.spot(broker, end.address, end.vhost)
+        there = self.vhost(spot)
+        if spot.broker is not None and there is None:
+            self.no_vhost(broker, (end.address or shovel.route).at, spot)
+            return None
+        if end.what == "exchange" and not self.check_exchange(broker, end.name, spot):
+            return None
+        if there is not None and end is shovel.source and end.what == "exchange":
+            self.check_key(broker, end, there)
+        return spot
 
     def check_key(self, broker: BrokerBuilder, end: Terminus, there: Vhost) -> None:
         """Report a shovel whose source exchange needs a binding key and has none (MOM805)."""

@@ -15,11 +15,11 @@ from momlint.network.locations import At, Token
 from momlint.network.model import Route
 from momlint.network.rights import Grant, Login, Need
 from momlint.products.builder import BrokerBuilder
-from momlint.products.rabbitmq.model import Terminus, packaging_problems, rabbit
+from momlint.products.rabbitmq.model import Terminus, has_unread_packaging, rabbit
 from momlint.products.rabbitmq.patterns import safe_pattern
 from momlint.products.rabbitmq.peers import Move, Pull, VhostId, Wiring
 from momlint.products.rabbitmq.users import ACCESS, ACTIONS
-from momlint.source.gaps import Effect, is_unread
+from momlint.source.gaps import Effect
 from momlint.source.template_variables import unknown_names
 
 #: Stands for the part of a name that is known only at run time.
@@ -52,7 +52,7 @@ class _Rights(NamedTuple):
 class _Permissions:
     def __init__(self, wiring: Wiring) -> None:
         self.wiring = wiring
-        self.unread = {broker.id for broker in wiring.brokers if _has_unread(broker)}
+        self.unread = {broker.id for broker in wiring.brokers if has_unread_packaging(broker)}
         self.rights: dict[tuple[VhostId, str], _Rights] = {}
         #: The patterns that may block a link.
         self.doubts: dict[tuple[BrokerBuilder, At], None] = {}
@@ -134,10 +134,9 @@ class _Permissions:
 
     def _declaration_needs(self, spot: VhostId, what: str, name: str) -> Iterator[Need]:
         """Yield the needs of a link that first declares an object passively, and then creates it if it is missing."""
-        vhost, configure = self.wiring.vhost(spot), _need("configure", what, name)
-        assert vhost is not None
-        assert spot.broker is not None
-        definitions = rabbit(self.wiring.leaders[spot.broker]).definitions
+        definitions, configure = self.wiring.definitions(spot), _need("configure", what, name)
+        assert definitions is not None
+        vhost = definitions.vhosts[spot.vhost]
         if name not in (vhost.exchanges if what == "exchange" else vhost.queues):
             is_listed = not self.wiring.is_partial(spot) and (what == "exchange" or definitions.has_queues)
             yield configure._replace(is_certain=is_listed and len(self.links.get((spot, name), ())) < 2)
@@ -189,13 +188,6 @@ class _Permissions:
             return route
         self.doubts.update(dict.fromkeys((remote, at) for at in rights.restrictions))
         return route.may_block()
-
-
-def _has_unread(broker: BrokerBuilder) -> bool:
-    node = rabbit(broker).node
-    return any(
-        is_unread(problem) and not (node and problem == node.plugin_gap) for problem in packaging_problems(broker)
-    )
 
 
 def _rights(broker: BrokerBuilder, vhost: str, user: str) -> _Rights:

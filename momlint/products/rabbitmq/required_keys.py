@@ -7,7 +7,6 @@ from typing import Final
 from momlint.base.phrasing import phrase
 from momlint.products.rabbitmq.json_objects import JsonObject
 from momlint.source.template_variables import unknown_names
-from momlint.source.values import Table
 
 #: The required keys of each section. The readers of policies and parameters check their other keys.
 REQUIRED: Final = {
@@ -29,7 +28,7 @@ def check_required_keys(root: JsonObject, *, is_broker_wide: bool) -> None:
     """Report the first object of each section that lacks a key. Only a broker-wide import needs ``vhost``."""
     broker = root.document.broker
     for section in REQUIRED if is_broker_wide else _OF_VHOST:
-        objects = [entry for entry in _objects(root, section) if not unknown_names(" ".join(entry.table))]
+        objects = [entry for entry in root.unchecked_children(section) if not unknown_names(" ".join(entry.table))]
         for key in REQUIRED[section]:
             lacking = [entry for entry in objects if not _has(entry, key)]
             if lacking and (is_broker_wide or key != "vhost"):
@@ -37,7 +36,7 @@ def check_required_keys(root: JsonObject, *, is_broker_wide: bool) -> None:
                 message = phrase("required-key-missing", section=section, key=key)
                 help_ = f"add `{key}` to every entry of `{section}`"
                 broker.report("MOM813", lacking[0].at, message, help_, label=f"no `{key}`", related=others)
-    for binding in _objects(root, "bindings"):
+    for binding in root.unchecked_children("bindings"):
         kind = binding.unchecked("destination_type")
         if kind and kind.text not in ("queue", "exchange") and not unknown_names(kind.text):
             message = phrase("destination-type-refused", value=kind.text[:80])
@@ -46,15 +45,8 @@ def check_required_keys(root: JsonObject, *, is_broker_wide: bool) -> None:
 
 def names_vhosts(root: JsonObject) -> bool:
     """Return whether definitions are written for a whole broker. The export of one virtual host names none."""
-    routing = (entry for section in ("exchanges", "queues", "bindings") for entry in _objects(root, section))
-    return bool(_objects(root, "vhosts")) or any("vhost" in entry for entry in routing)
-
-
-def _objects(root: JsonObject, section: str) -> list[JsonObject]:
-    """Return the objects of a section. Unlike `JsonObject.children`, report no placeholder."""
-    items = root.table.get(section)
-    tables = [item for item in items if isinstance(item, Table)] if isinstance(items, list) else []
-    return [JsonObject(table, root.document, root.table.at[section]) for table in tables]
+    routing = (entry for section in ("exchanges", "queues", "bindings") for entry in root.unchecked_children(section))
+    return bool(root.unchecked_children("vhosts")) or any("vhost" in entry for entry in routing)
 
 
 def _has(entry: JsonObject, key: str) -> bool:

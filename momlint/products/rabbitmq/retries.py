@@ -42,7 +42,7 @@ class RetrySearch:
         keyed = {
             name: exchange
             for name, exchange in vhost.exchanges.items()
-            if exchange.kind in ("topic", "direct", "fanout") and not exchange.assumed
+            if exchange.routes_by_key and not exchange.assumed
         }
         routing = Routing(replace(vhost, exchanges=keyed), tapped, dead_letters=False)
         self._entries: dict[str, list[tuple[str, Flow]]] = defaultdict(list)

@@ -7,13 +7,14 @@ exchange once, and a queue receives one copy (confirmed on RabbitMQ 3.10.8).
 
 from __future__ import annotations
 
+from collections import defaultdict
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Final, NamedTuple, TypeAlias
 
 from momlint.base.word_index import WordIndex
 from momlint.network.locations import At
 from momlint.network.topics import EVERYTHING, TooMany, Words, covered, literal, literals, matches, shared, words_of
-from momlint.products.rabbitmq.declarations import Binding, Exchange, Vhost
+from momlint.products.rabbitmq.declarations import Binding, Exchange, Queue, Vhost
 from momlint.source.template_variables import unknown_names
 
 #: ``("exchange", name)`` or ``("queue", name)``.
@@ -125,33 +126,21 @@ class Routing:
         self.tapped = set(tapped)
         #: Whether a size limit truncated a result.
         self.cut = False
-        self._into: dict[Node, list[_Edge]] = {}
+        self._into: dict[Node, list[_Edge]] = defaultdict(list)
         self._bound: dict[str, list[Words]] = {}
         for binding in vhost.bindings:
             self._bind(binding)
         for exchange in vhost.exchanges.values():
             self._alternate(exchange, client_bindings.get(exchange.name, ()))
-        for queue in vhost.queues.values():
-            if dead_letters and queue.dead is not None and queue.expires:
-                key = None if queue.dead_key is None else queue.dead_key.text
-                if queue.dead.text:
-                    target: Node | None = ("exchange", queue.dead.text)
-                else:
-                    target = None if queue.dead_key is None else ("queue", queue.dead_key.text)
-                if target is not None:
-                    self._add_edge(
-                        target, _Edge(("queue", queue.name), EVERYTHING, frozenset(), key, None, queue.dead.text)
-                    )
+        for queue in vhost.queues.values() if dead_letters else ():
+            self._dead_letter(queue)
         names = {*vhost.queues, *(one.destination.text for one in vhost.bindings if not one.to_exchange)}
         for name in sorted(names):
-            self._add_edge(QUEUES, _Edge(("queue", name), EVERYTHING, frozenset(), None, None))
+            self._into[QUEUES].append(_Edge(("queue", name), EVERYTHING, frozenset(), None, None))
 
     def bound(self, exchange: str) -> list[Words]:
         """Return the key patterns of an exchange's bindings."""
         return self._bound.get(exchange, [])
-
-    def _add_edge(self, target: Node, edge: _Edge) -> None:
-        self._into.setdefault(target, []).append(edge)
 
     def _bind(self, binding: Binding) -> None:
         source = self.vhost.exchanges.get(binding.source.text)
@@ -161,17 +150,24 @@ class Routing:
         self._bound.setdefault(source.name, []).append(pattern)
         target = ("exchange" if binding.to_exchange else "queue", binding.destination.text)
         where = None if binding.to_exchange else binding.at
-        self._add_edge(target, _Edge(("exchange", source.name), pattern, frozenset(), None, where))
+        self._into[target].append(_Edge(("exchange", source.name), pattern, frozenset(), None, where))
 
     def _alternate(self, exchange: Exchange, client_keys: Sequence[Words]) -> None:
         """Add the edge that sends unroutable messages to the alternate exchange."""
         if exchange.alternate is None or exchange.name in self.tapped:
             return
-        is_known = exchange.kind in ("topic", "direct", "fanout")
+        is_known = exchange.routes_by_key
         taken = frozenset((*self.bound(exchange.name), *client_keys) if is_known else ())
         if EVERYTHING not in taken:
             edge = _Edge(("exchange", exchange.name), EVERYTHING, taken, None, None)
-            self._add_edge(("exchange", exchange.alternate.text), edge)
+            self._into[("exchange", exchange.alternate.text)].append(edge)
+
+    def _dead_letter(self, queue: Queue) -> None:
+        """Add the edge for expired and overflowing messages. The default exchange routes by queue name."""
+        key = None if queue.dead_key is None else queue.dead_key.text
+        if queue.dead is not None and queue.expires and (queue.dead.text or key is not None):
+            target = ("exchange", queue.dead.text) if queue.dead.text else ("queue", key or "")
+            self._into[target].append(_Edge(("queue", queue.name), EVERYTHING, frozenset(), key, None, queue.dead.text))
 
     def flows(self, sink: Node) -> dict[Node, list[Flow]]:
         """Return the routing keys that reach `sink` from each exchange and queue."""

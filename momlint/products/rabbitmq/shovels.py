@@ -38,14 +38,8 @@ def read_shovel(broker: BrokerBuilder, vhost: Vhost, shovel: Shovel) -> None:
     if source is None or target is None:
         return
     republishes = target.name is source.name
-    source, target = _with_login(shovel, "src", source), _with_login(shovel, "dest", target)
-    if shovel.declares:
-        source, target = (
-            source._replace(declares=shovel.declares["src"]),
-            target._replace(declares=shovel.declares["dest"]),
-        )
-    elif any(_dead_letters(shovel, side) for side in ("src", "dest")):
-        source, target = _with_queue(shovel, "src", source), _with_queue(shovel, "dest", target)
+    has_dead_letters = any(_dead_letters(shovel, side) for side in ("src", "dest") if not shovel.declares)
+    source, target = (_completed(shovel, *end, has_dead_letters) for end in (("src", source), ("dest", target)))
     route = Route(
         server.unique_id(vhost.name, shovel.name),
         value.uris("dest-uri")[0].at,
@@ -66,25 +60,22 @@ def read_shovel(broker: BrokerBuilder, vhost: Vhost, shovel: Shovel) -> None:
     broker.routes.append(route)
 
 
-def _with_login(shovel: Shovel, side: str, end: Terminus) -> Terminus:
-    """Return an end with its user, and with the fact that it declares its queue."""
+def _completed(shovel: Shovel, side: str, end: Terminus, has_dead_letters: bool) -> Terminus:
+    """Return an end with its user and its declarations. The queue of a dynamic shovel matters only for dead letters."""
     value = shovel.value
-    declares = not shovel.declares and f"{side}-queue" in value and value.string(f"{side}-predeclared") != "true"
-    return end._replace(user=user_of(value.uris(f"{side}-uri")), declares_queue=declares)
+    end = end._replace(user=user_of(value.uris(f"{side}-uri")))
+    if shovel.declares:
+        return end._replace(declares=shovel.declares[side])
+    if has_dead_letters and end.what == "queue" and not value.true(f"{side}-predeclared"):
+        queue = queue_of(end.name, value.child(f"{side}-queue-args"), "")
+        end = end._replace(declares=Vhost(end.vhost, end.name.at, queues={queue.name: queue}))
+    return end._replace(declares_queue=f"{side}-queue" in value and value.string(f"{side}-predeclared") != "true")
 
 
 def _dead_letters(shovel: Shovel, side: str) -> bool:
     """Return whether the arguments of a shovel's queue affect dead-lettering."""
     queue = queue_of(Token("", shovel.at), shovel.value.child(f"{side}-queue-args"), "")
     return queue.dead is not None or queue.expires
-
-
-def _with_queue(shovel: Shovel, side: str, end: Terminus) -> Terminus:
-    """Return the end of a dynamic shovel with the queue that it declares."""
-    if end.what != "queue" or shovel.value.true(f"{side}-predeclared"):
-        return end
-    queue = queue_of(end.name, shovel.value.child(f"{side}-queue-args"), "")
-    return end._replace(declares=Vhost(end.vhost, end.name.at, queues={queue.name: queue}))
 
 
 def _end(broker: BrokerBuilder, shovel: Shovel, side: str, source: Terminus | None) -> Terminus | None:

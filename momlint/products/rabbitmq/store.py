@@ -11,7 +11,7 @@ from momlint.formats.containers import Request
 from momlint.network.locations import Token
 from momlint.products.rabbitmq.json_objects import Document, JsonObject
 from momlint.products.rabbitmq.required_keys import check_required_keys
-from momlint.source.values import Scalar, Table
+from momlint.source.values import Scalar, Table, overlaid
 
 #: The sections of a definitions file, with the keys that identify an object inside its virtual host.
 _IDENTITY: Final = {
@@ -124,15 +124,11 @@ class Store:
 
     def _body(self, request: Request) -> Table | None:
         """Return a copy of a request's body, or None if it is unknown."""
-        body = Table()
-        if isinstance(request.body, Table):
-            body.update(request.body)
-            body.at.update(request.body.at)
-        elif request.body is not None:
-            if not (isinstance(request.body, Scalar) and self._is_unknown(request.body, "body")):
-                self._gap(request.at, phrase("body-not-object"), "correct the body")
-            return None
-        return body
+        if request.body is None or isinstance(request.body, Table):
+            return overlaid(request.body or Table())
+        if not (isinstance(request.body, Scalar) and self._is_unknown(request.body, "body")):
+            self._gap(request.at, phrase("body-not-object"), "correct the body")
+        return None
 
     def _object(self, request: Request, body: Table, **fields: Scalar) -> JsonObject:
         for key, value in fields.items():

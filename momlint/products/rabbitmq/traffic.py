@@ -134,13 +134,9 @@ class Traffic:
 
     def routing(self, spot: VhostId) -> Routing | None:
         """Return the routing graph of a virtual host, or None if nothing is known about it."""
-        found = self.routings.get(spot)
-        if found is None:
-            vhost = self.wiring.known_objects(spot)
-            if vhost is None:
-                return None
-            found = self.routings[spot] = Routing(vhost, self.tapped.get(spot, ()), self.client_bindings.get(spot, {}))
-        return found
+        if spot not in self.routings and (vhost := self.wiring.known_objects(spot)):
+            self.routings[spot] = Routing(vhost, self.tapped.get(spot, ()), self.client_bindings.get(spot, {}))
+        return self.routings.get(spot)
 
     def entries(self, spot: VhostId, what: str, name: str) -> dict[Entry, list[Flow]]:
         """Return the publishing targets and routing keys from which messages reach an exchange or queue."""
@@ -150,7 +146,7 @@ class Traffic:
         found = routing.entries((what, name), self.constants.get(spot, ()))
         for kind, source, _ in found:
             exchange = routing.vhost.exchanges.get(source) if kind == "exchange" else None
-            if exchange and exchange.kind not in ("topic", "direct", "fanout") and routing.bound(source):
+            if exchange and not exchange.routes_by_key and routing.bound(source):
                 self.approximated.add((spot, source))
         return found
 
@@ -180,15 +176,11 @@ class Traffic:
 def _labels(wiring: Wiring) -> Labels:
     vhosts = [vhost for broker in wiring.brokers for vhost in rabbit(broker).definitions.vhosts.values()]
     vhosts += [vhost for _, vhost in wiring.external.values()]
-    exchanges = [name for vhost in vhosts for name in vhost.exchanges]
-    queues = [name for vhost in vhosts for name in vhost.queues]
-    federated = [(link.what, link.pairs) for broker in wiring.brokers for link in rabbit(broker).federations]
-    for what, pairs in (*federated, *((pull.federation.what, pull.pairs) for pull in wiring.pulls)):
-        (exchanges if what == "exchange" else queues).extend(name for pair in pairs for name in pair)
-    for broker in wiring.brokers:
-        for shovel in rabbit(broker).shovels:
-            for end in (shovel.source, shovel.target):
-                (exchanges if end.what == "exchange" else queues).append(end.name.text)
-    for _, end, _ in wiring.clients.values():
-        (exchanges if end.what == "exchange" else queues).append(end.name.text)
-    return Labels(exchanges, queues)
+    named = [("exchange", name) for vhost in vhosts for name in vhost.exchanges]
+    named += (("queue", name) for vhost in vhosts for name in vhost.queues)
+    named += ((pull.federation.what, name) for pull in wiring.pulls for pair in pull.pairs for name in pair)
+    named += ((end.what, end.name.text) for _, end, _ in wiring.clients.values())
+    for server in map(rabbit, wiring.brokers):
+        named += ((link.what, name) for link in server.federations for pair in link.pairs for name in pair)
+        named += ((end.what, end.name.text) for shovel in server.shovels for end in (shovel.source, shovel.target))
+    return Labels(*([name for what, name in named if what == kind] for kind in ("exchange", "queue")))

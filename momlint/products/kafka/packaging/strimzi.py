@@ -9,14 +9,13 @@ from momlint.base.phrasing import phrase
 from momlint.formats.containers import Request
 from momlint.formats.kubernetes.cluster import Cluster, Pod
 from momlint.formats.kubernetes.objects import KubernetesObject, tables
-from momlint.products.kafka.connect_api import merged
 from momlint.products.kafka.hosts import NAMESPACE
 from momlint.products.kafka.legacy import STRIMZI
 from momlint.products.kafka.packaging.kafka_users import rights_of
 from momlint.products.kafka.packaging.mirror_workers import Workers
 from momlint.source.gaps import as_fault
 from momlint.source.template_variables import unknown_names
-from momlint.source.values import Invalid, Scalar, Table, table_of
+from momlint.source.values import Invalid, Scalar, Table, overlaid, table_of
 
 #: The connector setting for each field of a mirror. Later fields win.
 _PATTERNS = {
@@ -88,7 +87,7 @@ def _connector(resource: KubernetesObject, cluster: Cluster) -> Pod:
     if servers := worker.table("config").scalar("producer.bootstrap.servers") or worker.scalar("bootstrapServers"):
         pod.environment["CONNECT_BOOTSTRAP_SERVERS"] = servers
     if class_ := resource.spec.scalar("class"):
-        config = merged(resource.spec.table("config"), table_of(**{"connector.class": class_}))
+        config = overlaid(resource.spec.table("config"), table_of(**{"connector.class": class_}))
         if connect is not None:
             _add_rights(config, "target", rights_of(cluster, connect, worker, is_worker=True))
         pod.requests += _requests(resource.name, config, resource.spec, worker)
@@ -107,7 +106,7 @@ def _mirror(mirror: Table, pod: Pod, cluster: Cluster) -> Iterator[Request]:
     connector = mirror.table("sourceConnector")
     fields = {key: value for field, key in _PATTERNS.items() if (value := mirror.scalar(field))}
     fields["connector.class"] = at.with_value("MirrorSourceConnector")
-    config = merged(_end("source", source), _end("target", target), connector.table("config"), table_of(**fields))
+    config = overlaid(_end("source", source), _end("target", target), connector.table("config"), table_of(**fields))
     own = spec.string("connectCluster") or spec.table("target").string("alias")
     for end, client in (("source", source), ("target", target)):
         _add_rights(config, end, rights_of(cluster, pod.owner, client, is_worker=client.string("alias") == own))
@@ -116,7 +115,7 @@ def _mirror(mirror: Table, pod: Pod, cluster: Cluster) -> Iterator[Request]:
     heartbeats, class_ = mirror.table("heartbeatConnector"), at.with_value("MirrorHeartbeatConnector")
     fields = {"connector.class": class_, "emit.heartbeats.enabled": at.with_value(str("heartbeatConnector" in mirror))}
     name = at.with_value(f"{source.string('alias')} heartbeats")
-    yield from _requests(name, merged(table_of(**fields), heartbeats.table("config")), heartbeats, spec)
+    yield from _requests(name, overlaid(table_of(**fields), heartbeats.table("config")), heartbeats, spec)
 
 
 def _add_rights(config: Table, end: str, rights: Table | None) -> None:

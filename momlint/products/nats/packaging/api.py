@@ -14,6 +14,7 @@ from momlint.base.phrasing import phrase
 from momlint.findings import Problem
 from momlint.formats.allow_lists import AllowList, not_read, resource_lists
 from momlint.formats.containers import Request
+from momlint.formats.kubernetes.mappings import build
 from momlint.formats.setups import Api, Setup
 from momlint.network.addresses import read_address
 from momlint.network.locations import TOP
@@ -54,11 +55,8 @@ def setup_for(at: Scalar, urls: str, login: str) -> tuple[Setup, Scalar]:
 
 def body_of(at: Scalar, **entries: Value) -> Table:
     """Build a JSON object from the entries that have a value."""
-    table = Table()
-    for key, value in entries.items():
-        if value and not (isinstance(value, Scalar) and not value.value):
-            table.put((value if isinstance(value, Scalar) else at).with_value(key), value)
-    return table
+    given = {key: value for key, value in entries.items() if (value.value if isinstance(value, Scalar) else value)}
+    return build(at, **given)
 
 
 def tables_of(table: Table, key: str) -> list[Table]:

@@ -44,7 +44,28 @@ class _Reader:
     """The `momlint.formats.documents.DocumentReader` for RabbitMQ."""
 
     def read(self, file: str, access: Access, variables: Mapping[str, str], products: Products) -> Project | None:
-        return _project(file, access, variables, products)
+        text = decode(access.read(file))[0]
+        if len(text.text) > MAX_CHARACTERS:
+            return None
+        if _OTHER_CODE.search(_COMMAND.sub("", text.text)):
+            return None
+        source, commands = Source(file, text, folder_of(file)), [*_COMMAND.finditer(text.text)]
+        # The replacement keeps the length, and so the locations.
+        pieces = [Piece(one[1].replace("\\\r\n", " \\\n"), source, *one.span(1)) for one in commands]
+        at = Scalar("", source)
+        code = Str.of(at).join((Str([one]) for one in pieces if _NEEDED.search(one.text)), "\n")
+        run = run_script(at, access, variables, products, code=code)
+        found = api_calls.translate(run.shell)
+        unread = unread_calls((call for call in run.shell.calls if id(call) not in found.done), products)
+        if run.problem or run.shell.abort or any(unread) or any(one.problems for one in found.setups):
+            return None
+        shells = {one.start(): shell[1] or "" for one in commands if (shell := _SHELL.search(one[1]))}
+        # The worst case is that no deletion is run.
+        calls = [(setup, request) for setup in found.setups for request in setup.requests if request.method != "DELETE"]
+        setups = [replace(setup, is_possible=True) for setup in _sections(calls, shells)]
+        project = Project(file, texts={file: text}, setups=setups, covers={file})
+        record_inputs(project, run, found.inputs)
+        return project
 
     def hosts_in(self, text: str) -> set[str]:
         return uri_hosts(text)
@@ -66,31 +87,6 @@ class _Reader:
 
 
 READER = _Reader()
-
-
-def _project(file: str, access: Access, variables: Mapping[str, str], products: Products) -> Project | None:
-    text = decode(access.read(file))[0]
-    if len(text.text) > MAX_CHARACTERS:
-        return None
-    if _OTHER_CODE.search(_COMMAND.sub("", text.text)):
-        return None
-    source, commands = Source(file, text, folder_of(file)), [*_COMMAND.finditer(text.text)]
-    # The replacement keeps the length, and so the locations.
-    pieces = [Piece(one[1].replace("\\\r\n", " \\\n"), source, *one.span(1)) for one in commands]
-    at = Scalar("", source)
-    code = Str.of(at).join((Str([one]) for one in pieces if _NEEDED.search(one.text)), "\n")
-    run = run_script(at, access, variables, products, code=code)
-    found = api_calls.translate(run.shell)
-    unread = unread_calls((call for call in run.shell.calls if id(call) not in found.done), products)
-    if run.problem or run.shell.abort or any(unread) or any(one.problems for one in found.setups):
-        return None
-    shells = {one.start(): shell[1] or "" for one in commands if (shell := _SHELL.search(one[1]))}
-    # The worst case is that no deletion is run.
-    calls = [(setup, request) for setup in found.setups for request in setup.requests if request.method != "DELETE"]
-    setups = [replace(setup, is_possible=True) for setup in _sections(calls, shells)]
-    project = Project(file, texts={file: text}, setups=setups, covers={file})
-    record_inputs(project, run, found.inputs)
-    return project
 
 
 def _sections(calls: Sequence[tuple[Setup, Request]], shells: Mapping[int, str]) -> Iterator[Setup]:

@@ -8,6 +8,7 @@ from typing import TypeAlias
 
 from momlint.base.phrasing import phrase
 from momlint.formats.containers import Request
+from momlint.formats.kubernetes.mappings import build
 from momlint.formats.setups import Setup
 from momlint.products.rabbitmq.packaging.api import API
 from momlint.source.json_values import parse_json
@@ -55,11 +56,7 @@ class Call:
 
     def body(self, entries: Mapping[str, Value]) -> Table:
         """Build a request body from the entries that have a value."""
-        table = Table()
-        for key, value in entries.items():
-            if value is not None:
-                table.put((value if isinstance(value, Scalar) else self.at).with_value(key), value)
-        return table
+        return build(self.at, **entries)
 
     def import_file(self, path: Scalar | None, read: Read, vhost: Scalar | None = None) -> None:
         """Import definitions from a file, or from the standard input if there is no path."""
