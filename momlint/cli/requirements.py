@@ -24,6 +24,8 @@ from momlint.inputs.model import Deployment
 from momlint.inputs.opened import Opened
 from momlint.inputs.opening import open_unit
 from momlint.network.content import ContentNetwork
+from momlint.network.lowering import Lowered
+from momlint.network.publishing import Refusals
 from momlint.products.mqtt.samples import SAMPLE
 from momlint.report.masking import mask
 from momlint.run.checking import Run
@@ -116,16 +118,18 @@ def _topics(opened: Opened, *, is_selected: bool) -> Iterator[str]:
     """Yield the entries of ``topics`` for all topologies of an input. `is_selected` says that ``name`` selects it."""
     complain(*(f"momlint: note: {gap}" for gap in unread_input([opened], topologies_of([opened]))))
     parts = [part.topology for part in topologies_of([opened])]
-    contents = [part.loaded.content for part in topologies_of([opened])]
+    sources = [part.loaded for part in topologies_of([opened])]
     everyone = {broker.id: None for part in parts for broker in part.brokers if broker.part_of is None}
     if is_selected and (deployment := opened.deployment) and len(deployment.loose) + len(deployment.packages) > 1:
         # A file that loses its link becomes another deployment, and a pattern would then silently skip its broker.
         everyone = {}
     taken = {topic.name for part in parts for topic in part.topics}
-    for part, content in zip(parts, contents, strict=True):
+    for part, loaded in zip(parts, sources, strict=True):
+        content = loaded.content
         flows, omitted = (_content_flows(part, content, taken), []) if content else _flows(part, taken)
         taken.update(flow.key for flow in flows)
         names = [broker.id for broker in part.brokers]
+        flows, omitted = (_publishable(found, names, loaded.configuration) for found in (flows, omitted))
         for flow in (*flows, *omitted):
             entry = _entry(flow, names, everyone)
             if SAMPLE.search(entry):
@@ -145,6 +149,18 @@ def _topics(opened: Opened, *, is_selected: bool) -> Iterator[str]:
 
 def _commented(entry: str) -> Iterator[str]:
     return (f"  # {line.removeprefix('  ')}\n" for line in entry.splitlines())
+
+
+def _publishable(flows: Sequence[Flow], names: Sequence[str], configuration: object) -> list[Flow]:
+    """Return the flows without the publishers whose brokers refuse their topics."""
+    if not isinstance(configuration, Lowered):
+        return [*flows]
+    refused = Refusals(configuration.network.peers)
+    narrowed = (
+        flow._replace(publishers=tuple(broker for broker in flow.publishers if not refused.of(names[broker], flow.key)))
+        for flow in flows
+    )
+    return [flow for flow in narrowed if flow.publishers]
 
 
 def _content_flows(topology: Topology, network: ContentNetwork, taken: Collection[str]) -> list[Flow]:

@@ -164,6 +164,7 @@ def settings_of(documents: Sequence[Checked], others: tuple[str, ...], prefixes:
         prefixes=prefixes,
         topics=tuple(name for model in models for name in model.topics or ()),
         required_queues=_required_queues(models),
+        publications=tuple(_publications(models)),
         declares_links=any(model.links for model in models),
         declares_failures=any(model.failures is not None for model in models),
         queues=tuple(
@@ -183,6 +184,13 @@ def _required_subscriptions(models: Sequence[TopologyFile], *, is_partial: bool)
         is_filter = any(has_wildcards(key, syntax) for syntax in WILDCARDS)
         if is_partial or is_filter or topic.arrives_as or topic.never or topic.max_hops is not None:
             yield from ((item, topic.arrives_as or key) for item in topic.subscribers or () if isinstance(item, str))
+
+
+def _publications(models: Sequence[TopologyFile]) -> Iterator[tuple[str, str]]:
+    """Yield each publisher in `topics` with its key, if the entry requires a delivery."""
+    for key, topic in (entry for model in models for entry in (model.topics or {}).items()):
+        if topic is not None and topic.subscribers:
+            yield from ((publisher, key) for publisher in topic.publishers or ())
 
 
 def _required_queues(models: Sequence[TopologyFile]) -> tuple[tuple[str, str], ...]:

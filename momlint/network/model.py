@@ -20,6 +20,13 @@ class NodeId(NamedTuple):
     key: str = ""
 
 
+class Cause(NamedTuple):
+    """A setting that lets a message pass or stops it. `reason` is a clause."""
+
+    at: At
+    reason: str
+
+
 class Node(NamedTuple):
     """A space of topics: a broker, or its virtual host or account `key`. `hosts` are the names that it states."""
 
@@ -32,6 +39,8 @@ class Node(NamedTuple):
     part_of: str | None = None
     #: Whether the broker only refers to the node, which is declared elsewhere.
     external: bool = False
+    #: The first levels of the topics that no client can publish here, each with the setting that prevents it.
+    reserved: tuple[tuple[str, Cause], ...] = ()
 
 
 class Listener(NamedTuple):
@@ -110,13 +119,6 @@ class End(NamedTuple):
 
 
 HERE: Final = End()
-
-
-class Cause(NamedTuple):
-    """A setting that lets a message pass or stops it. `reason` is a clause."""
-
-    at: At
-    reason: str
 
 
 class Passage(NamedTuple):

@@ -79,6 +79,8 @@ class Manifest(NamedTuple):
     topics: tuple[str, ...] = ()
     #: The (broker name or pattern, queue) pairs that `topics` names as subscribers.
     required_queues: tuple[tuple[str, str], ...] = ()
+    #: The (broker name or pattern, key) pairs that `topics` names as the publishers of a required delivery.
+    publications: tuple[tuple[str, str], ...] = ()
     declares_failures: bool = False
     declares_links: bool = False
     #: Whether the file lists the brokers. False for a discovered deployment.

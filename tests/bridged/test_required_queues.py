@@ -5,7 +5,7 @@ import json
 import pytest
 
 import momlint
-from tests.inputs.support import check, mosquitto, verdict, write
+from tests.inputs.support import check, mosquitto, run, verdict, write
 
 
 @pytest.fixture(autouse=True)
@@ -167,3 +167,37 @@ def test_never_covers_the_virtual_hosts_of_a_broker(from_a, from_b, publishers, 
     write({"topology.yaml": f"momlint: 1\ndeployment: deploy\ntopics: {{{topics}}}\n"})
     report = momlint.check("topology.yaml", ignore=["MOM501", "MOM805"])
     assert [finding.code for finding in report.findings] == expected
+
+
+def with_internal_exchange(**more):
+    definitions = json.loads(rabbit(**more))
+    definitions["exchanges"][1]["internal"] = True
+    return json.dumps(definitions, indent=1)
+
+
+@pytest.mark.parametrize(
+    ("key", "publisher", "expected"),
+    [
+        ("inner.order.#", "us", ["publisher-refused"]),
+        ("inner.order.new", "u*", ["publisher-refused"]),
+        ("orders.order.#", "us", []),
+    ],
+)
+def test_a_client_cannot_publish_to_an_internal_exchange(key, publisher, expected):
+    topics = f'"{key}": {{publishers: ["{publisher}"], subscribers: [{{broker: us, queue: billing}}]}}'
+    report = checked({"us.json": with_internal_exchange()}, topics)
+    assert reasons(report) == expected
+    assert [(finding.code, finding.file) for finding in report.findings] == [("MOM803", "us.json")] * len(expected)
+    assert verdict(report).startswith("Proved") == (not expected)
+
+
+def test_init_requires_no_topic_of_an_internal_exchange():
+    shovel = {"src-uri": "amqp://", "src-queue": "billing", "dest-uri": "amqp://us", "dest-exchange": "orders"}
+    parameters = [{"vhost": "/", "component": "shovel", "name": "s", "value": shovel}]
+    write({"eu.json": with_internal_exchange(parameters=parameters), "us.json": rabbit()})
+    code, printed = run("init", "--requirements")
+    assert code == 0
+    assert "orders.order.#" in printed
+    assert "inner" not in printed
+    write({"topology.yaml": printed})
+    assert verdict(check("topology.yaml")).startswith("Proved")

@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
+from collections import defaultdict
+
 from momlint.base.phrasing import phrase
 from momlint.network.locations import Token
-from momlint.network.model import Destination, DestinationKind, NodeId
+from momlint.network.model import Cause, Destination, DestinationKind, NodeId
 from momlint.network.peers import Attachment, Request, Unattached
 from momlint.network.protocols import SEPARATORS
 from momlint.products.builder import BrokerBuilder
@@ -13,6 +15,7 @@ from momlint.products.rabbitmq.forwarding import Forwarding
 from momlint.products.rabbitmq.model import Terminus, rabbit
 from momlint.products.rabbitmq.names import V2_ADDRESS, terminus_of
 from momlint.products.rabbitmq.peers import Use, VhostId, Wiring
+from momlint.products.rabbitmq.topics import Labels
 from momlint.source.gaps import Effect
 
 
@@ -51,6 +54,18 @@ def attach_clients(forwarding: Forwarding) -> None:
             wiring.linker.attachments[request] = Attachment(destination, "amqp", filters, durability=durability)
         else:
             wiring.linker.attachments[request] = Attachment(destination, "amqp", topic=forwarding.topic_of(use))
+
+
+def reserve_internal_exchanges(wiring: Wiring, labels: Labels) -> None:
+    """Record the topics of each internal exchange at its node. Only the broker itself publishes them."""
+    for broker in wiring.brokers:
+        server, reserved = rabbit(broker), defaultdict(list)
+        for vhost in server.definitions.vhosts.values():
+            key = server.keys[vhost.name]
+            for exchange in (exchange for exchange in vhost.exchanges.values() if exchange.internal):
+                why = phrase("internal-exchange", exchange=exchange.name, name=wiring.linker.peers.name(broker.id, key))
+                reserved[key].append((labels.of(("exchange", exchange.name, None)), Cause(exchange.at, why)))
+        broker.nodes = [node._replace(reserved=tuple(reserved[node.key])) for node in broker.nodes]
 
 
 def _kind(wiring: Wiring, use: Use) -> DestinationKind:

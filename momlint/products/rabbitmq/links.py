@@ -13,7 +13,7 @@ from momlint.network.broker import Broker
 from momlint.network.peers import Linked, Peers, Transfer
 from momlint.products.linker import Linker
 from momlint.products.rabbitmq.bindings import check_bindings
-from momlint.products.rabbitmq.clients import admit_clients, attach_clients
+from momlint.products.rabbitmq.clients import admit_clients, attach_clients, reserve_internal_exchanges
 from momlint.products.rabbitmq.cluster_names import check_cluster_names
 from momlint.products.rabbitmq.crossings import crossing_route, forget_crossing_addresses
 from momlint.products.rabbitmq.forwarding import Forwarding
@@ -59,6 +59,7 @@ def link(brokers: Sequence[Broker], peers: Peers) -> Linked:
     forwarding = Forwarding(wiring)
     forwarding.run()
     attach_clients(forwarding)
+    reserve_internal_exchanges(wiring, forwarding.labels)
     forwarding.traffic.report_approximations()
     check_queue_delivery(forwarding)
     _check_vhosts(forwarding, has_links=has_links)
