@@ -15,6 +15,7 @@ from momlint.products.artemis.model import DISCOVERY, Filters, Selector, Server,
 from momlint.products.artemis.uris import parse_uri
 from momlint.products.builder import BrokerBuilder
 from momlint.products.context import Context
+from momlint.products.refused_links import report_missing
 from momlint.products.support import support_of
 from momlint.products.xml_syntax import Element
 from momlint.products.xml_values import XmlConfig
@@ -104,7 +105,7 @@ class Config(XmlConfig):
         """Return the addresses of each static connector or discovery group. An unusable connector has none."""
         found = []
         for group in element.all("discovery-group-ref"):
-            name = group.attributes.get("discovery-group-name", Token("", group.at)).text
+            name = group.attribute("discovery-group-name").text
             key = self.groups.get(name, "")
             self.server.discovers.update([key] if key else [])
             found.append([Address(f"{DISCOVERY} {name[:80]}".strip(), key, None, group.at, DISCOVERY, unknown=True)])
@@ -133,14 +134,9 @@ class Config(XmlConfig):
             message = phrase("connector-not-in-properties", name=name[:80])
             self.incomplete(ref.text.at, message, "declare it here, or keep `broker.properties` next to `broker.xml`")
         elif not self.partial and not self.broker.is_unknown(" ".join(self.connectors), ref.text.at, "connector name"):
-            self.broker.report(
-                "MOM808",
-                ref.text.at,
-                phrase("undeclared-connector", name=name[:80]),
-                "correct the name, or declare it in `connectors`",
-                label="unknown connector",
-                about={"broker": name[:80]},
-            )
+            message = phrase("undeclared-connector", name=name[:80])
+            help_ = "correct the name, or declare it in `connectors`"
+            report_missing(self.broker, Token(name[:80], ref.text.at), message, help_, "unknown connector")
         return None
 
     def addresses(self, uri: Token) -> list[Address]:
@@ -229,10 +225,7 @@ class Config(XmlConfig):
     def limit(self, policy: Element) -> tuple[At, int]:
         """Return the location and value of a policy's ``max-hops``, which defaults to 0."""
         given = policy.attributes.get("max-hops")
-        if given is None:
-            name = policy.attributes.get("name")
-            return policy.at if name is None else name.at, 0
-        return given.at, self.whole("max-hops", given, 0)
+        return (given or policy.attribute("name")).at, self.whole("max-hops", given, 0)
 
     def report_unmodelled(self, element: Element) -> None:
         """Report the transformers of a policy, bridge or divert."""

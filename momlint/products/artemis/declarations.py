@@ -7,6 +7,7 @@ from typing import Final
 from momlint.network.locations import At
 from momlint.network.model import Listener
 from momlint.network.protocols import Protocol
+from momlint.network.topics import has_wildcard
 from momlint.products.artemis.config import Config
 from momlint.products.artemis.durability import REMOVING, declared_durability
 from momlint.products.artemis.model import ANYCAST, MULTICAST, DeclaredQueue, Prefix, Wildcards
@@ -14,7 +15,7 @@ from momlint.products.artemis.routing_types import targets
 from momlint.products.artemis.uris import options, parameters, parse_uri, transport_uri
 from momlint.products.xml_syntax import Element
 
-_ADDRESS_SETTINGS: Final = ("redistribution-delay", "auto-create-addresses", "default-address-routing-type")
+_ADDRESS_SETTINGS: Final = ("redistribution-delay", "auto-create-addresses", "default-address-routing-type", *REMOVING)
 _PROTOCOLS: Final[dict[str, Protocol]] = {
     "AMQP": "amqp10",
     "MQTT": "mqtt",
@@ -95,7 +96,7 @@ def _read_addresses(config: Config, core: Element) -> None:
         types = " ".join(
             [*(child.name for child in address.children), *(value.text.lower() for value in stated if value)]
         )
-        if "cast" in types and name.text and not {"*", "#"} & {*name.text}:
+        if "cast" in types and name.text and not has_wildcard(name.text):
             (config.server.multicast if "multicast" in types else config.server.anycast).add(config.dotted(name.text))
         routing_types = frozenset(kind for kind in (ANYCAST, MULTICAST) if kind in types)
         config.server.addresses[name.text] = routing_types
@@ -132,13 +133,9 @@ def _read_queues(config: Config, core: Element) -> None:
 def _read_address_settings(config: Config, core: Element) -> None:
     for setting in core.all("address-setting"):
         match = setting.attributes.get("match")
-        for name in REMOVING:
-            if match is not None and (value := setting.value(name)) is not None:
-                config.server.removing.setdefault(name, {})[config.wildcards.standard(match.text)] = value
         for name in _ADDRESS_SETTINGS:
             if match is not None and (value := setting.value(name)) is not None:
-                values = config.server.address_settings.setdefault(name, {})
-                values[config.wildcards.standard(match.text)] = value.text.lower()
+                config.server.address_settings.setdefault(name, {})[config.wildcards.standard(match.text)] = value
 
 
 def _backup(core: Element) -> At | None:

@@ -11,6 +11,7 @@ from typing import Final
 from momlint.base.phrasing import phrase
 from momlint.network.locations import Token
 from momlint.network.model import End, Filter, Node, Route
+from momlint.network.topics import has_wildcard
 from momlint.products.artemis.config import Config
 from momlint.products.artemis.ends import Brokers, blocked, filter_for
 from momlint.products.artemis.model import BY_CLUSTER, DIVERTS, Divert, Server, is_match
@@ -66,14 +67,14 @@ def _read_divert(config: Config, element: Element) -> list[Token]:
         return []
     names = (Token(part.strip(), forwarding.at) for part in forwarding.text.split(",") if part.strip())
     targets = [target for target in map(config.pattern, names) if target is not None]
-    if any({"*", "#"} & {*target.text} for target in (source, *targets)):
+    if any(has_wildcard(target.text) for target in (source, *targets)):
         config.incomplete(source.at, phrase("wildcard-divert"))
         return []
     exclusive = config.truth("exclusive", element.value("exclusive"), default=False) and selector is None
     if bridges := config.bridged_diverts.get(id(element)):
         config.server.diverts.append(Divert(source, exclusive, tuple(bridges), config.dotted(forwarding.text)))
         return []
-    name = element.attributes.get("name", Token("divert", element.at))
+    name = element.attribute("name", "divert")
     config.add_selector(selector, name.at)
     filters = (Filter(source.text, source.text, target.text, source.at) for target in targets)
     routes = [_local_route(config, name, (entry,), outward=True) for entry in filters]

@@ -14,6 +14,7 @@ from momlint.products.builder import BrokerBuilder
 from momlint.products.rabbitmq.declarations import Vhost
 from momlint.products.rabbitmq.json_objects import JsonObject
 from momlint.products.rabbitmq.model import rabbit
+from momlint.products.refused_links import report_missing
 from momlint.source.template_variables import unknown_names
 from momlint.source.values import Table
 
@@ -42,11 +43,9 @@ def check_bindings(broker: BrokerBuilder, vhost: Vhost, client_keys: Collection[
             message = phrase("ignored-header", header=header.text[:80])
             help_ = "set `x-match` to `all-with-x` or `any-with-x`, which need RabbitMQ 3.10"
             broker.report("MOM805", header.at, message, help_, label="never used")
-        elif source.kind == "direct" and binding.key.text not in fixed:
-            policy = vhost.policy(source.name, "exchanges")
-            # A federated exchange passes its binding keys to the upstream, which may be a topic exchange.
-            if not (policy and policy.federates):
-                check_direct_key(broker, binding.key, source.name)
+        # A federated exchange passes its binding keys to the upstream, which may be a topic exchange.
+        elif source.kind == "direct" and binding.key.text not in fixed and not vhost.is_federated(source.name):
+            check_direct_key(broker, binding.key, source.name)
 
 
 def ignored_header(binding: JsonObject) -> Token | None:
@@ -64,10 +63,7 @@ def report_undeclared(
     """Report a reference to an undeclared object, unless unknown input could declare it. Return whether it did."""
     if rabbit(broker).definitions.partial or unknown_names(token.text):
         return False
-    help_ = f"correct the name, or declare the {what}"
-    broker.report(
-        "MOM808", token.at, message, help_, label="not declared", about={"broker": token.text}, severity=severity
-    )
+    report_missing(broker, token, message, f"correct the name, or declare the {what}", "not declared", severity)
     return True
 
 

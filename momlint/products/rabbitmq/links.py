@@ -13,13 +13,13 @@ from momlint.network.broker import Broker
 from momlint.network.peers import Linked, Peers, Transfer
 from momlint.products.linker import Linker
 from momlint.products.rabbitmq.bindings import check_bindings
-from momlint.products.rabbitmq.clients import admit_clients, attach_clients
-from momlint.products.rabbitmq.cluster_names import ClusterNames
+from momlint.products.rabbitmq.clients import admit_clients, attach_clients, reserve_internal_exchanges
+from momlint.products.rabbitmq.cluster_names import check_cluster_names
 from momlint.products.rabbitmq.crossings import crossing_route, forget_crossing_addresses
 from momlint.products.rabbitmq.forwarding import Forwarding
 from momlint.products.rabbitmq.handshakes import check_schemes
 from momlint.products.rabbitmq.losses import find_losses
-from momlint.products.rabbitmq.model import packaging_problems, rabbit
+from momlint.products.rabbitmq.model import has_unread_packaging, rabbit
 from momlint.products.rabbitmq.peers import Move, Pull, Use, VhostId, Wiring
 from momlint.products.rabbitmq.permissions import apply_permissions
 from momlint.products.rabbitmq.plugins import check_plugins
@@ -27,7 +27,6 @@ from momlint.products.rabbitmq.policies import check_policies
 from momlint.products.rabbitmq.queue_delivery import check_queue_delivery
 from momlint.products.rabbitmq.queues import check_federated_queues, merge_competing_shovels
 from momlint.products.rabbitmq.run_time import dead_letter_shovel_queues, federate_run_time_objects
-from momlint.source.gaps import is_unread
 
 
 def transfers(brokers: Sequence[Broker], peers: Peers) -> Iterator[Transfer]:
@@ -36,12 +35,7 @@ def transfers(brokers: Sequence[Broker], peers: Peers) -> Iterator[Transfer]:
         return
     wiring = _wire(brokers, peers)
     apply_permissions(wiring)
-    for broker in wiring.brokers:
-        broker.routes = []
-    for move in wiring.crossings:
-        move.broker.routes.append(crossing_route(wiring, move))
-    for broker in wiring.brokers:
-        yield from (Transfer(broker.id, route) for route in broker.routes)
+    yield from (Transfer(move.broker.id, crossing_route(wiring, move)) for move in wiring.crossings)
 
 
 def link(brokers: Sequence[Broker], peers: Peers) -> Linked:
@@ -65,15 +59,14 @@ def link(brokers: Sequence[Broker], peers: Peers) -> Linked:
     forwarding = Forwarding(wiring)
     forwarding.run()
     attach_clients(forwarding)
+    reserve_internal_exchanges(wiring, forwarding.labels)
     forwarding.traffic.report_approximations()
     check_queue_delivery(forwarding)
     _check_vhosts(forwarding, has_links=has_links)
     for broker in linker.brokers:
         check_plugins(broker, linker)
         check_schemes(broker, linker)
-    names = ClusterNames(forwarding)
-    names.check_names()
-    names.check_paths()
+    check_cluster_names(forwarding)
     return linker.build()
 
 
@@ -82,10 +75,7 @@ def _wire(brokers: Sequence[Broker], peers: Peers) -> Wiring:
     linker = Linker(brokers, peers)
     for broker in linker.brokers:
         broker.settings = server = rabbit(broker).copy(broker)
-        # A command that was not evaluated may declare anything.
-        plugin_gap = server.node and server.node.plugin_gap
-        has_gap = any(is_unread(problem) and problem != plugin_gap for problem in packaging_problems(broker))
-        server.definitions.partial |= server.definitions.open and has_gap
+        server.definitions.partial |= server.definitions.open and has_unread_packaging(broker)
     wiring = Wiring(linker)
     wiring.resolve()
     forget_crossing_addresses(wiring)

@@ -13,7 +13,7 @@ from typing import Any
 from momlint.base.phrasing import phrase
 from momlint.findings import Claim, Fix
 from momlint.network.locations import Token
-from momlint.network.topics import EVERYTHING, TooMany, Words, covered, example, literal, meet
+from momlint.network.topics import EVERYTHING, TooMany, Words, covered, example, literal, may_meet
 from momlint.products.builder import BrokerBuilder
 from momlint.products.rabbitmq.bindings import similar_name
 from momlint.products.rabbitmq.dead_letter_cycles import CycleSearch
@@ -48,7 +48,8 @@ class _Losses:
         self.consumed = consumed
         self.routing = Routing(vhost, tapped)
         self.to_queues = self.routing.flows(QUEUES)
-        self.tapped = tapped | self._federated()
+        # Other brokers often use federated exchanges as upstreams, so those need no local queue.
+        self.tapped = tapped | {*filter(vhost.is_federated, vhost.exchanges)}
         definitions = rabbit(broker).definitions
         self.has_bindings = definitions.has_bindings
         self.lists_exchanges = not definitions.open or any(one.declared for one in vhost.exchanges.values())
@@ -60,15 +61,6 @@ class _Losses:
         for binding in vhost.bindings:
             if not binding.to_exchange:
                 self.bindings_to[binding.destination.text].append(binding)
-
-    def _federated(self) -> set[str]:
-        """Return the federated exchanges. Other brokers often use these as upstreams, so they need no local queue."""
-        found = set()
-        for exchange in self.vhost.exchanges.values():
-            policy = self.vhost.policy(exchange.name, "exchanges")
-            if policy is not None and policy.federates:
-                found.add(exchange.name)
-        return found
 
     def run(self, dead: list[Queue], alternate: list[Exchange]) -> None:
         for exchange in alternate:
@@ -87,6 +79,13 @@ class _Losses:
     def report(self, token: Token, message: str, help_: str, label: str, **more: Any) -> None:
         self.broker.report("MOM811", token.at, message, help_, label=label, about={"broker": token.text}, **more)
 
+    def _report_undeclared(self, name: Token, message: str, what: str) -> None:
+        self.report(name, message, f"correct the name, or declare the {what}", "not declared")
+
+    def _report_unbound(self, exchange: Token, message: str) -> None:
+        if self.has_bindings:
+            self.report(exchange, message, f"bind a queue to `{exchange.text}`", "nothing is bound to it")
+
     def _is_unknown(self, target: Exchange | None) -> bool:
         """Return whether an application may declare an exchange, and bind to it."""
         return not self.lists_exchanges if target is None else target.assumed
@@ -98,27 +97,19 @@ class _Losses:
         if self._is_unknown(target):
             return
         if target is None:
-            self.report(
-                token,
-                phrase("undeclared-alternate-exchange", name=token.text, exchange=exchange.name),
-                "correct the name, or declare the exchange",
-                "not declared",
-            )
+            message = phrase("undeclared-alternate-exchange", name=token.text, exchange=exchange.name)
+            self._report_undeclared(token, message, "exchange")
             return
         taken = self.routing.bound(exchange.name)
-        if exchange.name in self.tapped or target.name in self.tapped or self._routes_everything(exchange, taken):
+        if self.tapped & {exchange.name, target.name} or (exchange.routes_by_key and covered(EVERYTHING, taken)):
             return
         caught = [flow.pattern for flow in self.to_queues.get(("exchange", target.name), ())]
         if not caught:
-            if self.has_bindings:
-                self.report(
-                    token,
-                    phrase("unbound-alternate-exchange", target=target.name, exchange=exchange.name),
-                    f"bind a queue to `{target.name}`",
-                    "nothing is bound to it",
-                )
+            self._report_unbound(
+                token, phrase("unbound-alternate-exchange", target=target.name, exchange=exchange.name)
+            )
             return
-        if exchange.kind not in ("topic", "direct", "fanout") or target.kind != "direct":
+        if not exchange.routes_by_key or target.kind != "direct":
             return
         others = self._ring(exchange)
         if any(one.at > token.at for one in others):
@@ -151,11 +142,6 @@ class _Losses:
             one = following
         return []
 
-    def _routes_everything(self, exchange: Exchange, taken: list[Words]) -> bool:
-        if exchange.kind not in ("topic", "direct", "fanout"):
-            return False
-        return covered(EVERYTHING, taken)
-
     def dead(self, queue: Queue) -> bool:
         """Report and return whether all of a queue's dead-lettered messages are lost."""
         token = queue.dead
@@ -166,27 +152,17 @@ class _Losses:
         if self._is_unknown(target):
             return False
         if target is None:
-            self.report(
-                token,
-                phrase("undeclared-dead-letter-exchange", name=token.text, queue=queue.name),
-                "correct the name, or declare the exchange",
-                "not declared",
-            )
+            message = phrase("undeclared-dead-letter-exchange", name=token.text, queue=queue.name)
+            self._report_undeclared(token, message, "exchange")
             return True
-        if self.routing.cut or target.name in self.tapped or target.kind not in ("topic", "direct", "fanout"):
+        if self.routing.cut or target.name in self.tapped or not target.routes_by_key:
             return False
         caught = [flow.pattern for flow in self.to_queues.get(("exchange", target.name), ())]
         if not caught:
-            if self.has_bindings:
-                self.report(
-                    token,
-                    phrase("unbound-dead-letter-exchange", target=target.name, queue=queue.name),
-                    f"bind a queue to `{target.name}`",
-                    "nothing is bound to it",
-                )
+            self._report_unbound(token, phrase("unbound-dead-letter-exchange", target=target.name, queue=queue.name))
             return self.has_bindings
         keys = self.keys(queue)
-        if self._meets(keys, caught):
+        if may_meet(keys, caught):
             if queue.dead_key is None:
                 self._partial_loss(queue, token, caught)
             return False
@@ -231,19 +207,8 @@ class _Losses:
             return False
         if rabbit(self.broker).definitions.open and not similar_name(key.text, self.vhost.queues):
             return False
-        self.report(
-            key,
-            phrase("undeclared-dead-letter-queue", key=key.text, queue=queue.name),
-            "correct the name, or declare the queue",
-            "not declared",
-        )
+        self._report_undeclared(key, phrase("undeclared-dead-letter-queue", key=key.text, queue=queue.name), "queue")
         return True
-
-    def _meets(self, keys: list[Words], caught: list[Words]) -> bool:
-        try:
-            return meet(keys, caught)
-        except TooMany:
-            return True
 
     def keys(self, queue: Queue) -> list[Words]:
         """Return the routing keys that a queue's dead-lettered messages can have."""

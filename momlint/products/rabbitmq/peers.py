@@ -16,10 +16,12 @@ from momlint.products.builder import BrokerBuilder
 from momlint.products.linker import Linker
 from momlint.products.rabbitmq.bindings import check_direct_key
 from momlint.products.rabbitmq.clusters import merge_nodes
-from momlint.products.rabbitmq.declarations import Vhost
+from momlint.products.rabbitmq.declarations import Definitions, Vhost
 from momlint.products.rabbitmq.model import Federation, ShovelLink, Terminus, at_self, rabbit, upstream_vhost
 from momlint.products.rabbitmq.own_host import is_own_host
+from momlint.products.rabbitmq.settings import report_idle
 from momlint.products.rabbitmq.static_shovels import declare_at
+from momlint.products.refused_links import report_missing
 
 
 class VhostId(NamedTuple):
@@ -157,9 +159,13 @@ class Wiring:
         vhost = self.vhost(spot)
         return vhost is not None and name in vhost.queues and vhost.queues[name].kind == "streams"
 
+    def definitions(self, spot: VhostId) -> Definitions | None:
+        """Return the definitions of the cluster that has a virtual host, or None if it is external."""
+        return None if spot.broker is None else rabbit(self.leaders[spot.broker]).definitions
+
     def is_partial(self, spot: VhostId) -> bool:
         """Return whether a virtual host may have objects that its definitions do not declare."""
-        definitions = None if spot.broker is None else rabbit(self.leaders[spot.broker]).definitions
+        definitions = self.definitions(spot)
         return definitions is None or definitions.partial or definitions.open
 
     def spot(self, broker: BrokerBuilder, address: Address | None, vhost: str) -> VhostId:
@@ -191,9 +197,8 @@ class Wiring:
 
     def vhost(self, spot: VhostId) -> Vhost | None:
         """Return the declarations of a virtual host, or None if it is external."""
-        if spot.broker is None:
-            return None
-        return rabbit(self.leaders[spot.broker]).definitions.vhosts.get(spot.vhost)
+        definitions = self.definitions(spot)
+        return definitions.vhosts.get(spot.vhost) if definitions else None
 
     def known_objects(self, spot: VhostId) -> Vhost | None:
         """Return the declarations of a virtual host, including those that static shovels make on an external one."""
@@ -232,14 +237,9 @@ class Wiring:
             self.no_vhost(broker, federation.upstream.uris[0].at, source)
             return
         if federation.what == "exchange" and federation.upstream.hops < 1:
-            broker.report(
-                "MOM805",
-                federation.upstream.at,
-                phrase("zero-max-hops", upstream=federation.upstream.name),
-                "set `max-hops` to 1, the default, to receive messages that are published at the upstream",
-                label="no hops allowed",
-                about={"filter": ""},
-            )
+            message = phrase("zero-max-hops", upstream=federation.upstream.name)
+            help_ = "set `max-hops` to 1, the default, to receive messages that are published at the upstream"
+            report_idle(broker, federation.upstream.at, message, help_, "no hops allowed")
             return
         if source == target:
             broker.incomplete(
@@ -257,51 +257,22 @@ class Wiring:
     def no_vhost(self, broker: BrokerBuilder, at: At, spot: VhostId) -> None:
         """Report a URI whose virtual host is not declared."""
         assert spot.broker is not None
-        broker.report(
-            "MOM808",
-            at,
-            phrase("undeclared-virtual-host", vhost=spot.vhost, file=self.leaders[spot.broker].file),
-            "correct the path of the URI, or declare the virtual host",
-            label="not declared",
-            about={"broker": spot.vhost},
-        )
+        message = phrase("undeclared-virtual-host", vhost=spot.vhost, file=self.leaders[spot.broker].file)
+        help_ = "correct the path of the URI, or declare the virtual host"
+        report_missing(broker, Token(spot.vhost, at), message, help_, "not declared")
 
     def check_exchange(self, broker: BrokerBuilder, token: Token, spot: VhostId) -> bool:
         """Return whether an exchange may exist in a virtual host. Report MOM808 if it does not."""
         there = self.vhost(spot)
         if spot.broker is None or there is None or self.is_partial(spot) or token.text in there.exchanges:
             return True
-        file = self.leaders[spot.broker].file
-        broker.report(
-            "MOM808",
-            token.at,
-            phrase("undeclared-remote-exchange", name=token.text, file=file),
-            "correct the name, or declare the exchange",
-            label="not declared",
-            about={"broker": token.text},
-        )
+        message = phrase("undeclared-remote-exchange", name=token.text, file=self.leaders[spot.broker].file)
+        report_missing(broker, token, message, "correct the name, or declare the exchange", "not declared")
         return False
 
     def add_shovel(self, broker: BrokerBuilder, shovel: ShovelLink) -> None:
         """Resolve a shovel, or report why it carries nothing."""
-        ends: list[VhostId | None] = []
-        for end in (shovel.source, shovel.target):
-            if foreign := self._foreign(broker, end):
-                ends.append(VhostId(None, end.written, foreign=foreign))
-                continue
-            spot = self.spot(broker, end.address, end.vhost)
-            there = self.vhost(spot)
-            if spot.broker is not None and there is None:
-                self.no_vhost(broker, shovel.route.at if end.address is None else end.address.at, spot)
-                ends.append(None)
-                continue
-            if end.what == "exchange" and not self.check_exchange(broker, end.name, spot):
-                ends.append(None)
-                continue
-            if there is not None and end is shovel.source and end.what == "exchange":
-                self.check_key(broker, end, there)
-            ends.append(spot)
-        source, target = ends
+        source, target = (self._shovel_end(broker, shovel, end) for end in (shovel.source, shovel.target))
         if source is None or target is None:
             return
         if source.foreign or target.foreign:
@@ -316,6 +287,21 @@ class Wiring:
             help_ = "add the definitions of either broker, and list its `hosts` in a topology file"
             broker.incomplete(shovel.route.at, phrase("external-shovel"), help_)
 
+    def _shovel_end(self, broker: BrokerBuilder, shovel: ShovelLink, end: Terminus) -> VhostId | None:
+        """Return the virtual host at one end of a shovel. Report a missing one or a missing exchange."""
+        if foreign := self._foreign(broker, end):
+            return VhostId(None, end.written, foreign=foreign)
+        spot = self.spot(broker, end.address, end.vhost)
+        there = self.vhost(spot)
+        if spot.broker is not None and there is None:
+            self.no_vhost(broker, (end.address or shovel.route).at, spot)
+            return None
+        if end.what == "exchange" and not self.check_exchange(broker, end.name, spot):
+            return None
+        if there is not None and end is shovel.source and end.what == "exchange":
+            self.check_key(broker, end, there)
+        return spot
+
     def check_key(self, broker: BrokerBuilder, end: Terminus, there: Vhost) -> None:
         """Report a shovel whose source exchange needs a binding key and has none (MOM805)."""
         exchange = there.exchanges.get(end.name.text)
@@ -325,14 +311,8 @@ class Wiring:
         if kind not in ("topic", "direct") or (end.key is not None and end.key.text):
             return
         every = "#" if kind == "topic" else "<key>"
-        broker.report(
-            "MOM805",
-            end.name.at if end.key is None else end.key.at,
-            phrase("shovel-without-key", exchange=end.name.text),
-            f'add `"src-exchange-key": "{every}"`',
-            label="no key",
-            about={"filter": ""},
-        )
+        message = phrase("shovel-without-key", exchange=end.name.text)
+        report_idle(broker, (end.key or end.name).at, message, f'add `"src-exchange-key": "{every}"`', "no key")
 
     def merge_duplicates(self) -> None:
         """Keep one of several upstreams for the same exchange. They share a queue, so a message crosses only once."""
