@@ -106,3 +106,29 @@ def test_edits_agree_with_ansible():
     assert {path: settings(text) for path, text in files.items()} == {
         str(path): settings(Path(path).read_text()) for path in paths
     }
+
+
+@pytest.mark.parametrize("unit", ["mosquitto.service.d/override.conf", "bus.service"])
+@pytest.mark.parametrize("is_template", [False, True])
+@pytest.mark.parametrize(
+    ("started", "written", "expected"),
+    [
+        (MAIN, {}, []),
+        ("/opt/x/other.d/file.conf", {}, ["MOM816 note"]),
+        ("/opt/x/file.ini", {"/opt/x/file.ini": TO_B}, ["MOM816 note"]),
+    ],
+)
+def test_a_systemd_unit_selects_the_config(unit, is_template, started, written, expected):
+    path, text = f"/etc/systemd/system/{unit}", "[Service]\nExecStart=\nExecStart=/usr/sbin/mosquitto -c {{ conf }}\n"
+    install = {"template": {"src": "unit.j2", "dest": path}} if is_template else copy(path, text)
+    write({"templates/unit.j2": text})
+    deploy([copy(MAIN, LISTENER), *(copy(*file) for file in written.items()), install | {"vars": {"conf": started}}])
+    assert codes(check()) == expected
+
+
+def test_a_loop_through_the_file_of_a_systemd_override():
+    started = "/opt/x/other.d/file.conf"
+    override = f"[Service]\nExecStart=\nExecStart=/usr/sbin/mosquitto -c {started}\n"
+    unit = copy("/etc/systemd/system/mosquitto.service.d/override.conf", override)
+    deploy([copy(MAIN, "listener 1884\n"), copy(started, LISTENER + TO_B), unit])
+    assert codes(check()) == ["MOM801 error"]

@@ -54,6 +54,8 @@ class Outline:
     call: Call | None = None
     #: Whether its text has a command or a request that defines links.
     has_links: bool = False
+    #: The commands that it writes to a systemd unit and that may start a broker.
+    starts: list[str] = field(default_factory=list)
     is_play: bool = False
     #: Whether it depends on the folders around its role.
     searches: bool = False

@@ -76,12 +76,16 @@ class Host:
     requests: dict[str, list[Request]] = field(default_factory=lambda: defaultdict(list))
     #: The edits, which also apply to a file that only another playbook installs.
     edits: tuple[Edit, ...] = ()
+    #: The config files that systemd units start a broker with, each with its gap in case no task writes it.
+    started: dict[str, Problem] = field(default_factory=dict)
 
     def copy(self) -> Host:
         """Return a host that later tasks can change without changing this one."""
         requests = defaultdict(list, {kind: [*calls] for kind, calls in self.requests.items()})
         files, unknown, blocks = {**self.files}, {**self.unknown}, {**self.blocks}
-        return Host({*self.addresses}, files, unknown, self.expected, set(), blocks, requests, self.edits)
+        return Host(
+            {*self.addresses}, files, unknown, self.expected, set(), blocks, requests, self.edits, {**self.started}
+        )
 
     @property
     def is_configured(self) -> bool:

@@ -29,6 +29,7 @@ from momlint.formats.ansible.task_syntax import (
     loop_key,
     path_arguments,
 )
+from momlint.formats.ansible.units import start_commands
 from momlint.formats.ansible.variables import Fixed
 from momlint.source.jinja.limits import MAX_SIZE
 from momlint.source.jinja.unknown import Unknown
@@ -239,6 +240,8 @@ class Outlines(Definitions):
         keys = (*_DESTINATION, "src", "args", FREE_FORM) if is_modelled else path_arguments(arguments)
         texts = texts_of([arguments.get(key) for key in keys])
         outline.writes |= texts
+        if any(".service" in text for text in texts):
+            self._unit(outline, call, folders)
         outline.has_broker |= bool(self.repository.broker_word.search(call.module))
         path = destination.value if destination else ""
         name = wildcards(path).rpartition("/")[2]
@@ -272,6 +275,14 @@ class Outlines(Definitions):
             places += search_paths(source, folders, kind, source.value) if not files else []
             files = [*(files or ()), *(file for place in places for file in self.repository.walk(place))]
             outline.has_broker = any(self._is_config(file, path if CONFIG.search(path) else "") for file in files)
+
+    def _unit(self, outline: Outline, call: Call, folders: Folders) -> None:
+        source, kind = _first(call.arguments, "src"), "templates" if call.module == "template" else "files"
+        files = (self._find(source, folders, kind) if source else None) or ()
+        texts = (*sorted(texts_of(call.arguments)), *map(self.repository.preview, files))
+        outline.starts += (command for text in texts for command in start_commands(text, self.repository))
+        outline.has_broker |= bool(outline.starts)
+        outline.searches |= not all(file.startswith(f"{folders[0]}/") for file in files)
 
     def _is_config(self, file: str, destination: str) -> bool:
         key = file, os.path.basename(destination or self.repository.products.without_template_suffix(file))

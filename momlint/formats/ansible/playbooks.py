@@ -35,6 +35,7 @@ from momlint.formats.ansible.task_syntax import (
     Call,
     loop_key,
 )
+from momlint.formats.ansible.units import record_start
 from momlint.formats.ansible.variables import Evaluation, Fixed, Layer
 from momlint.source.jinja.filters import to_bool
 from momlint.source.jinja.unknown import Unknown, unknown_name
@@ -436,6 +437,8 @@ class Run:
         if modules:
             load(modules.apply)(task, host.requests[modules.product])
             return True
+        for command in outline.starts:
+            record_start(command, task, host)
         if task.module in file_modules.MODULES:
             is_applied = file_modules.apply(task, host)
         else:

@@ -313,6 +313,7 @@ def _variants(runs: dict[str, Run]) -> Iterator[tuple[str, dict[str, Host]]]:
                 hosts[name].addresses |= host.addresses
                 hosts[name].files |= {path: file for path, file in host.files.items() if not file.is_partial}
                 hosts[name].unknown |= host.unknown
+                hosts[name].started |= host.started
                 for kind, requests in host.requests.items():
                     hosts[name].requests[kind] += requests
         for name, host in (item for run in runs.values() for item in run.hosts.items()):

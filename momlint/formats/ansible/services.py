@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import posixpath
 from collections import defaultdict
-from collections.abc import Iterator
+from collections.abc import Collection, Iterator
 
 from momlint.base.access import Access
 from momlint.base.loading import load
@@ -24,10 +24,11 @@ _UNKNOWN = Installation("", "/etc")
 
 def add_services(project: Project, name: str, host: Host, access: Access, products: Products) -> None:
     """Add one service for each broker on a host. They share the host's addresses."""
-    for problem in host.unknown.values():
+    files = _with_packaged_files(host, products)
+    brokers = list(_brokers(files, host.started, products))
+    unread = {path: gap for path, gap in host.started.items() if all(path != main for _, main in brokers)}
+    for problem in (unread | host.unknown).values():
         project.problems += [] if problem in project.problems else [problem]
-    files = _with_packaged_files(host.files, products)
-    brokers = list(_brokers(files, products))
     for modules in products.ansible.modules:
         if host.requests[modules.product] and all(kind != modules.product for kind, _ in brokers):
             brokers.append((modules.product, modules.config))
@@ -64,15 +65,18 @@ def add_services(project: Project, name: str, host: Host, access: Access, produc
         project.services.append(service)
 
 
-def _with_packaged_files(files: dict[str, Installed], products: Products) -> dict[str, Installed]:
+def _with_packaged_files(host: Host, products: Products) -> dict[str, Installed]:
+    files = host.files
     for kind, installation in products.ansible.installations.items():
         if installation.with_packaged_files:
             own = [path for path, file in files.items() if product_of(path, file.text, products) == kind]
+            # A file that a unit names is a main file, even in a folder such as `conf.d`.
+            own = [path for path in own if path not in host.started or ".d/" not in path]
             files = load(installation.with_packaged_files)(files, own)
     return files
 
 
-def _brokers(files: dict[str, Installed], products: Products) -> Iterator[tuple[str, str]]:
+def _brokers(files: dict[str, Installed], started: Collection[str], products: Products) -> Iterator[tuple[str, str]]:
     """Yield the product and main file of each broker."""
     paths: dict[str, list[str]] = defaultdict(list)
     for path, file in sorted(files.items(), key=lambda item: (not item[0].endswith((".conf", ".xml")), item[0])):
@@ -80,7 +84,8 @@ def _brokers(files: dict[str, Installed], products: Products) -> Iterator[tuple[
             paths[kind].append(path)
     included = {posixpath.basename(name) for name in included_paths(files.values())}
     for kind, own in paths.items():
-        mains = [path for path in own if included.isdisjoint(path.split("/")[-2:]) and ".d/" not in path] or own[:1]
+        fragments = {path for path in own if ".d/" in path or not included.isdisjoint(path.split("/")[-2:])}
+        mains = [path for path in own if path in started or path not in fragments] or own[:1]
         installation = products.ansible.installations.get(kind, _UNKNOWN)
         if installation.main:
             mains = [path for path in mains if path.endswith(f"/{installation.main}")] or mains[:1]
