@@ -40,6 +40,11 @@ def unknown_names(text: str) -> list[str]:
     return [_name(match) for match in PLACEHOLDER.finditer(text)] if MAY_BE_TEMPLATE(text) else []
 
 
+def unknown_lines(text: str) -> list[str]:
+    """Return the names of the ``${NAME}`` placeholders that start a line, and so may stand for any settings."""
+    return re.findall(r"(?m)^[ \t]*\$\{([^{}\n]+)\}", text)
+
+
 def depends_on(what: str, name: str) -> str:
     """Return the message that `what` is unknown.
 

@@ -190,3 +190,19 @@ def test_an_unlisted_construct_decides_only_on_the_path_to_a_link(seed):
 )
 def test_the_values_that_another_file_passes_are_checked(files, expected):
     assert verdict_of(script("K=${KEY:-none}", 'link west east "${1:-$K}"') | files) == expected
+
+
+@pytest.mark.parametrize(
+    ("image", "start", "path"),
+    [
+        ("rabbitmq", "rabbitmq-server", "/etc/rabbitmq/rabbitmq.conf"),
+        ("rabbitmq", "rabbitmq-server", "/etc/rabbitmq/advanced.config"),
+        ("eclipse-mosquitto", "mosquitto -c /etc/mosquitto.conf", "/etc/mosquitto.conf"),
+    ],
+)
+@pytest.mark.parametrize("content", ['echo "$(fetch)"', 'echo "$CONFIG"', "printf %b $CONFIG"])
+def test_a_start_script_overwrites_a_config_with_unknown_content(image, start, path, content):
+    service = f"{{image: {image}, entrypoint: /start.sh, volumes: ['./start.sh:/start.sh']}}"
+    proved = script() | {"compose.yaml": f"services: {{broker: {service}}}\n"}
+    known, unknown = (f"#!/bin/sh\n{command} > {path}\nexec {start}\n" for command in ("echo", content))
+    assert_decides(proved | {"start.sh": known}, {"start.sh": unknown})

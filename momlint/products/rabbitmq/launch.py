@@ -24,7 +24,7 @@ from momlint.products.text import read_text
 from momlint.source.files import File
 from momlint.source.gaps import gap
 from momlint.source.origin import Sourced
-from momlint.source.template_variables import expand, unknown_names
+from momlint.source.template_variables import depends_on, expand, unknown_lines, unknown_names
 
 _SIGNATURE: Final = Signature(
     image=r"rabbitmq",
@@ -54,6 +54,9 @@ def launch(container: Container, context: Context) -> BrokerBuilder | None:
     if not startup.runs_product():
         return None
     configs = _config_files(startup)
+    for path, file in configs:
+        for name in unknown_lines(file.data.decode("latin-1"))[:1]:
+            startup.gap(container.service, depends_on(f"the content of `{path}`", name))
     settings = {
         key: value for path, file in configs if path.endswith(".conf") for key, value in _settings(file, context)
     }

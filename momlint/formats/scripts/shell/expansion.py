@@ -54,8 +54,8 @@ def expand_fields(shell: Shell, words: Iterable[Word]) -> list[Str]:
                     field = field.unknown(OUTPUT)
                 elif is_pattern and not names and "nullglob" in shell.state.options:
                     continue
-                # An unset variable gives no argument, but `echo` may write it to a config, where it is unknown.
-                is_kept = any(chunk.quoted for chunk in chunks) or (fields and fields[0].value == "echo")
+                # An unset variable gives no argument, but it is unknown if a command prints it to a config.
+                is_kept = any(chunk.quoted for chunk in chunks) or (fields and fields[0].value in ("echo", "printf"))
                 if names or field.settled != "" or not field.value or is_kept:
                     fields += [field.with_value(name) for name in names] or [field]
     return fields
