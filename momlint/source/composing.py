@@ -87,30 +87,32 @@ class _Composer:
         #: A synthetic line that is parsed before the text.
         self.header = ""
         self._stop = len(text.text) if stop is None else stop
-        self._libyaml = load_libyaml()
+        self._yaml = load_libyaml()
         self._alias_nodes = 0
         # The first line number and character offset of the current chunk.
         self._base_line = 0
         self._base_index = 0
-        # The state of the current document.
-        self._region = Region(0)
+        self._mappings = Mappings(file, most_merged(text, limits), Region(0))
+        self._open_document(0)
+
+    # -- documents ------------------------------------------------------------------------------------------
+
+    def _open_document(self, line: int) -> None:
+        """Reset the state of the current document."""
+        self._region = Region(line)
         self._top: list[Node | AliasUse] = []
         self._stack: list[SequenceNode | MappingNode] = []
         self._anchors: dict[str, Node] = {}
         self._anchor_places: dict[str, Span] = {}
         self._unusual: set[int] = set()
-        self._mappings = Mappings(file, most_merged(text, limits), self._region)
+        self._mappings.open_document(self._region)
         self._measured: dict[int, tuple[int, int]] = {}
-
-    # -- documents ------------------------------------------------------------------------------------------
 
     def run(self, index: int) -> int | None:
         """Parse from the line that starts at offset `index`. Return the offset to resume at after an error, or None."""
         self._base_index = index - len(self.header)
         self._base_line = (self.text.place(index)[0] if index else 0) - bool(self.header)
-        feed = Feed(self.text.parsed, index, self._stop)
-        parser = self._libyaml.parser(feed.with_header(self.header) if self.header else feed)
-        get_event = parser.get_event
+        get_event = self._yaml.cyaml.CParser(Feed(self.text.parsed, index, self._stop, self.header)).get_event
         restore = self.text.restore
         if restore is not None:
             get_event = self._restoring(get_event, restore)
@@ -118,7 +120,7 @@ class _Composer:
         in_document = False
         try:
             while (event := get_event()) is not None:
-                if event.__class__ is not self._libyaml.document_start:
+                if event.__class__ is not self._yaml.DocumentStartEvent:
                     continue
                 start: Any = event.start_mark
                 last_line = start.line + self._base_line
@@ -130,7 +132,7 @@ class _Composer:
         except Abandoned as stop:
             self._fail(stop.problem)
             return self._next_start(max(stop.line, last_line + 1))
-        except self._libyaml.error as error:
+        except self._yaml.YAMLError as error:
             # Imported late, because only invalid files need it.
             from momlint.source.syntax import explain, line_of
 
@@ -160,16 +162,6 @@ class _Composer:
                 return self.text.starts[line]
         self._open_document(line if previous is not None else self._base_line)
         return None
-
-    def _open_document(self, line: int) -> None:
-        self._region = Region(line)
-        self._top = []
-        self._stack = []
-        self._anchors = {}
-        self._anchor_places = {}
-        self._unusual = set()
-        self._mappings.open_document(self._region)
-        self._measured = {}
 
     def _close_document(self, explicit: bool) -> None:
         region = self._region
@@ -207,7 +199,7 @@ class _Composer:
         return None if match is None else match.start()
 
     def _restoring(self, get_event: Callable[[], Any], restore: Callable[[str], str]) -> Callable[[], Any]:
-        scalar = self._libyaml.scalar
+        scalar = self._yaml.ScalarEvent
 
         def get() -> Any:
             event = get_event()
@@ -221,11 +213,11 @@ class _Composer:
 
     def _read_document(self, get_event: Callable[[], Any]) -> None:
         """Read all events of one document. This is the hot loop for large files."""
-        _, _, scalar, alias, sequence_start, sequence_end, mapping_start, mapping_end, _ = self._libyaml
-        base = self._base_line
-        depth_limit = self.limits.depth
-        stack = self._stack
-        unusual = self._unusual
+        scalar, alias = self._yaml.ScalarEvent, self._yaml.AliasEvent
+        sequence_start, sequence_end = self._yaml.SequenceStartEvent, self._yaml.SequenceEndEvent
+        mapping_start, mapping_end = self._yaml.MappingStartEvent, self._yaml.MappingEndEvent
+        base, depth_limit = self._base_line, self.limits.depth
+        stack, unusual = self._stack, self._unusual
         parent: SequenceNode | MappingNode | None = None
         children = self._top
         while True:
@@ -275,7 +267,7 @@ class _Composer:
                 children.append(node)
                 if len(stack) >= depth_limit:
                     node.end_line, node.end_column = node.start_line, node.start_column + 1
-                    raise Abandoned(self._too_deep(node.span))
+                    raise self._too_deep(node.span)
                 stack.append(node)
                 parent = node
                 children = node.children
@@ -352,7 +344,7 @@ class _Composer:
                 break
             space = _SPACE_AND_COMMENTS.match(text, end)
             index = end if space is None else space.end()
-        if index > stop or (event.__class__ is self._libyaml.scalar and not event.value and not event.style):
+        if index > stop or (event.__class__ is self._yaml.ScalarEvent and not event.value and not event.style):
             index = stop  # a missing value is positioned just after its anchor and tag
         line_start = 0
         for line_break in LINE_BREAK.finditer(text, start, index):
@@ -433,23 +425,13 @@ class _Composer:
         size, depth = measure(target, self._measured)
         self._alias_nodes += size
         if self._alias_nodes > self.limits.alias_nodes:
-            raise Abandoned(
-                Problem(
-                    "MOM101",
-                    use.span,
-                    phrase("alias-limit", name=name, limit=self.limits.alias_nodes),
-                    "nested aliases multiply: write the lists out, or split the file",
-                )
-            )
+            message = phrase("alias-limit", name=name, limit=self.limits.alias_nodes)
+            raise Abandoned(use.span, message, "nested aliases multiply: write the lists out, or split the file")
         if len(self._stack) + depth > self.limits.depth:
-            raise Abandoned(self._too_deep(use.span))
+            raise self._too_deep(use.span)
 
     # -- problems -------------------------------------------------------------------------------------------
 
-    def _too_deep(self, span: Span) -> Problem:
-        return Problem(
-            "MOM101",
-            span,
-            phrase("yaml-depth-limit", depth=self.limits.depth),
-            "look for an unclosed bracket; a topology needs fewer than ten levels",
-        )
+    def _too_deep(self, span: Span) -> Abandoned:
+        message = phrase("yaml-depth-limit", depth=self.limits.depth)
+        return Abandoned(span, message, "look for an unclosed bracket; a topology needs fewer than ten levels")

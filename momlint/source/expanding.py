@@ -88,14 +88,8 @@ class Mappings:
             self.region.merged += len(source.entries)
             self._merged_entries += len(source.entries)
             if self._merged_entries > self._most_merged:
-                raise Abandoned(
-                    Problem(
-                        "MOM101",
-                        place.span,
-                        phrase("merge-limit", limit=self._most_merged),
-                        "nested merges multiply: merge one small mapping of defaults",
-                    )
-                )
+                message = phrase("merge-limit", limit=self._most_merged)
+                raise Abandoned(place.span, message, "nested merges multiply: merge one small mapping of defaults")
             for entry in source.entries:
                 if entry.key.text not in own and entry.key.text not in merged:
                     merged[entry.key.text] = entry.merged(place)

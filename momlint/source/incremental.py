@@ -9,6 +9,7 @@ from __future__ import annotations
 
 import bisect
 from collections.abc import Sequence
+from dataclasses import replace
 from typing import NamedTuple
 
 from momlint.source.composing import compose_part
@@ -22,11 +23,10 @@ _SMALL = 1_000
 
 
 class _Change(NamedTuple):
-    """An edit that replaces ``old[start:old_stop]`` with ``new[start:new_stop]``."""
+    """An edit that replaces ``old[start:old_stop]``."""
 
     start: int
     old_stop: int
-    new_stop: int
 
 
 class _Part(NamedTuple):
@@ -74,8 +74,7 @@ def compose_again(old: Text, regions: Sequence[Region], new: Text, limits: Readi
             return None  # a full parse is not much slower
         node = _read(old, regions, region, new, part, limits)
         if node is not None:
-            made = _copy_region(region, node, 0)
-            return [*regions[:number], made, *_shifted_regions(regions[number + 1 :], lines)]
+            return [*regions[:number], replace(region, root=node), *_shifted_regions(regions[number + 1 :], lines)]
     return None
 
 
@@ -119,33 +118,23 @@ def _below_comments(
 def _shifted_regions(regions: Sequence[Region], lines: int) -> list[Region]:
     if not lines:
         return list(regions)
-    return [_copy_region(one, None if one.root is None else moved(one.root, lines), lines) for one in regions]
+    return [
+        replace(region, first_line=region.first_line + lines, root=region.root and moved(region.root, lines))
+        for region in regions
+    ]
 
 
 def _change(old: str, new: str) -> _Change:
-    start = _common(old, new, min(len(old), len(new)))
-    most = min(len(old), len(new)) - start
-    end = _common_end(old, new, most)
-    return _Change(start, len(old) - end, len(new) - end)
+    start = _common(old, new)
+    return _Change(start, len(old) - _common(old[start:][::-1], new[start:][::-1]))
 
 
-def _common(left: str, right: str, most: int) -> int:
-    """Return the length of the common prefix, up to `most`. Bisect, because slice comparison is fast."""
-    known = 0
+def _common(left: str, right: str) -> int:
+    """Return the length of the common prefix. Bisect, because slice comparison is fast."""
+    known, most = 0, min(len(left), len(right))
     while known < most:
         middle = (known + most + 1) // 2
         if left[known:middle] == right[known:middle]:
-            known = middle
-        else:
-            most = middle - 1
-    return known
-
-
-def _common_end(left: str, right: str, most: int) -> int:
-    known = 0
-    while known < most:
-        middle = (known + most + 1) // 2
-        if left[len(left) - middle : len(left) - known] == right[len(right) - middle : len(right) - known]:
             known = middle
         else:
             most = middle - 1
@@ -296,15 +285,4 @@ def _with_children(node: SequenceNode | MappingNode, children: list[Node | Alias
     made.children = children
     made.end_line = children[-1].end_line
     made.end_column = children[-1].end_column
-    return made
-
-
-def _copy_region(region: Region, root: Node | None, lines: int) -> Region:
-    made = Region(region.first_line + lines)
-    made.root = root
-    made.explicit_end = region.explicit_end
-    made.sure_until = region.sure_until
-    made.tied = region.tied
-    made.anchored = region.anchored
-    made.merged = region.merged
     return made

@@ -65,7 +65,7 @@ class Patches:
 
     def replace(self, span: Span, text: str) -> None:
         """Replace the text at `span` with `text`."""
-        self._patches.append(Patch(*self._item_of(span), text))
+        self._patches.append(Patch(*self.range(span), text))
 
     def put(self, start: int, end: int, text: str) -> None:
         """Replace the characters from offset `start` up to offset `end` with `text`."""
@@ -83,39 +83,41 @@ class Patches:
 
     def insert_line(self, row: int, text: str) -> None:
         """Insert a line after the 0-based line `row`, using the file's line ending."""
-        at = self._line(row + 1)
+        at = self.index(row + 1)
         is_last = at == len(self.text.text) and not self.text.text.endswith(("\r", "\n"))
         self._insert(at, f"{self.line_break}{text}" if is_last else f"{text}{self.line_break}")
 
-    def index(self, row: int, column: int) -> int:
-        """Convert a 0-based line and column to a character offset."""
-        return self._index(row, column)
+    def index(self, row: int, column: int = 0) -> int:
+        """Convert a 0-based line and column to a character offset. Past the last line, return the end of the text."""
+        return self.text.starts[row] + column if row < len(self.text.starts) else len(self.text.text)
 
     def range(self, span: Span) -> tuple[int, int]:
         """Return the start offset and exclusive end offset of a span."""
-        return self._item_of(span)
+        return self.index(span.start.line - 1, span.start.column - 1), self.index(
+            span.end.line - 1, span.end.column - 1
+        )
 
     def place_of(self, node: Positioned) -> tuple[int, int]:
         """Return the start offset and exclusive end offset of a node."""
-        return self._index(node.start_line, node.start_column), self._end(node)
+        return self.index(node.start_line, node.start_column), self.index(node.end_line, node.end_column)
 
     def replace_scalar(self, node: Node, text: str) -> None:
         """Replace a scalar, including its quotes, with `text`."""
         if not isinstance(node, ScalarNode) or node.style not in ("", "'", '"') or node.start_line != node.end_line:
             raise Unpatchable("the value is not a single-line scalar")
-        self._patches.append(Patch(self._index(node.start_line, node.start_column), self._end(node), text))
+        self._patches.append(Patch(*self.place_of(node), text))
 
     def remove_comment(self, span: Span) -> None:
         """Remove a line comment or XML comment. Remove its line too if nothing else is on it."""
         line = span.start.line - 1
-        start, end = self._line(line), self._line(line + 1)
-        at = self._index(line, span.start.column - 1)
+        start, end = self.index(line), self.index(line + 1)
+        at = self.index(line, span.start.column - 1)
         before = self.text.text[start:at]
         stop = start + len(self.text.line(line))
         if self.text.text.startswith("<!--", at):
             # An XML comment may be followed by more content on the same line.
-            close = self._index(span.end.line - 1, span.end.column - 1)
-            last = self.text.starts[span.end.line] if span.end.line < len(self.text.starts) else len(self.text.text)
+            close = self.index(span.end.line - 1, span.end.column - 1)
+            last = self.index(span.end.line)
             if before.strip() or self.text.text[close:last].strip():
                 self._patches.append(Patch(at, close, ""))
             else:
@@ -143,7 +145,7 @@ class Patches:
             raise Unpatchable("the value is neither a list nor a mapping")
         items, gone = self._items(node), set(removed)
         new = {index: list(texts) for index, texts in (added or {}).items() if texts}
-        at = self._index(node.start_line, node.start_column)
+        at = self.index(node.start_line, node.start_column)
         if self.text.text[at : at + 1] in ("[", "{"):
             self._in_flow(at, items, gone, new)
         else:
@@ -163,7 +165,7 @@ class Patches:
         """Set an empty value to `text`."""
         if not isinstance(node, ScalarNode) or node.text or node.style:
             raise Unpatchable("the key already has a value")
-        at = self._index(node.start_line, node.start_column)
+        at = self.index(node.start_line, node.start_column)
         self._patches.append(Patch(at, at, f" {text}"))
 
     # -- lists in brackets and mappings in braces --------------------------------------------------------------------
@@ -225,16 +227,16 @@ class Patches:
             self._cut(items[0].start, items[kept].start)
             gone = {index for index in gone if index > kept}
         for index in sorted(gone):
-            begin, end = self._line(lines[index][0]), self._line(lines[index][1])
+            begin, end = self.index(lines[index][0]), self.index(lines[index][1])
             if has_anchor(self.text.text[begin:end]):
                 raise Unpatchable("an anchor would be lost")
             self._patches.append(Patch(begin, end, ""))
-        first = self._line(lines[0][0])
+        first = self.index(lines[0][0])
         margin = self.text.text[first : self._first_sign(items[0], is_list=is_list)]
         margin = " " * len(margin) if dashed else margin
         sign = "- " if is_list else ""
         for index in sorted(new):
-            at = self._line(lines[index][1]) if index >= 0 else first
+            at = self.index(lines[index][1]) if index >= 0 else first
             lead = "" if at == 0 or self.text.text[at - 1] in "\r\n" else self.line_break
             tail = self.line_break if not lead else ""
             body = [f"{margin}{sign}{line}" for line in new[index]]
@@ -243,7 +245,7 @@ class Patches:
     def _first_sign(self, item: _Item, *, is_list: bool) -> int:
         if not is_list:
             return item.start
-        line = self._line(self.text.place(item.start)[0])
+        line = self.index(self.text.place(item.start)[0])
         before = self.text.text[line : item.start]
         dash = before.find("-")
         if dash < 0 or before[:dash].strip() or before[dash + 1 :].strip():
@@ -251,17 +253,17 @@ class Patches:
         return line + dash
 
     def _is_dashed(self, item: _Item) -> bool:
-        before = self.text.text[self._line(self.text.place(item.start)[0]) : item.start]
+        before = self.text.text[self.index(self.text.place(item.start)[0]) : item.start]
         return bool(before.strip()) and set(before.split()) == {"-"}
 
     def _lines(self, item: _Item, *, is_list: bool, dashed: bool = False) -> tuple[int, int]:
         """Return the line range of an item (end exclusive). Only comments and a dash may share those lines."""
         sign = self._first_sign(item, is_list=is_list)
         line = self.text.place(sign)[0]
-        if self.text.text[self._line(line) : sign].strip() and not dashed:
+        if self.text.text[self.index(line) : sign].strip() and not dashed:
             raise Unpatchable("the entry shares its line with other content")
         last = self.text.place(max(item.start, item.end - 1))[0]
-        rest = self.text.text[item.end : self._line(last + 1)].strip() if item.end <= self._line(last + 1) else ""
+        rest = self.text.text[item.end : self.index(last + 1)].strip() if item.end <= self.index(last + 1) else ""
         if rest and not rest.startswith("#"):
             raise Unpatchable("the entry shares its line with other content")
         return line, last + 1
@@ -275,26 +277,11 @@ class Patches:
                 raise Unpatchable("there is an alias among the entries")
             flat.append(child)
         if isinstance(node, SequenceNode):
-            return [_Item(self._index(one.start_line, one.start_column), self._end(one)) for one in flat]
+            return [_Item(*self.place_of(item)) for item in flat]
         return [
-            _Item(self._index(key.start_line, key.start_column), self._end(value))
+            _Item(self.place_of(key)[0], self.place_of(value)[1])
             for key, value in zip(flat[::2], flat[1::2], strict=True)
         ]
-
-    def _item_of(self, span: Span) -> _Item:
-        return _Item(
-            self._index(span.start.line - 1, span.start.column - 1), self._index(span.end.line - 1, span.end.column - 1)
-        )
-
-    def _index(self, line: int, column: int) -> int:
-        return self.text.starts[line] + column if line < len(self.text.starts) else len(self.text.text)
-
-    def _end(self, node: Positioned) -> int:
-        return self._index(node.end_line, node.end_column)
-
-    def _line(self, line: int) -> int:
-        """Return the offset of a 0-based line, or the end of the text past the last line."""
-        return self.text.starts[line] if line < len(self.text.starts) else len(self.text.text)
 
 
 #: Patterns for quoted strings, comments and anchors.

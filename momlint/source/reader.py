@@ -6,6 +6,7 @@ import bisect
 from collections.abc import Sequence
 
 from momlint.base.phrasing import phrase
+from momlint.base.records import dataclass
 from momlint.findings import Position, Problem, Span
 from momlint.source.collector import collector_paused
 from momlint.source.comments import Comments
@@ -21,6 +22,7 @@ from momlint.source.suppressions import Suppression, find_suppressions
 _DEFAULT_LIMITS = ReadingLimits()
 
 
+@dataclass(slots=True, eq=False, repr=False)
 class Source:
     """A parsed file.
 
@@ -28,26 +30,14 @@ class Source:
     documents that were dropped for invalid YAML or an unrendered template.
     """
 
-    __slots__ = ("_regions", "_text", "documents", "file", "problems", "suppressions", "unreadable")
-
-    def __init__(
-        self,
-        file: str,
-        text: Text,
-        documents: list[Document],
-        problems: list[Problem],
-        suppressions: list[Suppression],
-        unreadable: int,
-        regions: Sequence[Region] = (),
-    ) -> None:
-        """Store the parse result. `regions` is kept for incremental parsing."""
-        self.file = file
-        self._text = text
-        self.documents = documents
-        self.problems = problems
-        self.suppressions = suppressions
-        self.unreadable = unreadable
-        self._regions = regions
+    file: str
+    _text: Text
+    documents: list[Document]
+    problems: list[Problem]
+    suppressions: list[Suppression]
+    unreadable: int
+    #: Kept for incremental parsing.
+    _regions: Sequence[Region] = ()
 
     @property
     def lines(self) -> list[str]:
@@ -84,53 +74,37 @@ def read_source(
         if regions is None:
             regions = compose(text, file, limits)
     comments = Comments(text, regions)
-    templates = _find_templates(text, comments, regions)
+    templates, leftovers = _find_templates(text, comments, regions)
     documents: list[Document] = []
     for index, region in enumerate(regions):
-        if index in templates.regions:
+        if index in templates:
             continue
         problems.extend(region.problems)
         if region.readable:
             documents.append(Tree(region.root, index, _document_span(text, region)))
-    problems.extend(templates.problems)
+    problems.extend(leftovers)
     problems.sort(key=lambda problem: (problem.span, problem.code))
     suppressions = find_suppressions(text, comments)
     return Source(file, text, documents, problems, suppressions, len(regions) - len(documents), regions)
 
 
-class _Templates:
-    """Records which YAML documents contain template placeholders, and a problem for the first placeholder."""
-
-    def __init__(self) -> None:
-        self.problems: list[Problem] = []
-        self.regions: set[int] = set()
-
-
-def _find_templates(text: Text, comments: Comments, regions: Sequence[Region]) -> _Templates:
-    templates = _Templates()
-    first: tuple[int, int] | None = None
-    count = 0
+def _find_templates(text: Text, comments: Comments, regions: Sequence[Region]) -> tuple[set[int], list[Problem]]:
+    """Return the indices of the documents that contain template placeholders, and a problem for the first one."""
+    found, indices = [], set()
     first_lines = [region.first_line for region in regions]
     for start, end in find_placeholders(text.text):
         line, column = text.place(start)
         comment = comments.column(line)
-        if comment is not None and comment < column:
-            continue
-        count += 1
-        first = first or (start, end)
-        templates.regions.add(max(bisect.bisect_right(first_lines, line) - 1, 0))
-    if first is not None:
-        written = excerpt(text.text[first[0] : first[1]])
-        more = phrase("more-in-file", count=count - 1) if count > 1 else ""
-        templates.problems.append(
-            Problem(
-                "MOM107",
-                text.span(*first),
-                phrase("leftover-placeholder", written=written, more=more),
-                "render the template first, then check the result",
-            )
-        )
-    return templates
+        if comment is None or comment >= column:
+            found.append((start, end))
+            indices.add(max(bisect.bisect_right(first_lines, line) - 1, 0))
+    if not found:
+        return indices, []
+    start, end = found[0]
+    more = phrase("more-in-file", count=len(found) - 1) if len(found) > 1 else ""
+    message = phrase("leftover-placeholder", written=excerpt(text.text[start:end]), more=more)
+    help_ = "render the template first, then check the result"
+    return indices, [Problem("MOM107", text.span(start, end), message, help_)]
 
 
 def _document_span(text: Text, region: Region) -> Span:

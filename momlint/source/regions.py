@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
+from dataclasses import field
 from typing import NamedTuple
 
+from momlint.base.records import dataclass
 from momlint.findings import Problem, Related, Span
 from momlint.source.decoding import Text
 from momlint.source.nodes import Node
@@ -27,6 +29,7 @@ class ReadingLimits(NamedTuple):
     merged_entries: int = 1_000_000
 
 
+@dataclass(slots=True, eq=False)
 class Region:
     """One YAML document of a file, parsed as far as possible.
 
@@ -40,28 +43,15 @@ class Region:
     - `merged`: the number of entries that merge keys add.
     """
 
-    __slots__ = (
-        "anchored",
-        "explicit_end",
-        "first_line",
-        "merged",
-        "problems",
-        "readable",
-        "root",
-        "sure_until",
-        "tied",
-    )
-
-    def __init__(self, first_line: int) -> None:
-        self.first_line = first_line
-        self.root: Node | None = None
-        self.readable = True
-        self.explicit_end = False
-        self.sure_until = (0, 0)
-        self.problems: list[Problem] = []
-        self.tied = False
-        self.anchored: list[Node] = []
-        self.merged = 0
+    first_line: int
+    root: Node | None = None
+    readable: bool = True
+    explicit_end: bool = False
+    sure_until: tuple[int, int] = (0, 0)
+    problems: list[Problem] = field(default_factory=list)
+    tied: bool = False
+    anchored: list[Node] = field(default_factory=list)
+    merged: int = 0
 
     def report(self, span: Span, message: str, advice: str, *related: Related) -> None:
         """Record a syntax error that does not end the document."""
@@ -71,10 +61,10 @@ class Region:
 class Abandoned(Exception):
     """A document exceeded a reading limit at the 0-based `line`."""
 
-    def __init__(self, problem: Problem) -> None:
-        super().__init__(problem.message)
-        self.problem = problem
-        self.line = problem.span.start.line - 1
+    def __init__(self, span: Span, message: str, advice: str) -> None:
+        super().__init__(message)
+        self.problem = Problem("MOM101", span, message, advice)
+        self.line = span.start.line - 1
 
 
 def most_merged(text: Text, limits: ReadingLimits) -> int:

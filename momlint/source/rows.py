@@ -34,7 +34,6 @@ class RowsDocument:
 
     def find(self, path: Sequence[str | int]) -> Node | None:
         """Return None, because a table file has no nodes."""
-        del path
         return None
 
     def locate(self, path: Sequence[str | int], part: Part = "entry") -> Located:
@@ -42,7 +41,6 @@ class RowsDocument:
 
         An empty path means the start of the file.
         """
-        del part
         if not path:
             return Located(_TOP)
         line = int(path[0])

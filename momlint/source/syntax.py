@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+from collections.abc import Callable
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from momlint.base.phrasing import phrase
@@ -69,6 +70,9 @@ class _Case(NamedTuple):
         return rest, place.span(len(rest))
 
 
+_Handler = Callable[[_Case], Problem]
+
+
 def explain(error: yaml.YAMLError, text: Text, base_line: int, file: str, opener: Positioned | None) -> Problem:
     """Convert a libyaml exception into a problem.
 
@@ -77,11 +81,7 @@ def explain(error: yaml.YAMLError, text: Text, base_line: int, file: str, opener
     case = _case(error, text, base_line, file, opener)
     if case is None:
         return Problem("MOM101", _Place(base_line, 0).span(0), phrase("invalid-yaml", why=error))
-    found = _strange_indentation(case)
-    if found is None:
-        handler = _HANDLERS.get(case.problem)
-        found = _unknown(case) if handler is None else handler(case)
-    return found
+    return _strange_indentation(case) or _HANDLERS.get(case.problem, _unknown)(case)
 
 
 def line_of(error: Any) -> int:
@@ -182,26 +182,12 @@ def _no_colon(case: _Case) -> Problem:
     )
 
 
-def _no_space(case: _Case) -> Problem:
-    # libyaml stops at the colon.
-    return _problem(
-        case.at.span(),
-        phrase("colon-without-space"),
-        "write `key: value`; if the colon belongs to the value, put it in quotes",
-    )
+def _at_stop(message: str, advice: str) -> _Handler:
+    """Return a handler that reports the character at which libyaml stops."""
+    return lambda case: _problem(case.at.span(), message, advice)
 
 
-def _dash(case: _Case) -> Problem:
-    return _problem(
-        case.at.span(), phrase("item-on-key-line"), "start the list on the next line, or write it as `[a, b]`"
-    )
-
-
-def _question_mark(case: _Case) -> Problem:
-    return _problem(case.at.span(), phrase("explicit-key"), "put the value in quotes")
-
-
-def _misaligned(what: str, start: str) -> Any:
+def _misaligned(what: str, start: str) -> _Handler:
     def handle(case: _Case) -> Problem:
         word, span = case.word(case.at)
         column = case.since.column + 1
@@ -240,7 +226,7 @@ def _never_closed(place: _Place, opener: str) -> Problem:
     )
 
 
-def _unclosed_bracket(opener: str, closer: str, what: str) -> Any:
+def _unclosed_bracket(opener: str, closer: str, what: str) -> _Handler:
     def handle(case: _Case) -> Problem:
         if case.at_end:
             return _never_closed(case.since, opener)
@@ -349,24 +335,22 @@ def _no_document(case: _Case) -> Problem:
     return _problem(span, message, "align it with the first key, or start a new document with `---`")
 
 
-def _nesting(case: _Case) -> Problem:
-    return _problem(
-        case.at.span(), phrase("yaml-too-deep"), "look for an unclosed bracket; a topology needs fewer than ten levels"
-    )
-
-
 def _unknown(case: _Case) -> Problem:
     _, span = case.word(case.at)
     return _problem(span, phrase("invalid-yaml", why=case.problem))
 
 
-_HANDLERS: dict[str, Any] = {
+_HANDLERS: dict[str, _Handler] = {
     "found character that cannot start any token": _cannot_start,
     "mapping values are not allowed in this context": _second_colon,
     "could not find expected ':'": _no_colon,
-    "found unexpected ':'": _no_space,
-    "block sequence entries are not allowed in this context": _dash,
-    "mapping keys are not allowed in this context": _question_mark,
+    "found unexpected ':'": _at_stop(
+        phrase("colon-without-space"), "write `key: value`; if the colon belongs to the value, put it in quotes"
+    ),
+    "block sequence entries are not allowed in this context": _at_stop(
+        phrase("item-on-key-line"), "start the list on the next line, or write it as `[a, b]`"
+    ),
+    "mapping keys are not allowed in this context": _at_stop(phrase("explicit-key"), "put the value in quotes"),
     "did not find expected key": _misaligned("mapping", "another key"),
     "did not find expected '-' indicator": _misaligned("list", "another `- `"),
     "did not find expected node content": _no_node,
@@ -399,5 +383,7 @@ _HANDLERS: dict[str, Any] = {
     "found an indentation indicator equal to 0": _block_header,
     "did not find expected comment or line break": _block_header,
     "did not find expected <document start>": _no_document,
-    "exceeded maximum nesting depth": _nesting,
+    "exceeded maximum nesting depth": _at_stop(
+        phrase("yaml-too-deep"), "look for an unclosed bracket; a topology needs fewer than ten levels"
+    ),
 }

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from typing import Any, NamedTuple
 
 import yaml
@@ -33,53 +33,48 @@ def parse(
 
     `start` and `end` select whole lines. Without `unique_keys`, the last value of a repeated key counts.
     """
-    values = _documents(_Parser(source, start, end, unique_keys, max_values), source, start, only_mappings=True)
+    values = _Parser(source, start, end, unique_keys, max_values).documents(only_mappings=True)
     return [value for value in values if isinstance(value, Table)]
 
 
-def parse_values(source: Source) -> list[Value]:
-    """Like `parse`, but allow any top level. The last value of a repeated key counts."""
-    return _documents(_Parser(source, 0, None, False, MAX_VALUES), source, 0, only_mappings=False)
+def parse_values(source: Source, convert: Callable[[Scalar, Value], Value] | None = None) -> list[Value]:
+    """Like `parse`, but allow any top level. The last value of a repeated key counts.
 
-
-def parse_tagged(source: Source, convert: Callable[[Scalar, Value], Value]) -> list[Value]:
-    """Like `parse_values`, but replace each value that has a local tag with ``convert(tag, value)``."""
+    With `convert`, replace each value that has a local tag with ``convert(tag, value)``.
+    """
     parser = _Parser(source, 0, None, False, MAX_VALUES)
     parser.convert = convert
-    return _documents(parser, source, 0, only_mappings=False)
-
-
-def _documents(parser: _Parser, source: Source, start: int, *, only_mappings: bool) -> list[Value]:
-    try:
-        return parser.documents(only_mappings)
-    except yaml.YAMLError as error:
-        mark = getattr(error, "problem_mark", None)
-        at = parser.offset(mark) if mark else start
-        why = getattr(error, "problem", "invalid character")
-        raise Invalid(Scalar("", source, at, at), phrase("not-yaml", why=why)) from error
+    return parser.documents(only_mappings=False)
 
 
 class _Parser:
     def __init__(self, source: Source, start: int, end: int | None, unique_keys: bool, max_values: int) -> None:
         self.convert: Callable[[Scalar, Value], Value] | None = None
         self._max_values = max_values
-        self._first_line = source.text.place(start)[0]
+        self._start, self._first_line = start, source.text.place(start)[0]
         self._unique_keys = unique_keys
         self._source = source
         self._events = yaml.parse(source.text.parsed[start:end], getattr(yaml, "CSafeLoader", yaml.SafeLoader))
         self._anchors: dict[str, _Node] = {}
         self._size = 0
 
-    def documents(self, only_mappings: bool) -> list[Value]:
-        documents: list[Value] = []
+    def documents(self, *, only_mappings: bool) -> list[Value]:
+        try:
+            return [*self._documents(only_mappings)]
+        except yaml.YAMLError as error:
+            mark = getattr(error, "problem_mark", None)
+            at = self.offset(mark) if mark else self._start
+            why = getattr(error, "problem", "invalid character")
+            raise Invalid(Scalar("", self._source, at, at), phrase("not-yaml", why=why)) from error
+
+    def _documents(self, only_mappings: bool) -> Iterator[Value]:
         for event in self._events:
             if isinstance(event, yaml.NodeEvent):
                 value = self._node(event, 0).value
                 if isinstance(value, Table) or (value is not None and not only_mappings):
-                    documents.append(value)
+                    yield value
                 elif value is not None:
                     raise Invalid(self._scalar(event), phrase("top-level-not-mapping"))
-        return documents
 
     def offset(self, mark: Any) -> int:
         text = self._source.text

@@ -70,22 +70,18 @@ class Writer:
 
     def join(self, first: Site, second: Site) -> None:
         """Merge two connections into one that uses the second address for failover."""
-        del second
         raise self.unsupported(first)
 
     def limit(self, site: Site, hops: int) -> None:
         """Set the hop limit for messages on a link."""
-        del hops
         raise self.unsupported(site)
 
     def limit_subscriptions(self, site: Site, away: int) -> None:
         """Set the hop limit for subscriptions on a link."""
-        del away
         raise self.unsupported(site)
 
     def add_filter(self, site: Site, filter_: str) -> None:
         """Add a topic filter to a link."""
-        del filter_
         raise self.unsupported(site)
 
     def both_ways(self, site: Site) -> None:
@@ -94,17 +90,14 @@ class Writer:
 
     def move_before(self, site: Site, other: Site) -> None:
         """Move a filter above the filter that shadows it."""
-        del other
         raise self.unsupported(site)
 
     def rename(self, site: Site, new: str) -> None:
         """Replace the name at the given source location and keep its quotes."""
-        del new
         raise self.unsupported(site)
 
     def end_prefix(self, site: Site, separator: str) -> None:
         """Append the separator to the topic prefixes at the given source location."""
-        del separator
         raise self.unsupported(site)
 
     def join_port(self, site: Site) -> None:
@@ -113,7 +106,6 @@ class Writer:
 
     def fan_out(self, site: Site, exchange: str) -> None:
         """Change the type of an exchange to fanout."""
-        del exchange
         raise self.unsupported(site)
 
     def prefix_import(self, site: Site) -> None:

@@ -16,7 +16,7 @@ from momlint.findings import Problem
 from momlint.formats.filesystem import exists
 from momlint.formats.known_products import Products
 from momlint.source.decoding import Text, decode
-from momlint.source.value_parsing import parse_tagged
+from momlint.source.value_parsing import parse_values
 from momlint.source.values import Invalid, Scalar, Source, Table, Value, folder_of, join
 
 VAULT = "$ANSIBLE_VAULT"
@@ -155,7 +155,7 @@ class Repository:
                 help_ = "move the secrets to a file named `vault.yml`, and keep the other variables unencrypted"
                 self._documents[file] = Hidden(Scalar("", source).problem(phrase("encrypted-file"), help_))
             else:
-                self._documents[file] = next(iter(parse_tagged(source, _untagged)), None)
+                self._documents[file] = next(iter(parse_values(source, _untagged)), None)
         except Invalid as error:
             self._documents[file] = error
         return self._documents[file]

@@ -51,7 +51,7 @@ def parse_template(source: Source) -> Table:
     """Parse a template without evaluating it. Raise `Invalid` if it is malformed."""
     text = source.text.text
     is_json = text.lstrip().startswith("{") and not source.file.endswith((".yaml", ".yml"))
-    documents = [parse_json(source.whole())] if is_json else value_parsing.parse_tagged(source, long_form)
+    documents = [parse_json(source.whole())] if is_json else value_parsing.parse_values(source, long_form)
     template = next((one for one in documents if isinstance(one, Table)), Table())
     # The Serverless Framework keeps a template under `resources`.
     return template.table("resources") if isinstance(template.get("resources"), Table) else template
