@@ -2,16 +2,16 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 
 from momlint.source.values import Scalar, Table, Value
 
 
-def plain_value(value: Value) -> object:
-    """Return a value without its locations."""
+def plain_value(value: Value, convert: Callable[[Scalar], object] = lambda scalar: scalar.value) -> object:
+    """Return a value without its locations. `convert` gives the value of a scalar."""
     if isinstance(value, Table):
-        return {key: plain_value(entry) for key, entry in value.items()}
-    return [plain_value(entry) for entry in value] if isinstance(value, list) else value and value.value
+        return {key: plain_value(entry, convert) for key, entry in value.items()}
+    return [plain_value(entry, convert) for entry in value] if isinstance(value, list) else value and convert(value)
 
 
 def keys_in(value: Value) -> Iterator[str]:

@@ -75,18 +75,23 @@ class Resource:
         return tuple(dict.fromkeys([*self.named, *references_in(self.attributes)]))
 
 
-def text_of(value: Attribute, at: Scalar) -> Located:
+def text_of(value: object, at: Scalar) -> Located:
     """Return a string, which is empty for None. Raise `Invalid` at `at` for a value of another type."""
-    if isinstance(value, tuple | Attributes):
+    if not isinstance(value, Located | None):
         raise Invalid(at, phrase("not-a-string"))
     return Located(()) if value is None else value
 
 
+def strings_in(value: Attribute) -> Iterator[Located]:
+    """Yield every string in a value."""
+    pending = [value]
+    for current in pending:
+        if isinstance(current, Located):
+            yield current
+        elif current:
+            pending += current.values() if isinstance(current, Attributes) else current
+
+
 def references_in(value: Attribute) -> Iterator[str]:
     """Yield the names of the placeholders in a value."""
-    values = [value]
-    for current in values:
-        if isinstance(current, Located):
-            yield from REFERENCE.findall(current)
-        elif current:
-            values += current.values() if isinstance(current, Attributes) else current
+    return (name for text in strings_in(value) for name in REFERENCE.findall(text))

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import os
 import re
-from collections.abc import Iterator
+from collections.abc import Callable, Iterable, Iterator
 from functools import lru_cache
 from typing import NamedTuple, TypeAlias
 
@@ -147,10 +147,12 @@ class Table(dict[str, "Value"]):
     The typed accessors treat null as absent and raise `Invalid` for a value of another type.
     """
 
-    def __init__(self) -> None:
+    def __init__(self, entries: Iterable[tuple[Scalar, Value]] = ()) -> None:
         super().__init__()
         self.at: dict[str, Scalar] = {}
         self.replaced: set[str] = set()
+        for key, value in entries:
+            self.put(key, value)
 
     def put(self, key: Scalar, value: Value) -> None:
         """Set an entry and the location of its key."""
@@ -199,10 +201,27 @@ Value: TypeAlias = Scalar | Table | list["Value"] | None
 
 def table_of(**entries: Scalar) -> Table:
     """Build a mapping whose keys are located at their values."""
-    table = Table()
-    for key, value in entries.items():
-        table.put(value.with_value(key), value)
-    return table
+    return Table((value.with_value(key), value) for key, value in entries.items())
+
+
+def text_at(value: Value, *keys: str) -> str:
+    """Return the string at a path of keys, or an empty string if the value has another shape."""
+    for key in keys:
+        value = value.get(key) if isinstance(value, Table) else None
+    return value.value if isinstance(value, Scalar) else ""
+
+
+def rewritten(table: Table, change: Callable[[str, Scalar], Scalar]) -> Table:
+    """Copy a mapping, and replace each string value with the result of `change`, which also receives its key."""
+
+    def copy(key: str, value: Value) -> Value:
+        if isinstance(value, list):
+            return [copy(key, entry) for entry in value]
+        return rewritten(value, change) if isinstance(value, Table) else value and change(key, value)
+
+    result = Table((table.at[key], copy(key, value)) for key, value in table.items())
+    result.replaced = set(table.replaced)
+    return result
 
 
 def walk(value: Value, path: tuple[str, ...] = ()) -> Iterator[tuple[tuple[str, ...], Scalar]]:

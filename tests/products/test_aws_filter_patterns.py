@@ -10,8 +10,9 @@ import functools
 import pytest
 
 from momlint.base.phrasing import reason_of
+from momlint.formats.verdicts import Verdict
 from momlint.products.aws.filters.matching import matches
-from momlint.products.aws.filters.model import KeyPath, Message, Scope, Verdict
+from momlint.products.aws.filters.model import KeyPath, Message, Scope
 from momlint.products.aws.filters.parsing import MalformedPattern, parse_pattern
 
 

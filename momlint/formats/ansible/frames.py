@@ -164,10 +164,7 @@ class State:
         if defaults := [
             table.table(key) for table in frame.module_defaults for key in table if module_name(key) == call.module
         ]:
-            arguments = Table()
-            for table in (defaults[-1], call.arguments):
-                arguments.update(table)
-                arguments.at.update(table.at)
+            arguments = Table((table.at[key], table[key]) for table in (defaults[-1], arguments) for key in table)
         return Task(
             call.module, call.at, arguments, self.variables(frame), self._repository, frame.folders, frame.doubt
         )

@@ -254,9 +254,8 @@ class Run:
         if not self._wants(outline, outer.host):
             return None
         frame = outer.below(role.entry)._replace(folders=inside(role.folder, outer.folders), roles=(*outer.roles, role))
-        keywords = Table()
-        for key in role.entry.keys() & allow_lists("ansible")["role"].names("gap"):
-            keywords.put(role.entry.at[key], role.entry[key])
+        unsupported_keys = role.entry.keys() & allow_lists("ansible")["role"].names("gap")
+        keywords = Table((role.entry.at[key], role.entry[key]) for key in unsupported_keys)
         gaps = [*keyword_gaps(keywords, "role"), *unlisted(role.meta, "role_meta")]
         with self._watching(outline, "" if "delegate_facts" in keywords else frame.host, gaps):
             dependencies: list[Role | tuple[Scalar, Table]] = [*role.dependencies, *role.missing]

@@ -66,10 +66,8 @@ def call_of(entry: Table) -> Call:
     keys.sort(key=lambda key: lists["module"].find(module_name(key)) is None and not key.endswith("action"))
     if not keys:
         return Call("", next(iter(entry.at.values())), Table(), [])
-    name, value, arguments = keys[0], entry[keys[0]], Table()
-    for table in tables([entry.get("args"), value]):
-        for option, item in table.items():
-            arguments.put(table.at[option], item)
+    name, value = keys[0], entry[keys[0]]
+    arguments = Table((table.at[key], table[key]) for table in tables([entry.get("args"), value]) for key in table)
     if isinstance(template := entry.get("args"), Scalar):
         arguments.put(template.with_value("args"), template)
     if name in ("action", "local_action"):

@@ -10,7 +10,7 @@ from momlint.base.loading import load
 from momlint.base.phrasing import phrase
 from momlint.formats.allow_lists import allow_lists
 from momlint.formats.known_products import Products
-from momlint.formats.resources import Attribute, Attributes, Resource
+from momlint.formats.resources import Attribute, Attributes, Resource, text_of
 from momlint.formats.strings import Located, concatenate, derived, inserted, placeholder, separated
 from momlint.source.slicing import Slicer
 from momlint.source.values import YAML_BOOLEANS, Invalid, Scalar, Table, Value
@@ -25,9 +25,8 @@ Result: TypeAlias = Located | list["Result"] | Table | None
 
 def long_form(tag: Scalar, value: Value) -> Value:
     """Convert a YAML tag such as ``!Sub`` to the mapping that it abbreviates."""
-    name, table = tag.value[1:], Table()
-    table.put(tag.with_value(name if name in ("Ref", "Condition") else f"Fn::{name}"), value)
-    return table
+    name = tag.value[1:]
+    return Table([(tag.with_value(name if name in ("Ref", "Condition") else f"Fn::{name}"), value)])
 
 
 class Stack:
@@ -66,7 +65,7 @@ class Stack:
 
     def string(self, value: Value, at: Scalar) -> Located:
         """Evaluate a value that must be a string. A missing value is empty."""
-        return _string(self.evaluate(value), at)
+        return text_of(self.evaluate(value), at)
 
     def condition(self, name: Scalar) -> Located:
         """Evaluate a named condition to ``true``, ``false`` or a placeholder."""
@@ -132,7 +131,7 @@ class Stack:
             return [inserted(part, at) for part in second.split(first)]
         if at.value == "Fn::Join" and isinstance(second, list):
             self.spend(len(first.pieces) * len(second), at)
-            return separated(first, (_string(one, at) for one in second))
+            return separated(first, (text_of(one, at) for one in second))
         if isinstance(second, list) and re.fullmatch("[0-9]{1,9}", first) and int(first) < len(second):
             return second[int(first)]
         raise Invalid(at, phrase("invalid-intrinsic", name=at.value))
@@ -156,7 +155,7 @@ class Stack:
             if name.startswith("!"):
                 value = inserted(f"${{{name[1:]}}}", at)
             else:
-                value = _string(self.evaluate(names[name]) if name in names else self._reference(name, at), at)
+                value = text_of(self.evaluate(names[name]) if name in names else self._reference(name, at), at)
             self.spend(len(text.pieces) + len(value.pieces), at)
             parts += [text.cut(start, match.start()), inserted(value, at)]
             start = match.end()
@@ -202,12 +201,6 @@ def _canonical(value: Scalar) -> Scalar:
     """Return ``true`` or ``false`` for each spelling of a YAML 1.1 boolean, as CloudFormation does."""
     truth = YAML_BOOLEANS.get(value.value.lower()) if value.plain and value.value not in ("true", "false") else None
     return value if truth is None else value.with_value(str(truth).lower())
-
-
-def _string(value: Result, at: Scalar) -> Located:
-    if isinstance(value, list | Table):
-        raise Invalid(at, phrase("not-a-string"))
-    return Located(()) if value is None else value
 
 
 def _logic(at: Scalar, operands: Sequence[Located]) -> Located:

@@ -9,7 +9,7 @@ from collections.abc import Iterator, Mapping
 from momlint.formats.compose.build_commands import Build, commands, constants, substitute
 from momlint.formats.compose.merging import normalise
 from momlint.source.value_parsing import parse
-from momlint.source.values import Scalar, Source, Table, Value
+from momlint.source.values import Source, Table, Value, text_at
 
 NAME = re.compile(r"(?i).*\.(?:sh|bash|bat|cmd|ps1|mk|service|ya?ml)|(?:make|just|jenkins)file|package\.json|build")
 KEYWORD = re.compile(rb"(?:docker|podman) (?:image )?build|build:|build-push-action")
@@ -28,8 +28,8 @@ def builds_in(source: Source) -> Iterator[Build]:
 
 def _nested(value: Value, variables: Mapping[str, str], folder: str) -> Iterator[Build]:
     if isinstance(value, Table):
-        folder = _text(value, "working-directory") or _text(value, "defaults", "run", "working-directory") or folder
-        folder = _text(value, "dir") or folder
+        folder = text_at(value, "working-directory") or text_at(value, "defaults", "run", "working-directory") or folder
+        folder = text_at(value, "dir") or folder
         for build in _declared(value, variables):
             texts = (substitute(one, variables) for one in (*build[:4], *build.arguments))
             image, context, dockerfile, target, *arguments = texts
@@ -37,7 +37,7 @@ def _nested(value: Value, variables: Mapping[str, str], folder: str) -> Iterator
         for item in value.values():
             yield from _nested(item, variables, folder)
     elif isinstance(value, list):
-        yield from commands("\n".join(map(_text, value)), variables, folder)
+        yield from commands("\n".join(map(text_at, value)), variables, folder)
         for item in value:
             yield from _nested(item, variables, folder) if isinstance(item, Table) else ()
     elif value and " build " in value.value:
@@ -47,13 +47,13 @@ def _nested(value: Value, variables: Mapping[str, str], folder: str) -> Iterator
 def _declared(entry: Table, variables: Mapping[str, str]) -> Iterator[Build]:
     """Yield the builds of a Compose service, a Skaffold file or a GitHub Actions step."""
     build = entry.get("build")
-    if _text(entry, "image") and build:
+    if text_at(entry, "image") and build:
         yield from _service_build(entry)
-    elif isinstance(build, Table) and _text(entry, "apiVersion").startswith("skaffold/"):
+    elif isinstance(build, Table) and text_at(entry, "apiVersion").startswith("skaffold/"):
         for one in build.entries("artifacts"):
             if isinstance(one, Table):
                 yield _in_context(one.string("image"), one.string("context"), one.table("docker"), "buildArgs")
-    elif _text(entry, "uses").startswith("docker/build-push-action"):
+    elif text_at(entry, "uses").startswith("docker/build-push-action"):
         given = entry.table("with")
         # docker/metadata-action supplies the tags of its `images`.
         tags = re.sub(r"\$\{\{ *steps\.[\w-]+\.outputs\.tags *\}\}", "${images}:${TAG}", given.string("tags"))
@@ -63,13 +63,11 @@ def _declared(entry: Table, variables: Mapping[str, str]) -> Iterator[Build]:
 
 
 def _service_build(service: Table) -> Iterator[Build]:
-    path = _text(service, "build")
+    path = text_at(service, "build")
     if posixpath.basename(path).startswith("Dockerfile"):  # Captain names the file instead of the context.
         yield Build(service.string("image"), posixpath.dirname(path) or ".", path)
         return
-    copy = Table()
-    for key in service.keys() & {"build", "dockerfile"}:
-        copy.put(service.at[key], service[key])
+    copy = Table((service.at[key], service[key]) for key in service.keys() & {"build", "dockerfile"})
     normalise(copy)
     if "dockerfile_inline" not in (build := copy.table("build")):
         yield _in_context(service.string("image"), build.string("context"), build, "args")
@@ -80,10 +78,3 @@ def _in_context(image: str, context: str, options: Table, key: str) -> Build:
     file, given = options.string("dockerfile"), options.table(key)
     arguments = tuple(f"{one}={given.string(one) if given[one] else '$' + one}" for one in given)
     return Build(image, context or ".", file and posixpath.join(context, file), options.string("target"), arguments)
-
-
-def _text(value: Value, *keys: str) -> str:
-    """Return the string at a path of keys, or an empty string if the file has another shape."""
-    for key in keys:
-        value = value.get(key) if isinstance(value, Table) else None
-    return value.value if isinstance(value, Scalar) else ""

@@ -6,7 +6,7 @@ import re
 from collections.abc import Mapping
 
 from momlint.base.phrasing import phrase
-from momlint.source.values import Edit, Invalid, Scalar, Table, Value
+from momlint.source.values import Edit, Invalid, Scalar
 
 #: The number of characters that substitution may add to one string.
 MAX_GROWTH = 100_000
@@ -47,23 +47,6 @@ def interpolate(scalar: Scalar, variables: Mapping[str, str], depth: int = 0) ->
         edits.append(Edit(match.start(), end, len(value)))
         position = end
     return scalar._replace(value="".join(parts) + raw[position:], edits=tuple(edits))
-
-
-def interpolate_table(table: Table, variables: Mapping[str, str]) -> Table:
-    """Return a deep copy of a mapping with variables substituted in its values. Keys are not interpolated."""
-    copy = Table()
-    copy.replaced = set(table.replaced)
-    for key, value in table.items():
-        copy.put(table.at[key], _interpolate_value(value, variables))
-    return copy
-
-
-def _interpolate_value(value: Value, variables: Mapping[str, str]) -> Value:
-    if isinstance(value, Table):
-        return interpolate_table(value, variables)
-    if isinstance(value, list):
-        return [_interpolate_value(item, variables) for item in value]
-    return None if value is None else interpolate(value, variables)
 
 
 def _closing_brace(text: str, start: int) -> int:

@@ -9,7 +9,7 @@ from collections.abc import Mapping, Sequence
 from momlint.base.phrasing import phrase
 from momlint.findings import Problem
 from momlint.formats.compose.env_files import read_env
-from momlint.formats.compose.interpolation import interpolate, interpolate_table
+from momlint.formats.compose.interpolation import interpolate
 from momlint.formats.compose.merging import merge, normalise
 from momlint.formats.compose.sources import Sources
 from momlint.formats.compose.starts import Start
@@ -17,7 +17,7 @@ from momlint.formats.filesystem import exists
 from momlint.formats.unlisted import unlisted_keys
 from momlint.source.decoding import Text
 from momlint.source.value_parsing import parse
-from momlint.source.values import Invalid, Scalar, Source, Table, folder_of, join, table_of
+from momlint.source.values import Invalid, Scalar, Source, Table, folder_of, join, rewritten, table_of
 
 #: The longest chain of ``extends`` or ``include``, and the most includes in one project.
 MAX_CHAIN = 32
@@ -112,7 +112,8 @@ class Model:
         return re.sub(r"[^a-z0-9_-]", "", (self.variables.get("COMPOSE_PROJECT_NAME") or name).lower()).lstrip("_-")
 
     def _documents(self, source: Source, variables: Mapping[str, str]) -> list[Table]:
-        documents = [interpolate_table(document, self._scope(source, variables)) for document in self._parse(source)]
+        scope = self._scope(source, variables)
+        documents = [rewritten(document, lambda _, text: interpolate(text, scope)) for document in self._parse(source)]
         for document in documents:
             services = document.table("services")
             for name in services:
@@ -194,6 +195,4 @@ def _upgrade(document: Table) -> Table:
         return document
     if not any(isinstance(service.get("image") or service.get("build"), Scalar) for service in services):
         return document
-    upgraded = Table()
-    upgraded.put(next(iter(document.at.values())).with_value("services"), document)
-    return upgraded
+    return Table([(next(iter(document.at.values())).with_value("services"), document)])

@@ -37,11 +37,8 @@ def normalise(service: Table) -> None:
 
 def merge(base: Table, override: Table, path: tuple[str, ...] = ()) -> Table:
     """Return `base` with `override` applied. `path` holds the keys that lead to both mappings."""
-    merged = Table()
+    merged = Table((base.at[key], value) for key, value in base.items() if key not in override.replaced)
     merged.replaced = override.replaced
-    for key, value in base.items():
-        if key not in override.replaced:
-            merged.put(base.at[key], value)
     for key, value in override.items():
         old = merged.get(key)
         if old is None or _is_atomic((*path, key)):

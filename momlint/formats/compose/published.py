@@ -86,8 +86,7 @@ def _section(build: Build, at: Scalar) -> Table:
         dockerfile=at.with_value(os.path.relpath(build.dockerfile, build.context)),
         target=at.with_value(build.target),
     )
-    arguments = Table()
-    for name, _, value in (one.partition("=") for one in build.arguments):
-        arguments.put(at.with_value(name.strip()), at.with_value(value))
+    pairs = (argument.partition("=") for argument in build.arguments)
+    arguments = Table((at.with_value(name.strip()), at.with_value(value)) for name, _, value in pairs)
     section.put(at.with_value("args"), arguments)
     return section

@@ -108,10 +108,7 @@ class Chart:
     def defaults(self) -> Table:
         """Return the default values. Raise `Invalid` if they are malformed."""
         file = self.files.get("values.yaml")
-        documents = (
-            parse(open_source(file, self.access), unique_keys=False) if file and exists(self.access, file) else []
-        )
-        return next(iter(documents), Table())
+        return next(iter(self._documents(file) if file else ()), Table())
 
     @property
     def has_read_values(self) -> bool:
@@ -153,14 +150,13 @@ class Chart:
                     code.append(re.sub(rf"(?m)^(?:{keys}):.*(?:\n(?!\S).*)*+", "", text) if keys else text)
         return code
 
+    def _documents(self, file: str) -> list[Table]:
+        return parse(open_source(file, self.access), unique_keys=False) if exists(self.access, file) else []
+
     def _add(self, folder: str, prefix: str) -> None:
         self._list(folder, prefix)
-        metadata = Table()
-        for file in (join(folder, CHART), join(folder, "requirements.yaml")):
-            if exists(self.access, file):
-                for body in parse(open_source(file, self.access), unique_keys=False):
-                    metadata.update(body)
-                    metadata.at.update(body.at)
+        bodies = [body for name in (CHART, "requirements.yaml") for body in self._documents(join(folder, name))]
+        metadata = Table((body.at[key], body[key]) for body in bodies for key in body)
         if not prefix:
             self.name, self.is_library = metadata.scalar("name") or self.name, metadata.string("type") == "library"
         for dependency in tables(metadata, "dependencies"):

@@ -17,14 +17,14 @@ from momlint.formats.kubernetes import operator_of
 from momlint.formats.kubernetes.gitops import known
 from momlint.formats.kubernetes.installations import Installation
 from momlint.formats.kubernetes.mappings import build, merged
-from momlint.formats.kubernetes.objects import DEFAULT_NAMESPACE, KubernetesObject, rewritten
+from momlint.formats.kubernetes.objects import DEFAULT_NAMESPACE, KubernetesObject
 from momlint.formats.kubernetes.rendering.output import add_rendered
 from momlint.formats.kubernetes.rendering.programs import RenderError, run
 from momlint.formats.kubernetes.repository import text_of
 from momlint.source.decoding import Text, decode
 from momlint.source.generated import TextBuilder
 from momlint.source.value_parsing import parse
-from momlint.source.values import YAML_BOOLEANS, Invalid, Scalar, Source, Table
+from momlint.source.values import YAML_BOOLEANS, Invalid, Scalar, Source, Table, rewritten
 
 _MAX_RELEASE_NAME = 53
 _FLUX = "helm.toolkit.fluxcd.io/v2"

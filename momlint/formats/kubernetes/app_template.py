@@ -7,9 +7,9 @@ from collections.abc import Iterator
 from momlint.base.phrasing import phrase
 from momlint.formats.known_products import Products
 from momlint.formats.kubernetes.mappings import build, is_on, merged, pick, section
-from momlint.formats.kubernetes.objects import Budget, KubernetesObject, rewritten, substituted, tables
+from momlint.formats.kubernetes.objects import Budget, KubernetesObject, substituted, tables
 from momlint.formats.kubernetes.relevance import mentions_broker
-from momlint.source.values import Invalid, Scalar, Table, Value, walk
+from momlint.source.values import Invalid, Scalar, Table, Value, rewritten, walk
 
 MAX_ITEMS = 50
 _KINDS = {"statefulset": "StatefulSet", "daemonset": "DaemonSet", "job": "Job", "cronjob": "Job"}

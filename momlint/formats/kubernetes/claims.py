@@ -12,7 +12,7 @@ from momlint.formats.kubernetes import document_ranges, without_blobs
 from momlint.formats.kubernetes.cluster import dns_names
 from momlint.formats.kubernetes.objects import DEFAULT_NAMESPACE
 from momlint.source.value_parsing import parse
-from momlint.source.values import Invalid, Scalar, Source, Table, Value, walk
+from momlint.source.values import Invalid, Source, Table, Value, text_at, walk
 
 #: The keys under which a route names the Services behind it.
 _BACKENDS = frozenset(("backendRefs", "backend", "services", "to", "alternateBackends", "destination", "upstreams"))
@@ -35,7 +35,7 @@ def claims_in(source: Source, word: str, products: Products) -> Iterator[Claim]:
             except Invalid:
                 continue  # A cluster rejects it too. The readers report malformed objects that concern brokers.
             for body in bodies:
-                yield from _claims(body, _text(body, "kind"), source.file, products)
+                yield from _claims(body, text_at(body, "kind"), source.file, products)
 
 
 def addresses_in(value: Value) -> set[str]:
@@ -55,21 +55,21 @@ def _claims(body: Table, kind: str, file: str, products: Products) -> Iterator[C
         items = body.get("objects" if kind == "Template" else "items")
         for item in items if isinstance(items, list) else ():
             if isinstance(item, Table):
-                yield from _claims(item, _text(item, "kind") or kind.removesuffix("List"), file, products)
+                yield from _claims(item, text_at(item, "kind") or kind.removesuffix("List"), file, products)
         return
     status = allow_lists("kubernetes")["exposing-kind"].status(kind)
     if kind == "ConfigMap":
         yield from _proxy_claims(body, file)
     if status == "harmless":
         return
-    name, namespace = _text(body, "metadata", "name").lower(), _text(body, "metadata", "namespace")
+    name, namespace = text_at(body, "metadata", "name").lower(), text_at(body, "metadata", "namespace")
     claim = Claim("", file, namespace=namespace)
     if kind in _ENDPOINTS:
-        name = _text(body, "metadata", "labels", "kubernetes.io/service-name") or name
+        name = text_at(body, "metadata", "labels", "kubernetes.io/service-name") or name
         aliases = tuple(scalar.value.lower() for path, scalar in walk(body) if path[-1] in ("ip", "addresses"))
         yield from _service_names(name, claim._replace(aliases=aliases))
         return
-    if target := _text(body, "spec", "externalName").lower().rstrip("."):
+    if target := text_at(body, "spec", "externalName").lower().rstrip("."):
         claim = claim._replace(aliases=(target,))
     elif kind == "Service" and not any(path[:2] == ("spec", "selector") for path, _ in walk(body)):
         claim = claim._replace(aliases=(name,))
@@ -107,10 +107,3 @@ def _backends(body: Table) -> Iterator[str]:
     for path, scalar in walk(body):
         if not _BACKENDS.isdisjoint(path) and path[-1] in ("name", "serviceName", "service", "host"):
             yield scalar.value.lower().partition(".")[0]
-
-
-def _text(value: Value, *keys: str) -> str:
-    """Return the string at a path of keys, or an empty string if the object has another shape."""
-    for key in keys:
-        value = value.get(key) if isinstance(value, Table) else None
-    return value.value if isinstance(value, Scalar) else ""

@@ -9,10 +9,10 @@ from __future__ import annotations
 import re
 from collections.abc import Mapping
 
-from momlint.formats.kubernetes.objects import Budget, rewritten, substituted
+from momlint.formats.kubernetes.objects import Budget, substituted
 from momlint.source.decoding import Text
 from momlint.source.value_parsing import parse
-from momlint.source.values import Scalar, Source, Table, walk
+from momlint.source.values import Scalar, Source, Table, rewritten, walk
 
 _ACTION = r"\{\{(?:`[^`]{0,2000}`|[^`]){0,2000}?\}\}"
 _COMMENT = r"(?s:\{\{-? */\*.{0,5000}?\*/ *-?\}\})"

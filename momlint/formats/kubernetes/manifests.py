@@ -26,7 +26,6 @@ from momlint.formats.kubernetes.objects import (
     Exposure,
     KubernetesObject,
     any_of,
-    rewritten,
     substituted,
     tables,
 )
@@ -34,7 +33,7 @@ from momlint.formats.kubernetes.relevance import RELEASES, has_broker_resource, 
 from momlint.formats.kubernetes.workloads import pod_labels, selector
 from momlint.source.json_values import parse_json
 from momlint.source.value_parsing import MAX_VALUES, parse
-from momlint.source.values import Invalid, Scalar, Source, Table
+from momlint.source.values import Invalid, Scalar, Source, Table, rewritten
 
 _VARIABLE = r"\$\{(\w+)\}|\$\{\{(\w+)\}\}"
 #: The fields in which ``--var`` replaces ``${NAME}``, as ``envsubst`` would. The product readers fill in configs.

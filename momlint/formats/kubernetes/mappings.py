@@ -25,11 +25,7 @@ def section(table: Table, path: str) -> Table:
 
 def pick(table: Table, *keys: str) -> Table:
     """Return the entries that have one of these keys and a value."""
-    result = Table()
-    for key in keys:
-        if table.get(key):
-            result.put(table.at[key], table[key])
-    return result
+    return Table((table.at[key], table[key]) for key in keys if table.get(key))
 
 
 def is_on(table: Table, key: str = "enabled") -> bool:

@@ -14,7 +14,7 @@ from momlint.base.phrasing import phrase
 from momlint.formats.kubernetes.credentials import mark_secret
 from momlint.formats.packaging import Operator
 from momlint.source.generated import MAX_CHARACTERS
-from momlint.source.values import Edit, Invalid, Scalar, Table, Value, table_of, walk
+from momlint.source.values import Edit, Invalid, Scalar, Table, table_of, walk
 
 DEFAULT_NAMESPACE = "default"
 #: The longest string that variables may expand to. A ConfigMap holds about as much.
@@ -118,20 +118,6 @@ def tables(table: Table, key: str) -> list[Table]:
 def unknown(at: Scalar, name: str) -> Scalar:
     """Return the placeholder for a value that the repository does not have."""
     return at.with_value("${" + "".join(sign if sign.isalnum() else "_" for sign in name) + "}")
-
-
-def rewritten(table: Table, change: Callable[[str, Scalar], Scalar]) -> Table:
-    """Copy a mapping, and replace each string with the result of `change`, which also receives its key."""
-
-    def copy(key: str, value: Value) -> Value:
-        if isinstance(value, list):
-            return [copy(key, entry) for entry in value]
-        return rewritten(value, change) if isinstance(value, Table) else value and change(key, value)
-
-    result = Table()
-    for key, value in table.items():
-        result.put(table.at[key], copy(key, value))
-    return result
 
 
 def any_of(placeholders: Iterable[str]) -> str:

@@ -17,7 +17,7 @@ from momlint.formats.known_products import Products
 from momlint.formats.kubernetes.go_templates import parse_template
 from momlint.formats.searched_folders import is_searched
 from momlint.source.value_parsing import parse
-from momlint.source.values import Invalid, Scalar, Source, Table, folder_of, join
+from momlint.source.values import Invalid, Scalar, Source, Table, folder_of, join, text_at
 
 YAML = (".yaml", ".yml")
 _NAME = re.compile(r"(?i).*(?:\.(?:ya?ml|gotmpl|tpl|sh|bash|tf|tofu|mk)|file)|[^.]+")
@@ -121,8 +121,4 @@ def environment_of(words: frozenset[str]) -> frozenset[str]:
 
 def text_of(table: Table, path: str) -> str:
     """Return the string at a dotted path, or an empty string if there is none. The document may be of any kind."""
-    key, _, rest = path.partition(".")
-    value = table.get(key)
-    if rest:
-        return text_of(value, rest) if isinstance(value, Table) else ""
-    return value.value if isinstance(value, Scalar) else ""
+    return text_at(table, *path.split("."))

@@ -6,8 +6,8 @@ from collections.abc import Iterable, Iterator, Sequence
 from typing import Literal, NamedTuple
 
 from momlint.base.phrasing import phrase
-from momlint.products.aws.arns import ACCOUNT, all_of, any_of, negated
-from momlint.products.aws.filters.model import Verdict
+from momlint.formats.verdicts import Verdict, all_of, any_of, negated
+from momlint.products.aws.arns import ACCOUNT
 from momlint.products.aws.model import Entity, Kind, Link, Policy
 from momlint.products.aws.policies import Decision, Request, decide
 from momlint.source.values import Scalar

@@ -10,7 +10,7 @@ import os
 import re
 from collections.abc import Iterable
 
-from momlint.products.aws.filters.model import Verdict
+from momlint.formats.verdicts import Verdict, all_of
 from momlint.products.aws.model import Kind
 
 ACCOUNT, REGION = "${account}", "${region}"
@@ -104,23 +104,6 @@ def matches(pattern: str, text: str, *, wildcards: bool = True) -> Verdict:
         return None if all(token == "*" or token.startswith("${") for token in (*wanted, *given)) else False
     differs = _start_differs(wanted, given) or _start_differs(wanted[::-1], given[::-1])
     return False if differs else None
-
-
-def all_of(verdicts: Iterable[Verdict]) -> Verdict:
-    """Return the conjunction of verdicts."""
-    found = set(verdicts)
-    return False if False in found else None if None in found else True
-
-
-def any_of(verdicts: Iterable[Verdict]) -> Verdict:
-    """Return the disjunction of verdicts."""
-    found = set(verdicts)
-    return True if True in found else None if None in found else False
-
-
-def negated(verdict: Verdict) -> Verdict:
-    """Return the negation of a verdict."""
-    return None if verdict is None else not verdict
 
 
 def _glob(pattern: list[str], text: list[str]) -> bool:

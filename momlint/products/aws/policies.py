@@ -8,17 +8,8 @@ from collections.abc import Callable, Iterable, Mapping
 from functools import cached_property
 from typing import Any, NamedTuple
 
-from momlint.products.aws.arns import (
-    account_of,
-    all_of,
-    any_of,
-    arn_matches,
-    exact_resource,
-    matches,
-    negated,
-    same_account,
-)
-from momlint.products.aws.filters.model import Verdict
+from momlint.formats.verdicts import Verdict, all_of, any_of, negated
+from momlint.products.aws.arns import account_of, arn_matches, exact_resource, matches, same_account
 from momlint.products.aws.model import Statement, is_unknown
 
 EVENTS = "events.amazonaws.com"

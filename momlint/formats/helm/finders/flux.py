@@ -14,9 +14,9 @@ from momlint.formats.kubernetes.gitops import flux_objects, unlisted
 from momlint.formats.kubernetes.kustomize.stores import overlays_of, stores
 from momlint.formats.kubernetes.kustomize.syncs import MAX_ALTERNATIVES, Sync, Syncs
 from momlint.formats.kubernetes.mappings import is_on, merged, section
-from momlint.formats.kubernetes.objects import rewritten, tables
+from momlint.formats.kubernetes.objects import tables
 from momlint.formats.kubernetes.repository import Repository, text_of
-from momlint.source.values import Invalid, Scalar, Table, folder_of, walk
+from momlint.source.values import Invalid, Scalar, Table, folder_of, rewritten, walk
 
 _GROUP = "helm.toolkit.fluxcd.io"
 

@@ -15,8 +15,8 @@ from momlint.formats.kubernetes import WORKLOADS
 from momlint.formats.kubernetes.kustomize.generators import generate
 from momlint.formats.kubernetes.kustomize.tree import GENERATORS, Tree
 from momlint.formats.kubernetes.manifests import Manifest, read_manifest
-from momlint.formats.kubernetes.objects import KubernetesObject, labels, rewritten, tables
-from momlint.source.values import Invalid, Scalar, Table, walk
+from momlint.formats.kubernetes.objects import KubernetesObject, labels, tables
+from momlint.source.values import Invalid, Scalar, Table, rewritten, walk
 
 MAX_OBJECTS = 20_000
 MAX_COMPONENTS = 1_000

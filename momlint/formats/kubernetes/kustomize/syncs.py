@@ -17,10 +17,10 @@ from momlint.formats.kubernetes import KUSTOMIZATIONS
 from momlint.formats.kubernetes.gitops import Application, applications, flux_objects, known, save_output, unlisted
 from momlint.formats.kubernetes.kustomize.stores import stores
 from momlint.formats.kubernetes.mappings import build, merged, pick
-from momlint.formats.kubernetes.objects import Budget, KubernetesObject, rewritten, strings, substituted, tables
+from momlint.formats.kubernetes.objects import Budget, KubernetesObject, strings, substituted, tables
 from momlint.formats.kubernetes.repository import Repository, text_of
 from momlint.source.decoding import Text
-from momlint.source.values import Invalid, Scalar, Table, Value, folder_of, join, walk
+from momlint.source.values import Invalid, Scalar, Table, Value, folder_of, join, rewritten, walk
 
 MAX_ALTERNATIVES = 16
 _FLUX = "kustomize.toolkit.fluxcd.io"

@@ -6,7 +6,6 @@ import re
 from collections.abc import Callable, Iterable, Sequence
 from functools import partial
 
-from momlint.formats.scripts.shell.conditions import any_of
 from momlint.formats.scripts.shell.expansion import expand, expand_pattern
 from momlint.formats.scripts.shell.merging import merge_states, merge_texts
 from momlint.formats.scripts.shell.parameters import ARGUMENT
@@ -14,6 +13,7 @@ from momlint.formats.scripts.shell.patterns import is_decidable, matches
 from momlint.formats.scripts.shell.state import Guard, Jump, Outcome, Shell
 from momlint.formats.scripts.shell.strings import Str
 from momlint.formats.scripts.shell.syntax import Statement, Status
+from momlint.formats.verdicts import any_of
 
 
 def fork(shell: Shell, branches: Sequence[Callable[[], Status]], since: int) -> Status:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import operator
-from collections.abc import Iterable, Sequence
+from collections.abc import Sequence
 
 from momlint.formats.scripts.shell.arithmetic import integer
 from momlint.formats.scripts.shell.disk import OPTIONAL
@@ -12,20 +12,10 @@ from momlint.formats.scripts.shell.patterns import is_decidable, matches, regex
 from momlint.formats.scripts.shell.state import Shell
 from momlint.formats.scripts.shell.strings import MARKER, Str
 from momlint.formats.scripts.shell.syntax import Status
+from momlint.formats.verdicts import all_of, any_of, negated
 
 _NUMERIC = {f"-{name}": getattr(operator, name) for name in ("eq", "ne", "lt", "le", "gt", "ge")}
 _MAX_WORDS = 100
-
-
-def negate(status: Status) -> Status:
-    """Return the opposite of a status."""
-    return None if status is None else not status
-
-
-def any_of(statuses: Iterable[Status]) -> Status:
-    """Return whether any status is true, or None if that depends on an unknown one."""
-    found = set(statuses)
-    return True if True in found else None if None in found else False
 
 
 def decide(shell: Shell, words: Sequence[Str], *, extended: bool = False) -> Status:
@@ -39,18 +29,18 @@ def decide(shell: Shell, words: Sequence[Str], *, extended: bool = False) -> Sta
         for index in range(1, len(words) - 1):
             if values[index] in signs and values[:index].count("(") == values[:index].count(")"):
                 sides = [decide(shell, side, extended=extended) for side in (words[:index], words[index + 1 :])]
-                return any_of(sides) if "||" in signs else negate(any_of(map(negate, sides)))
+                return any_of(sides) if "||" in signs else all_of(sides)
     match values:
         case []:
             return False
         case [_] | ["-n", _]:
             return _is_filled(words[-1])
         case ["!", *_]:
-            return negate(decide(shell, words[1:], extended=extended))
+            return negated(decide(shell, words[1:], extended=extended))
         case ["(", *_, ")"]:
             return decide(shell, words[1:-1], extended=extended)
         case ["-z", _]:
-            return negate(_is_filled(words[1]))
+            return negated(_is_filled(words[1]))
         case ["-v", name]:
             return _is_filled(shell.at.with_value("set") if shell.get(name) else absent(shell, name, shell.at))
         case ["-e" | "-f" | "-r" | "-s" | "-x" | "-w" | "-d" as flag, _]:

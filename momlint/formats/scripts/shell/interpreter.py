@@ -14,7 +14,6 @@ from momlint.formats.allow_lists import allow_lists
 from momlint.formats.scripts.shell import branches, programs
 from momlint.formats.scripts.shell.assignments import DECLARATIONS, assign, declare, is_assignment
 from momlint.formats.scripts.shell.builtins import BUILTINS, run_test
-from momlint.formats.scripts.shell.conditions import any_of, negate
 from momlint.formats.scripts.shell.expansion import OUTPUT, expand, expand_fields, expand_pattern
 from momlint.formats.scripts.shell.filters import FILTERS
 from momlint.formats.scripts.shell.loops import run_loop
@@ -29,6 +28,7 @@ from momlint.formats.scripts.shell.state import Jump, Shell
 from momlint.formats.scripts.shell.strings import MARKER, Str
 from momlint.formats.scripts.shell.syntax import ShellSyntaxError, Statement, Status, Word
 from momlint.formats.scripts.shell.wrappers import unwrap
+from momlint.formats.verdicts import any_of, negated
 from momlint.source.values import Invalid
 
 #: The deepest nesting of statements, including those in called functions and scripts.
@@ -188,7 +188,7 @@ class Interpreter(Shell):
             case "pipeline":
                 status = self._pipeline(children)
             case "!":
-                status, self.code = negate(branches.run_tested(self, children[0])), 1
+                status, self.code = negated(branches.run_tested(self, children[0])), 1
             case "function":
                 name = self._written(words[0])
                 self.spend(len(self.state.functions) // 50)
@@ -220,13 +220,13 @@ class Interpreter(Shell):
         outer, failures, code = self.stdin, [], 1
         for stage in stages:
             self.stdin = self.capture(partial(self.run, stage))
-            failures.append(negate(self.status))
+            failures.append(negated(self.status))
             code = self.code if self.status is False else code
             if self.stdin.settled == "\n" and not any('"' in self._written(word) for word in stage.words):
                 self.stdin = self.stdin.with_value("\n")  # `echo $PEERS | tr , ' '` splits an optional list.
         self.stdout.append(self.read("-"))
         self.stdin, self.code = outer, code
-        return negate(any_of(failures)) if "pipefail" in self.state.options else self.status
+        return negated(any_of(failures)) if "pipefail" in self.state.options else self.status
 
     def _command(self, statement: Statement) -> Status:
         written = [self._written(word) for word in statement.words[:2]]

@@ -8,12 +8,12 @@ from functools import partial
 
 from momlint.formats.scripts.shell.arithmetic import calculate
 from momlint.formats.scripts.shell.branches import explore, fork, run_tested, scope
-from momlint.formats.scripts.shell.conditions import negate
 from momlint.formats.scripts.shell.expansion import OUTPUT, expand, expand_fields
 from momlint.formats.scripts.shell.parameters import ARGUMENT, elements
 from momlint.formats.scripts.shell.state import Shell
 from momlint.formats.scripts.shell.strings import MARKER
 from momlint.formats.scripts.shell.syntax import Parameter, Statement, Status
+from momlint.formats.verdicts import negated
 
 #: The number of passes after which a `while true` loop that sleeps counts as endless.
 _MAX_ENDLESS = 100
@@ -96,7 +96,7 @@ def _conditions(shell: Shell, loop: Statement) -> Iterator[bool]:
     while endless < _MAX_ENDLESS:
         since, before, pending = len(shell.trace), _progress(shell), len(shell.pending)
         status = run_tested(shell, loop.children[0], is_condition=True)
-        status = status if loop.kind == "while" else negate(status)
+        status = status if loop.kind == "while" else negated(status)
         is_options = re.match(rf"test .*\$\{{{ARGUMENT}1\}}", "".join(shell.trace[since : since + 1]))
         if status is None and is_options and shell.state.arguments is None:
             # A loop that parses unknown arguments may make calls, but the options keep their defaults.

@@ -6,7 +6,8 @@ from collections import defaultdict
 from collections.abc import Iterable, Mapping
 from typing import Any, NamedTuple
 
-from momlint.products.aws.filters.model import Absent, Condition, Message, Test, Unknown, Value, Verdict
+from momlint.formats.verdicts import Verdict
+from momlint.products.aws.filters.model import Absent, Condition, Message, Test, Unknown, Value
 from momlint.products.aws.filters.values import ValueClass, classes_of, classify
 
 #: The strings that every EventBridge event has, with example values.

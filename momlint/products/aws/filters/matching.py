@@ -4,10 +4,11 @@ from __future__ import annotations
 
 import string
 from collections import defaultdict
-from collections.abc import Iterable, Mapping
+from collections.abc import Mapping
 from ipaddress import IPv4Network, IPv6Network, ip_address
 from typing import Any, NamedTuple
 
+from momlint.formats.verdicts import Verdict, all_of, any_of, negated
 from momlint.products.aws.filters.model import (
     Absent,
     AnythingBut,
@@ -21,7 +22,6 @@ from momlint.products.aws.filters.model import (
     Text,
     Unknown,
     Value,
-    Verdict,
     is_placeholder,
 )
 
@@ -44,22 +44,22 @@ def matches(pattern: Pattern, message: Message) -> Verdict:
     def alternative(conditions: tuple[Condition, ...]) -> Verdict:
         verdicts, hits = [], []
         for field, tests in conditions:
-            accepted = [(_some(accepts(test, leaf.value) for test in tests), leaf) for leaf in leaves[field]]
+            accepted = [(any_of(accepts(test, leaf.value) for test in tests), leaf) for leaf in leaves[field]]
             absent = Absent() in tests and not accepted and field.partition(".")[0] in filled
             unknown = None if any(isinstance(test, Unknown) for test in tests) else False
-            verdicts.append(_some([absent, unknown, *(verdict for verdict, _ in accepted)]))
+            verdicts.append(any_of([absent, unknown, *(verdict for verdict, _ in accepted)]))
             hits.append([leaf.elements for verdict, leaf in accepted if verdict])
         # Event Ruler can allow or refuse a match across the elements of an array. AWS does not say which it does.
-        return _every(verdicts) and (_share_elements(hits) or None)
+        return all_of(verdicts) and (_share_elements(hits) or None)
 
-    return _every(_some(map(alternative, filter_)) for filter_ in pattern.filters)
+    return all_of(any_of(map(alternative, filter_)) for filter_ in pattern.filters)
 
 
 def accepts(test: Test, value: Value) -> Verdict:
     """Return whether a test accepts one value of a field."""
     match test:
         case AnythingBut(tests):
-            return _opposite(_some(accepts(excluded, value) for excluded in tests))
+            return negated(any_of(accepts(excluded, value) for excluded in tests))
         case Present(doubts_empty):
             return None if doubts_empty and value in (None, "") else True
         case Text() if isinstance(value, str):
@@ -130,16 +130,3 @@ def _share_elements(hits: list[list[_Elements]]) -> bool:
         for group in by_array.values()
         if len(group) > 1
     )
-
-
-def _opposite(verdict: Verdict) -> Verdict:
-    return None if verdict is None else not verdict
-
-
-def _some(verdicts: Iterable[Verdict]) -> Verdict:
-    found = set(verdicts)
-    return True if True in found else None if None in found else False
-
-
-def _every(verdicts: Iterable[Verdict]) -> Verdict:
-    return _opposite(_some(map(_opposite, verdicts)))

@@ -19,8 +19,6 @@ from momlint.base.records import dataclass
 Value: TypeAlias = str | int | float | bool | None
 #: The keys and indices that lead to a part of a pattern.
 KeyPath: TypeAlias = tuple[str | int, ...]
-#: None means unknown.
-Verdict: TypeAlias = bool | None
 
 
 class Scope(Enum):

@@ -9,8 +9,9 @@ from functools import lru_cache
 from ipaddress import IPv4Network, IPv6Network
 from typing import NamedTuple
 
+from momlint.formats.verdicts import Verdict
 from momlint.products.aws.filters.matching import accepts
-from momlint.products.aws.filters.model import AnythingBut, Range, Test, Text, Value, Verdict
+from momlint.products.aws.filters.model import AnythingBut, Range, Test, Text, Value
 from momlint.products.aws.filters.wildcards import Automaton
 
 #: The search for strings stops after this many states.

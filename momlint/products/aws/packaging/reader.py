@@ -13,7 +13,7 @@ from momlint.formats.containers import Container
 from momlint.formats.filesystem import ContainerFiles
 from momlint.formats.model import Service
 from momlint.formats.resource_sets import ResourceSet
-from momlint.formats.resources import REFERENCE, Attribute, Attributes, Resource
+from momlint.formats.resources import REFERENCE, Attribute, Attributes, Resource, strings_in
 from momlint.formats.strings import Derived, Located
 from momlint.products.aws.admission import MANAGED_KEY
 from momlint.products.aws.arns import arn_of
@@ -33,7 +33,7 @@ from momlint.products.aws.model import (
 )
 from momlint.products.aws.packaging.catalogue import Catalogue
 from momlint.products.aws.packaging.elsewhere import note_other_deployments
-from momlint.products.aws.packaging.values import document, items, place_in, strings_in, texts
+from momlint.products.aws.packaging.values import document, items, place_in, texts
 from momlint.products.aws.policies import Statements, fault_in
 from momlint.source.gaps import Effect, gap, has_effect
 from momlint.source.template_variables import depends_on

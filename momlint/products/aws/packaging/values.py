@@ -4,13 +4,14 @@ from __future__ import annotations
 
 import json
 import re
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Sequence
 from typing import Any
 
+from momlint.formats.request_bodies import plain_value
 from momlint.formats.resources import Attribute, Attributes
 from momlint.formats.strings import Located
 from momlint.source.json_values import parse_json
-from momlint.source.values import Scalar, Table, Value
+from momlint.source.values import Scalar
 
 EMPTY = Attributes({}, lambda _name: None)
 _LITERAL = re.compile(r"true|false|-?(?:0|[1-9][0-9]{0,30})(?:\.[0-9]+)?(?:[eE][+-]?[0-9]{1,3})?")
@@ -37,23 +38,17 @@ def block(attributes: Attributes, name: str) -> Attributes:
     return next((item for item in items(attributes.get(name)) if isinstance(item, Attributes)), EMPTY)
 
 
-def strings_in(value: Attribute) -> Iterator[Located]:
-    """Yield every string in a value."""
-    pending = [value]
-    for current in pending:
-        if isinstance(current, Located):
-            yield current
-        elif current:
-            pending += current.values() if isinstance(current, Attributes) else current
-
-
 def document(value: Attribute, at: Scalar, expand: Callable[[str], str] = str) -> Any:
     """Return a mapping or JSON text as plain JSON, with `expand` applied to its strings. Raise `Invalid` if malformed.
 
     Text that starts with a placeholder is returned as it is.
     """
+
+    def typed(leaf: Scalar) -> Any:
+        return json.loads(leaf.value) if leaf.plain and _LITERAL.fullmatch(leaf.value) else expand(leaf.value)
+
     if isinstance(value, Located) and not value.lstrip().startswith("${"):
-        return _from_json(parse_json(at.with_value(str(value))), expand)
+        return plain_value(parse_json(at.with_value(str(value))), typed)
     return plain(value, expand)
 
 
@@ -70,16 +65,6 @@ def plain(value: Attribute, expand: Callable[[str], str] = str, key: str = "") -
         value.pieces[0].plain or (key == "numeric" and value.pieces[0].raw is None)
     )
     return json.loads(value) if is_literal and _LITERAL.fullmatch(value) else expand(str(value))
-
-
-def _from_json(value: Value, expand: Callable[[str], str]) -> Any:
-    if isinstance(value, Table):
-        return {name: _from_json(item, expand) for name, item in value.items()}
-    if isinstance(value, list):
-        return [_from_json(item, expand) for item in value]
-    if value is None:
-        return None
-    return json.loads(value.value) if value.plain and _LITERAL.fullmatch(value.value) else expand(value.value)
 
 
 def place_in(value: Attribute, at: Scalar, path: Sequence[str | int]) -> Scalar:

@@ -7,9 +7,8 @@ from typing import NamedTuple
 
 from momlint.base.phrasing import phrase
 from momlint.formats.kubernetes.mappings import build, is_on, merged, pick, section
-from momlint.formats.kubernetes.objects import rewritten
 from momlint.products.nats.packaging.chart.patches import customised
-from momlint.source.values import Invalid, Scalar, Table, Value
+from momlint.source.values import Invalid, Scalar, Table, Value, rewritten
 
 MAX_REPLICAS = 50
 _PORTS = {"leafnodes": "7422", "websocket": "8080", "mqtt": "1883", "cluster": "6222", "gateway": "7222"}
