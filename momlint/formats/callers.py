@@ -5,16 +5,14 @@ from __future__ import annotations
 import contextlib
 import os
 import re
-from collections import deque
-from collections.abc import Iterator, Mapping
+from collections.abc import Mapping
 
 from momlint.base.access import Access
 from momlint.base.read_cache import Parsed
 from momlint.formats import unread
+from momlint.formats.filesystem import files_below, root_of
 from momlint.formats.registry import DOCUMENT_SUFFIXES
-from momlint.formats.searched_folders import is_searched
 from momlint.source.decoding import decode
-from momlint.source.values import join
 
 #: Scripts, CI jobs, build files and settings that `unread` does not know as packaging.
 _OTHER_NAMES = re.compile(r"\.env|.*\.(?:env|envrc|toml|ini|params|parameters|[jt]s|go)$|.*file(?:\.\w+)?$")
@@ -28,12 +26,11 @@ def files_matching(pattern: str, near: str, access: Access) -> Mapping[str, str]
 
     The search covers the root folder of the file `near`. It skips documents and excluded files.
     """
-    top = access.root_for(near)
-    top = top if os.path.isabs(near) else os.path.relpath(top)
+    top = root_of(near, access)
     found = _FOUND.get((top, pattern), access.most)
     if found is None:
         found, search = {}, re.compile(pattern.encode()).search
-        for file in _files(top, access):
+        for file in files_below(top, lambda name: _may_call(name.lower()), access.excludes):
             # Discovery reports an unreadable input, and a link that leaves the root is never opened.
             with contextlib.suppress(OSError):
                 data = access.read(file)
@@ -48,17 +45,6 @@ def assignments(name: str, text: str) -> list[str]:
     return re.findall(
         rf"""{re.escape(name)}(?<![\w.$-]{re.escape(name)})\\?["']?[ \t]*[=:](?![=:])[ \t]*(?=(.{{0,500}}))""", text
     )
-
-
-def _files(top: str, access: Access) -> Iterator[str]:
-    pending = deque([top])
-    while pending:
-        folder = pending.popleft()
-        _, folders, names = next(os.walk(folder), (folder, [], []))
-        paths = (join(folder, name) for name in sorted(folders) if is_searched(name))
-        pending.extend(path for path in paths if not os.path.islink(path) and not access.excludes(path))
-        files = (join(folder, name) for name in sorted(names) if _may_call(name.lower()))
-        yield from (file for file in files if not access.excludes(file))
 
 
 def _may_call(name: str) -> bool:

@@ -6,9 +6,14 @@ import re
 from collections.abc import Mapping, Sequence
 from typing import NamedTuple
 
+from momlint.base.phrasing import phrase
+from momlint.findings import Problem
 from momlint.source.origin import Sourced
 from momlint.source.template_variables import PLACEHOLDER
 from momlint.source.values import Scalar, Value
+
+#: The number of replicas of one workload that are checked separately.
+MAX_REPLICAS = 32
 
 
 class Request(NamedTuple):
@@ -75,3 +80,13 @@ class Container(NamedTuple):
     def image_name(self) -> str:
         """Return the last part of `repository`."""
         return self.repository.rpartition("/")[2]
+
+
+def replica_gaps(written: Scalar | None) -> list[Problem]:
+    """Return the gap of a number of replicas that is unknown or too large."""
+    if written and not re.fullmatch("[0-9]{1,9}", written.value):
+        return [written.problem(phrase("replicas-unknown"), "set it with `--var`")]
+    if written and int(written.value) > MAX_REPLICAS:
+        message = phrase("replica-limit", limit=MAX_REPLICAS)
+        return [written.problem(message, "describe the replicas in a momlint topology file")]
+    return []

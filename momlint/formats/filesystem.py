@@ -3,19 +3,23 @@
 from __future__ import annotations
 
 import errno
+import math
 import os
 import posixpath
 from collections import deque
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from fnmatch import fnmatchcase
 from functools import cached_property
+from itertools import filterfalse
 from typing import NamedTuple, overload
 
 from momlint.base.access import Access, Refused
 from momlint.base.phrasing import phrase
 from momlint.findings import Problem
+from momlint.formats.searched_folders import is_searched
 from momlint.source.decoding import decode
 from momlint.source.files import MAX_INCLUDED, File
+from momlint.source.origin import Sourced
 from momlint.source.values import Scalar, Source, folder_of, join
 
 #: The number of names that `Paths` examines below one mount. Files beyond this limit can still be read.
@@ -149,6 +153,11 @@ class ContainerFiles:
         """Return whether the mounts replace or hide the file that a lower layer has at an absolute path."""
         return self.find(path) is not None or any(mount.hides for mount, _ in self._covering(path))
 
+    def opaque(self, mounts: Iterable[Mount]) -> list[Sourced]:
+        """Return the targets of those `mounts` whose content is unknown."""
+        unknown = (mount for mount in mounts if mount.unknown and not self.find(mount.target))
+        return [mount.at.with_value(mount.target).sourced() for mount in unknown]
+
     def _covering(self, path: str) -> Iterator[tuple[Mount, str]]:
         for mount in self.mounts:
             if (rest := below(path, mount.target)) is not None:
@@ -234,3 +243,30 @@ def exists(access: Access, file: str) -> bool:
 def open_source(file: str, access: Access) -> Source:
     """Read a text file. Raise `OSError` on failure."""
     return Source(file, decode(access.read(file))[0], folder_of(file))
+
+
+def root_of(file: str, access: Access) -> str:
+    """Return the root folder of a file. It is relative if the file's name is."""
+    return join("", access.root_for(file) if os.path.isabs(file) else os.path.relpath(access.root_for(file)))
+
+
+def listing(folder: str) -> tuple[list[str], list[str]]:
+    """Return the names of the folders and of the files in a folder. An unreadable folder has none."""
+    return next(os.walk(folder), (folder, [], []))[1:]
+
+
+def files_below(
+    top: str, is_wanted: Callable[[str], object], skips: Callable[[str], bool], max_names: float = math.inf
+) -> Iterator[str]:
+    """Yield the files whose name `is_wanted`, nearest first. The search enters no link and no path that it `skips`.
+
+    It opens no further folder after `max_names` names.
+    """
+    pending = deque([top])
+    while pending and max_names > 0:
+        folder = pending.popleft()
+        folders, names = listing(folder)
+        max_names -= len(folders) + len(names)
+        paths = (join(folder, name) for name in sorted(folders) if is_searched(name))
+        pending.extend(path for path in paths if not os.path.islink(path) and not skips(path))
+        yield from filterfalse(skips, (join(folder, name) for name in sorted(names) if is_wanted(name)))

@@ -33,3 +33,8 @@ def is_package_copy(path: str) -> bool:
     """Return whether a folder holds a package manager's build output or its copies of other projects."""
     markers = _PACKAGE_FOLDERS.get(os.path.basename(path), ())
     return any(os.path.lexists(os.path.join(path, marker)) for marker in markers)
+
+
+def is_vendor(path: str) -> bool:
+    """Return whether a path is a folder named ``vendor``, whoever fills it."""
+    return os.path.basename(path) == "vendor" and os.path.isdir(path)

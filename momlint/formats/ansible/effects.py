@@ -9,6 +9,7 @@ from dataclasses import dataclass, field
 from functools import cached_property
 from typing import NamedTuple
 
+from momlint.base.search import reachable
 from momlint.formats.ansible.broker_files import CONFIG, Paths, looks_like_config
 from momlint.formats.ansible.repository import Hidden, Repository
 from momlint.formats.ansible.task_syntax import (
@@ -132,13 +133,12 @@ class Definitions:
 
     def sources(self, names: set[str], among: set[str]) -> set[str]:
         """Return the variables in `among` that the values of `names` are computed from, directly or through others."""
-        found, pending = set(names), [*names]
-        while pending:
-            for values in self._definitions.get(pending.pop(), {}).values():
-                used = {name for text in texts_of(values) for name in self._parts_of(text).names} & among - found
-                found |= used
-                pending += used
-        return found
+
+        def used_by(name: str) -> set[str]:
+            texts = texts_of([*self._definitions.get(name, {}).values()])
+            return among & {used for text in texts for used in self._parts_of(text).names}
+
+        return {*reachable(names, used_by)}
 
     def touches(self, outline: Outline, play: Outline) -> bool:
         """Return whether an entry of a play may configure a broker on a host that has none yet."""

@@ -131,10 +131,7 @@ def search_paths(at: Scalar, folders: Sequence[str], kind: str, name: str) -> li
 
 def matching_files(repository: Repository, patterns: Sequence[str]) -> list[str]:
     """Return the files of the first pattern that has any. Only the last part of a pattern may have wildcards."""
-    for pattern in patterns:
-        if found := repository.glob(pattern):
-            return [*found]
-    return []
+    return [*next(filter(None, map(repository.glob, patterns)), ())]
 
 
 def unsupported(at: Scalar, help_: str = _CHECK_OUTPUT) -> Hidden:

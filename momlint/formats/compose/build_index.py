@@ -3,9 +3,8 @@
 from __future__ import annotations
 
 import contextlib
-import os
 import re
-from collections import defaultdict, deque
+from collections import defaultdict
 from collections.abc import Iterator
 from typing import NamedTuple
 
@@ -14,9 +13,9 @@ from momlint.base.read_cache import Parsed, once_per_run
 from momlint.formats.compose.build_commands import Build
 from momlint.formats.compose.build_files import KEYWORD, NAME, builds_in
 from momlint.formats.compose.dockerfile import default_name, is_dockerfile
-from momlint.formats.filesystem import exists, open_source
+from momlint.formats.filesystem import exists, files_below, open_source
 from momlint.formats.known_products import Products
-from momlint.formats.searched_folders import is_searched
+from momlint.formats.searched_folders import is_vendor
 from momlint.source.values import Invalid, folder_of, join
 
 #: The search opens no further folder after this many names.
@@ -68,18 +67,7 @@ def mentions_product(dockerfile: str, access: Access, products: Products) -> boo
 @once_per_run
 def command_files(folder: str) -> list[str]:
     """Return the Dockerfiles below a folder, and the files that may hold Docker commands."""
-    return [*_files(folder)]
-
-
-def _files(top: str) -> Iterator[str]:
-    pending, remaining = deque([top]), MAX_NAMES
-    while pending and remaining > 0:
-        folder = pending.popleft()
-        _, folders, names = next(os.walk(folder), (folder, [], []))
-        remaining -= len(folders) + len(names)
-        paths = (join(folder, name) for name in sorted(folders) if is_searched(name) and name != "vendor")
-        pending.extend(path for path in paths if not os.path.islink(path))
-        yield from (join(folder, name) for name in sorted(names) if NAME.fullmatch(name) or is_dockerfile(name))
+    return [*files_below(folder, lambda name: NAME.fullmatch(name) or is_dockerfile(name), is_vendor, MAX_NAMES)]
 
 
 def _read(file: str, access: Access) -> Iterator[Build]:

@@ -11,7 +11,7 @@ from momlint.base.phrasing import phrase
 from momlint.findings import Problem
 from momlint.formats.compose.build_commands import substitute
 from momlint.formats.compose.dockerfile import Instruction, exec_form
-from momlint.formats.filesystem import Mount
+from momlint.formats.filesystem import Mount, listing
 from momlint.formats.known_products import Products
 from momlint.formats.model import BuildStep
 from momlint.formats.packaging import Generator
@@ -125,7 +125,6 @@ def _patterns(command: str) -> Iterator[str]:
 
 def _matching_configs(copy: Mount, patterns: Sequence[str]) -> Iterator[str]:
     """Yield the names of the config files in a ``COPY`` whose paths end with one of the patterns."""
-    _, _, names = next(os.walk(copy.name), ("", [], []))
-    for path in [f"{copy.target.rstrip('/')}/{name}" for name in sorted(names)] or [copy.target]:
+    for path in [f"{copy.target.rstrip('/')}/{name}" for name in sorted(listing(copy.name)[1])] or [copy.target]:
         if any(fnmatchcase(path, "*/" + one.lstrip("./")) for one in patterns):
             yield from CONFIG_NAME.findall(os.path.basename(path))

@@ -25,7 +25,6 @@ def add_image(
     service.files = files = ContainerFiles([*files.mounts, *reversed(image.copies)], folder, files.access)
     service.problems += image.problems
     service.build = image.steps
-    unknown = (one for one in image.copies if one.unknown and not files.find(one.target))
     service.container = container._replace(
         image=image.base,
         is_built=True,
@@ -33,6 +32,6 @@ def add_image(
         command=container.command or [word.sourced() for word in image.command if not container.entrypoint],
         environment={**{key: value.sourced() for key, value in image.environment.items()}, **container.environment},
         paths=Paths(files, service.problems),
-        opaque=[*container.opaque, *(one.at.with_value(one.target).sourced() for one in unknown)],
+        opaque=[*container.opaque, *files.opaque(image.copies)],
     )
     return files

@@ -8,6 +8,7 @@ import re
 from momlint.formats.compose.build_commands import Build
 from momlint.formats.compose.build_index import Stated, builds_below, mentions_product, short_name
 from momlint.formats.compose.sources import Sources
+from momlint.formats.filesystem import root_of
 from momlint.formats.known_products import Products
 from momlint.source.values import Scalar, Table, join, table_of
 
@@ -22,8 +23,7 @@ def known_build(image: Scalar, sources: Sources) -> Table | None:
     products = sources.products
     if not name or "$" in name:
         return None
-    root = access.root_for(image.source.file)
-    root = root if os.path.isabs(image.source.file) else join("", os.path.relpath(root))
+    root = root_of(image.source.file, access)
     # The folder has its own search, because the search of a large repository may not reach it.
     found = _matching(image, folder, sources)
     if is_official(image.value, products):

@@ -80,11 +80,7 @@ def _service(model: Model, name: str, builder: Table, origins: dict[str, Origin]
             key: at.with_value(model.overrides.get(key, at.value)).sourced() for key, at in environment.items()
         },
         paths=Paths(files, problems),
-        opaque=[
-            mount.at.with_value(mount.target).sourced()
-            for mount in mounts
-            if mount.unknown and not files.find(mount.target)
-        ],
+        opaque=files.opaque(mounts),
     )
     # One of several files could also override a value that another file sets.
     if env_problems and (

@@ -16,7 +16,7 @@ from momlint.formats.compose import MAIN_NAMES
 from momlint.formats.compose.build_commands import constants, substitute
 from momlint.formats.compose.build_index import command_files
 from momlint.formats.compose.build_steps import CONFIG_NAME
-from momlint.formats.filesystem import exists, open_source
+from momlint.formats.filesystem import exists, listing, open_source, root_of
 from momlint.source.values import Invalid, Scalar, Source, join
 
 _COMMAND = re.compile(
@@ -67,8 +67,7 @@ _FOUND: Parsed[list[Start]] = Parsed()
 
 def commands_for(file: str, access: Access) -> list[Start]:
     """Return the start commands below the root folder of a Compose file."""
-    root = access.root_for(file)
-    root = root if os.path.isabs(file) else join("", os.path.relpath(root))
+    root = root_of(file, access)
     starts = _FOUND.get(root, access.most)
     if starts is None:
         starts = []
@@ -84,7 +83,7 @@ def commands_for(file: str, access: Access) -> list[Start]:
 
 def env_files_in(folder: str, access: Access) -> Iterator[Start]:
     """Yield a start for each file such as ``.env.prod`` or ``prod.env``. Samples hold no deployed values."""
-    for name in sorted(next(os.walk(folder), (folder, [], []))[2]):
+    for name in sorted(listing(folder)[1]):
         file = join(folder, name)
         if (
             _ENV_FILE.fullmatch(name)

@@ -12,6 +12,7 @@ from momlint.base.labels import reserve
 from momlint.base.phrasing import phrase
 from momlint.findings import Problem
 from momlint.formats import unread
+from momlint.formats.containers import MAX_REPLICAS, replica_gaps
 from momlint.formats.ecs import has_broker_image, mentions_broker
 from momlint.formats.ecs.containers import service_of
 from momlint.formats.ecs.host_names import HostName, host_names, with_attributes
@@ -20,7 +21,6 @@ from momlint.formats.known_products import BrokerSummary, Products
 from momlint.formats.model import Project, Service
 from momlint.source.values import Invalid, Scalar, Table, walk
 
-MAX_REPLICAS = 32
 MAX_CONTAINERS = 2_000
 
 
@@ -110,7 +110,7 @@ class _Reader:
                 replicas = count if owner.properties.scalar("desiredcount") else 1
                 broker.container = broker.container._replace(replicas=replicas)
         else:
-            self.problems += _count_problems(owner)
+            self.problems += replica_gaps(owner.properties.scalar("desiredcount"))
             # A connection reaches one replica, and the first stands for all.
             for number in range(2, min(count or 1, MAX_REPLICAS) + 1):
                 self._replica(workload, f"{owner.name.value}-{number}", ())
@@ -195,12 +195,3 @@ def _unread_links(service: Service, products: Products) -> list[Problem]:
     message = phrase("container-not-read", service=service.name)
     found = unread.find("task.yaml", text, products) or unread.find("task.sh", text, products)
     return [Scalar.of(at).problem(message, one.help) for one in found[:1]]
-
-
-def _count_problems(service: AwsResource) -> Iterator[Problem]:
-    written, count = service.properties.scalar("desiredcount"), integer(service.properties, "desiredcount")
-    if written and count is None:
-        yield written.problem(phrase("replicas-unknown"), "set it with `--var`")
-    elif written and count and count > MAX_REPLICAS:
-        message = phrase("replica-limit", limit=MAX_REPLICAS)
-        yield written.problem(message, "describe the replicas in a momlint topology file")

@@ -61,11 +61,7 @@ def _container(cluster: Cluster, pod: Pod, definition: Table) -> Started:
         command=[environment.expand(word).sourced() for word in definition.scalars("args")],
         environment={name: value.sourced() for name, value in (hostname | environment.values).items()},
         paths=Paths(files, pod.problems),
-        opaque=[
-            one.at.with_value(one.target).sourced()
-            for one in volumes.mounts
-            if one.unknown and not files.find(one.target)
-        ],
+        opaque=files.opaque(volumes.mounts),
     )
     service = Service(pod.name, container, files, volumes=volumes.writable)
     if definition is pod.container and not pod.product:

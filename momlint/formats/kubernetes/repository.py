@@ -5,17 +5,16 @@ from __future__ import annotations
 import contextlib
 import os
 import re
-from collections import deque
 from collections.abc import Iterator, Mapping
 from functools import cached_property
-from itertools import pairwise
 
 from momlint.base.access import MAX_LOOKED_AT, Access
 from momlint.base.labels import VARIANT_WORDS
-from momlint.formats.filesystem import open_source
+from momlint.formats.filesystem import files_below, open_source, root_of
 from momlint.formats.known_products import Products
+from momlint.formats.kubernetes import document_ranges
 from momlint.formats.kubernetes.go_templates import parse_template
-from momlint.formats.searched_folders import is_searched
+from momlint.formats.searched_folders import is_vendor
 from momlint.source.value_parsing import parse
 from momlint.source.values import Invalid, Scalar, Source, Table, folder_of, join, text_at
 
@@ -31,8 +30,7 @@ class Repository:
 
     def __init__(self, file: str, access: Access, variables: Mapping[str, str], products: Products) -> None:
         self.access, self.variables, self.products = access, variables, products
-        root = access.root_for(file)
-        self.root = join("", root if os.path.isabs(file) else os.path.relpath(root))
+        self.root = root_of(file, access)
         self._documents: dict[tuple[str, bool], list[Table]] = {}
         self._sources: dict[str, Source] = {}
         #: The error in each file that has a malformed document.
@@ -41,18 +39,12 @@ class Repository:
     @cached_property
     def files(self) -> dict[str, bytes]:
         """Return the YAML files, scripts and Terraform files that are not excluded."""
-        files = {}
-        pending, remaining = deque([self.root]), MAX_LOOKED_AT
-        while pending and remaining > 0:
-            folder = pending.popleft()
-            _, folders, names = next(os.walk(folder), (folder, [], []))
-            remaining -= len(folders) + len(names)
-            paths = (join(folder, name) for name in sorted(folders) if is_searched(name) and name != "vendor")
-            pending.extend(path for path in paths if not os.path.islink(path) and not self.access.excludes(path))
-            for file in (join(folder, name) for name in sorted(names) if _NAME.fullmatch(name)):
-                with contextlib.suppress(OSError):  # Discovery reports an unreadable file.
-                    if not self.access.excludes(file):
-                        files[file] = self.access.read(file)
+        files, excludes = {}, self.access.excludes
+        for file in files_below(
+            self.root, _NAME.fullmatch, lambda path: is_vendor(path) or excludes(path), MAX_LOOKED_AT
+        ):
+            with contextlib.suppress(OSError):  # Discovery reports an unreadable file.
+                files[file] = self.access.read(file)
         return files
 
     def having(self, *words: bytes) -> list[str]:
@@ -72,8 +64,7 @@ class Repository:
         return self._documents[file, is_template]
 
     def _parse(self, source: Source, is_template: bool) -> Iterator[Table]:
-        starts = [match.start() for match in re.finditer(r"---(?<![^\r\n]---)(?!\S)", source.text.text)]
-        for start, end in pairwise([0, *starts, len(source.text.text)]):
+        for start, end in document_ranges(source.text.text):
             try:
                 for body in (
                     parse_template(source, start, end) if is_template else parse(source, start, end, unique_keys=False)

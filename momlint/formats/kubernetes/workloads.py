@@ -5,14 +5,12 @@ from __future__ import annotations
 import re
 from collections.abc import Iterator, Sequence
 
-from momlint.base.phrasing import phrase
-from momlint.findings import Problem
+from momlint.formats.containers import MAX_REPLICAS, replica_gaps
 from momlint.formats.known_products import Products
 from momlint.formats.kubernetes.cluster import Pod
 from momlint.formats.kubernetes.objects import KubernetesObject, labels, number, tables
 from momlint.source.values import Table, walk
 
-MAX_REPLICAS = 32
 POD_NAME = "statefulset.kubernetes.io/pod-name"
 POD_INDEX = "apps.kubernetes.io/pod-index"
 
@@ -55,7 +53,7 @@ def pods_of(workload: KubernetesObject, products: Products, autoscalers: Sequenc
     image = _image(workload, containers[0]) if containers else ""
     is_stateful = workload.kind == "StatefulSet"
     are_separate = not re.search(products.images.clustered, image) and (is_stateful or bool(re.search(names, image)))
-    ordinals, problems = _ordinals(workload)
+    ordinals, problems = _ordinals(workload), replica_gaps(workload.spec.scalar("replicas"))
     name = workload.name.value
     scaled = _scaled(workload, autoscalers) if replica_count(workload.spec) == 1 else 1
     subdomain = workload.spec.string("serviceName") if is_stateful else spec.string("subdomain")
@@ -103,14 +101,6 @@ def _image(workload: KubernetesObject, container: Table) -> str:
     return container.string("image")
 
 
-def _ordinals(workload: KubernetesObject) -> tuple[range, list[Problem]]:
-    first = number(workload.spec.table("ordinals").string("start")) or 0
-    replicas = workload.spec.scalar("replicas")
-    count = replica_count(workload.spec)
-    problems = []
-    if replicas and count is None:
-        problems.append(replicas.problem(phrase("replicas-unknown"), "set it with `--var`"))
-    elif replicas and count and count > MAX_REPLICAS:
-        message = phrase("replica-limit", limit=MAX_REPLICAS)
-        problems.append(replicas.problem(message, "describe the replicas in a momlint topology file"))
-    return range(first, first + (1 if count is None else min(count, MAX_REPLICAS))), problems
+def _ordinals(workload: KubernetesObject) -> range:
+    first, count = number(workload.spec.table("ordinals").string("start")) or 0, replica_count(workload.spec)
+    return range(first, first + (1 if count is None else min(count, MAX_REPLICAS)))

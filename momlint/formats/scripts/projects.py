@@ -13,6 +13,7 @@ from momlint.base.loading import load
 from momlint.base.phrasing import phrase
 from momlint.findings import Problem
 from momlint.formats import unread
+from momlint.formats.filesystem import listing
 from momlint.formats.known_products import Products
 from momlint.formats.model import Project
 from momlint.formats.scripts import SUFFIXES, api_calls, detect
@@ -69,7 +70,7 @@ def _callers(files: Sequence[str], access: Access, products: Products) -> Iterat
         for folder in (folder_of(file), join(folder_of(file), os.pardir)):
             wanted.setdefault(folder, set()).add(os.fsencode(os.path.basename(file)))
     for folder, names in wanted.items():
-        _, _, siblings = next(os.walk(folder), (folder, [], [])) if access.has(folder) else (folder, [], [])
+        siblings = listing(folder)[1] if access.has(folder) else []
         for file in (join(folder, one) for one in siblings if one.endswith(SUFFIXES)):
             # Discovery reports a script that cannot be read.
             with contextlib.suppress(OSError):

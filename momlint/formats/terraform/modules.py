@@ -16,7 +16,7 @@ from momlint.formats.terraform.declarations import Declarations
 from momlint.formats.terraform.evaluation import Run, Scope
 from momlint.formats.terraform.resources import Instance
 from momlint.formats.terraform.tree import Expression
-from momlint.formats.terraform.values import Lazy, Unknown, text
+from momlint.formats.terraform.values import Lazy, Unknown, members, text
 from momlint.source.values import Invalid
 
 MAX_MODULE_DEPTH = 16
@@ -62,9 +62,7 @@ class Module(Lazy):
         value = self._find(block.type, *block.labels)
         if isinstance(value, Unknown):
             return [self._create(block, self.scope.with_names({"each": value, "count": value}), (), value.name)]
-        if value is None:
-            return []
-        return list(value.values()) if isinstance(value, dict) else value if isinstance(value, list) else [value]
+        return [] if value is None else members(value)
 
     def source_of(self, call: Block) -> str | None:
         """Return the folder of a called module if it can be read."""

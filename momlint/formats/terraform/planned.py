@@ -20,7 +20,7 @@ from momlint.formats.terraform.evaluation import Run, Scope, reference_name
 from momlint.formats.terraform.modules import Call, Module
 from momlint.formats.terraform.plans import PENDING, URL, Plan, Planned, field, steps
 from momlint.formats.terraform.resources import Instance
-from momlint.formats.terraform.values import Lazy, Unknown, text
+from momlint.formats.terraform.values import Lazy, Unknown, members, text
 from momlint.source.values import Scalar
 
 #: An ARN, a queue's URL or an id that AWS assigns, without the number of a broker's instance.
@@ -80,7 +80,7 @@ class PlannedModule(Module):
         yield self
         for *path, name in self.plan.calls:
             if tuple(path) == self.call.path:
-                for module in _members(self._find("module", name)):
+                for module in members(self._find("module", name)):
                     yield from module.walk()
 
     def provider_of(self, resource: Instance) -> tuple[str, Body | None]:
@@ -96,10 +96,10 @@ class PlannedModule(Module):
         if owner.source is not None or not expressions:
             return owner.provider(name)
         block = Block("provider", (name.partition(".")[0],), resource.block.at, resource.block.at)
-        values = {argument: owner._setting(expression, block.at) for argument, expression in expressions.items()}
+        values = {argument: owner._setting(expression) for argument, expression in expressions.items()}
         return full_name, _Nested(block, owner.scope, full_name).filled(owner, values, expressions, None)
 
-    def _setting(self, expression: Any, at: Scalar) -> Any:
+    def _setting(self, expression: Any) -> Any:
         """Return a provider's argument. A plan lacks its value, so only a constant or a whole URL is known."""
         if isinstance(expression, dict) and "constant_value" in expression:
             return expression["constant_value"]
@@ -127,7 +127,7 @@ class PlannedModule(Module):
         value: Any = self.plan.variables if path[0] == "var" and not self._parent else self._resolve(str(path[0]))
         name, rest = ".".join(map(str, (*self.call.path, *path[path[0] == "var" :]))), path[1:]
         while rest or (
-            own_key and any(isinstance(item, Lazy) for item in _members(value)) and not isinstance(value, Lazy)
+            own_key and any(isinstance(item, Lazy) for item in members(value)) and not isinstance(value, Lazy)
         ):
             step, *rest = rest or own_key
             if isinstance(value, PlannedModule):
@@ -301,7 +301,7 @@ def _is_assigned(value: str, attributes: Mapping[str, Any]) -> bool:
 
 
 def _is_pending(value: Any) -> bool:
-    return value is PENDING or (isinstance(value, list | dict) and any(map(_is_pending, _members(value))))
+    return value is PENDING or (isinstance(value, list | dict) and any(map(_is_pending, members(value))))
 
 
 def _shaped(instances: dict[Key, Any]) -> Any:
@@ -312,10 +312,6 @@ def _shaped(instances: dict[Key, Any]) -> Any:
         if any(isinstance(key, str) for key in instances)
         else [instances[key] for key in sorted(instances, key=lambda key: int(key or 0))]
     )
-
-
-def _members(value: Any) -> list[Any]:
-    return list(value.values()) if isinstance(value, dict) else value if isinstance(value, list) else [value]
 
 
 def _words(key: Key) -> tuple[str, ...]:

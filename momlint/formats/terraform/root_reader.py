@@ -10,6 +10,7 @@ from functools import partial
 
 from momlint.base.loading import load
 from momlint.base.phrasing import phrase
+from momlint.base.search import reachable
 from momlint.findings import Problem
 from momlint.formats.allow_lists import resource_lists
 from momlint.formats.leftovers import leftovers
@@ -152,13 +153,8 @@ class RootReader:
             self.run.folder,
             *(folder for folder, own in texts.items() if any(re.search(pattern, text) for text in own)),
         }
-        while callers := {
-            module.folder
-            for module in self.declared
-            if module.folder not in found and not found.isdisjoint(map(module.local_source, module.all("module")))
-        }:
-            found |= callers
-        return found
+        calls = {module.folder: {*map(module.local_source, module.all("module"))} for module in self.declared}
+        return {*reachable(found, lambda called: (folder for folder in calls if called in calls[folder]))}
 
     def _unlisted(self) -> Iterator[Problem]:
         """Report what no allow-list accepts in the resources that have a reader, and in the modules around them."""

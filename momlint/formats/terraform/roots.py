@@ -10,6 +10,7 @@ from collections.abc import Iterator, Sequence
 from typing import NamedTuple
 
 from momlint.base.access import Access
+from momlint.base.search import reachable
 from momlint.formats.known_products import Products
 from momlint.formats.terraform import VARIABLE_SUFFIXES
 from momlint.source.decoding import decode
@@ -47,7 +48,7 @@ def find_roots(files: Sequence[str], access: Access, products: Products) -> Iter
             calls[folder].update(join(folder, os.fsdecode(source)) for source in sources)
             if any(word in data for word in keywords):
                 relevant.add(folder)
-    reached = {folder: _reachable(folder, calls) for folder in calls}
+    reached = {folder: {*reachable([folder], lambda caller: calls.get(caller, ()))} for folder in calls}
     # A module that calls itself has no root, so it counts as one.
     called = {one for folder, below in reached.items() for one in below if folder not in reached.get(one, ())}
     roots = {folder: Root(folder, []) for folder in calls if folder not in called}
@@ -63,15 +64,6 @@ def keywords_of(products: Products) -> list[bytes]:
     names = (provider.name for provider in products.terraform.providers)
     keywords = [*_KEYWORDS, *products.terraform.keywords]
     return keywords + [word for word in map(str.encode, (*types, *names)) if not any(part in word for part in keywords)]
-
-
-def _reachable(start: str, calls: dict[str, set[str]]) -> set[str]:
-    seen, pending = {start}, [start]
-    while pending:
-        new = calls.get(pending.pop(), set()) - seen
-        seen |= new
-        pending += new
-    return seen
 
 
 def _assign(variable_files: Sequence[str], roots: Sequence[Root]) -> None:

@@ -213,6 +213,11 @@ def mapping(value: Any) -> Mapping[str, Any]:
     return value
 
 
+def members(value: Any) -> list[Any]:
+    """Return the elements of a list or dictionary. Any other value counts as a list of one."""
+    return list(value.values()) if isinstance(value, dict) else value if isinstance(value, list) else [value]
+
+
 def entries(value: Any) -> list[tuple[Any, Any]]:
     """Return the keys and elements of a collection, in the order of a ``for`` expression."""
     if isinstance(value, Mapping):

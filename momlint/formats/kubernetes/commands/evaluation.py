@@ -9,7 +9,7 @@ from collections.abc import Iterator, Mapping
 from itertools import filterfalse
 
 from momlint.base.access import Access
-from momlint.formats.filesystem import open_source
+from momlint.formats.filesystem import listing, open_source
 from momlint.formats.known_products import Products
 from momlint.formats.kubernetes.commands.kubectl import Commands, read_commands
 from momlint.formats.kubernetes.commands.shell_code import recipes
@@ -56,7 +56,7 @@ class Scripts:
     def _in(self, folder: str) -> list[Source]:
         if folder not in self._sources:
             self._sources[folder] = []
-            _, _, names = next(os.walk(folder), ("", [], [])) if self._access.has(folder) else ("", [], [])
+            names = listing(folder)[1] if self._access.has(folder) else []
             files = (join(folder, one) for one in names if _NAME.fullmatch(one) or _CI_FILE.search(f"{folder}/{one}"))
             for file in sorted(filterfalse(self._access.excludes, files)):
                 # An unreadable file supplies no values, and the missing values are reported.

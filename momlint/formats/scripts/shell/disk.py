@@ -6,7 +6,7 @@ import os
 import posixpath
 from collections.abc import Iterator, Sequence
 
-from momlint.formats.filesystem import ContainerFiles, below
+from momlint.formats.filesystem import ContainerFiles, below, listing
 from momlint.formats.known_products import Products
 from momlint.formats.scripts.shell.strings import MAX_CHARACTERS, Piece, Str
 from momlint.source.decoding import Text, decode
@@ -65,8 +65,7 @@ class Disk:
             elif mount.name and (rest := below(folder, mount.target)) is not None:
                 name = join(mount.name, rest)
                 if os.path.isdir(name) and self.files.access.has(name):
-                    _, folders, files = next(os.walk(name), (name, [], []))
-                    names.update(folders, files)
+                    names.update(*listing(name))
         return names
 
     def is_opaque(self, path: str) -> bool:

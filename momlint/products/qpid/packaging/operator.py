@@ -6,11 +6,11 @@ from collections.abc import Iterator
 from typing import Final
 
 from momlint.base.phrasing import phrase
+from momlint.formats.containers import MAX_REPLICAS
 from momlint.formats.kubernetes.cluster import Cluster, Pod
 from momlint.formats.kubernetes.mappings import pick
 from momlint.formats.kubernetes.objects import KubernetesObject, number, tables
 from momlint.formats.kubernetes.outer_names import route_host
-from momlint.formats.kubernetes.workloads import MAX_REPLICAS
 from momlint.source.generated import TextBuilder
 from momlint.source.values import Invalid, Table, table_of
 
