@@ -7,9 +7,9 @@ from collections.abc import Iterator
 from momlint.formats.resource_sets import ResourceSet
 from momlint.formats.resources import Attributes, Resource
 from momlint.formats.strings import Located
-from momlint.products.aws.model import ANY_GRANT, UNKNOWN_STATEMENT, Entity, Kind, Policy
+from momlint.products.aws.model import ANY_GRANT, UNKNOWN_STATEMENT, Kind, Policy
 from momlint.products.aws.packaging.reader import Field, Reader, doubt_of
-from momlint.products.aws.packaging.sam import SUBSCRIPTION_OPTIONS, Events, bus_of, filters_of, keeps_body
+from momlint.products.aws.packaging.sam import Events, filters_of
 from momlint.products.aws.packaging.values import block, items, text, texts
 
 #: The kind of each type, and the property with its name.
@@ -57,21 +57,11 @@ def read(template: ResourceSet) -> None:
 
 class _TemplateReader(Reader):
     def declare_entities(self) -> None:
-        catalogue = self.catalogue
-        for type_, (kind, name) in _ENTITIES.items():
-            for resource in self.of_type(type_):
-                entity = catalogue.declare(kind, resource, text(resource.attributes, name))
-                entity.has_unknown_publishers = "EventSourceName" in resource.attributes.at
-        for rule in self.of_type("AWS::Events::Rule"):
-            catalogue.declare("rule", rule, text(rule.attributes, "Name"), bus=bus_of(self, rule))
-        for alias in self.of_type("AWS::Lambda::Alias"):
-            if function := catalogue.find(text(alias.attributes, "FunctionName"), ("function",), alias):
-                catalogue.declare("function", alias, f"{function.name}:{text(alias.attributes, 'Name')}")
-        for alias in self.of_type("AWS::KMS::Alias"):
-            if key := catalogue.find(text(alias.attributes, "TargetKeyId"), ("key",), alias):
-                catalogue.add_names(key, alias.address, catalogue.expand(text(alias.attributes, "AliasName")))
-        for resource in self.of_type("AWS::SNS::Topic|AWS::SQS::Queue"):
-            self.encrypt(resource, Field.of(resource, "KmsMasterKeyId"))
+        self.declare(_ENTITIES, "AWS::Events::Rule")
+        for bus in self.of_type("AWS::Events::EventBus"):
+            self.entity(bus).has_unknown_publishers = "EventSourceName" in bus.attributes.at
+        self.declare_aliases("AWS::Lambda::Alias", "AWS::KMS::Alias", "AliasName")
+        self.encrypt("AWS::SNS::Topic|AWS::SQS::Queue")
 
     def add_policies(self) -> None:
         for rule in self.of_type("AWS::Events::Rule"):
@@ -88,87 +78,50 @@ class _TemplateReader(Reader):
         for resource in self.of_type("AWS::KMS::Key|AWS::Events::EventBus"):
             field = Field.of(resource, "KeyPolicy" if resource.type.endswith("Key") else "Policy")
             if field.is_set:
-                self._entity(resource).policies.append(self.policy(field, resource)._replace(doubt=""))
+                self.entity(resource).policies.append(self.policy(field, resource)._replace(doubt=""))
         for resource in self.of_type("AWS::Events::EventBusPolicy"):
-            bus_of(self, resource).policies.append(Policy(resource.name, (ANY_GRANT,), doubt_of(resource)))
+            self.bus(resource).policies.append(Policy(resource.name, (ANY_GRANT,), doubt_of(resource)))
         for resource in self.of_type("AWS::IAM::Role"):
-            if (role := self._entity(resource)) in self.used_roles:
+            if (role := self.entity(resource)) in self.used_roles:
                 role.trust = self.policy(Field.of(resource, "AssumeRolePolicyDocument"), resource)
                 role.policies += (policy._replace(doubt="") for policy in self._role_policies(resource))
         for permission in self.of_type("AWS::Lambda::Permission"):
-            function, action, principal = (
-                text(permission.attributes, name) for name in ("FunctionName", "Action", "Principal")
-            )
-            names = ("SourceArn", "SourceAccount", "PrincipalOrgID")
-            self.permit(
-                permission,
-                function,
-                action,
-                principal,
-                {f"aws:{name}": text(permission.attributes, name) for name in names},
-            )
+            self.permit(permission, text(permission.attributes, "FunctionName"))
         for resource in self.of_type(_OPAQUE):
             # The function that runs a custom resource is not passed to it.
             self.pass_on(resource, without="ServiceToken")
 
     def add_links(self) -> None:
         for resource in self.of_type("AWS::SNS::Subscription"):
-            self._subscribe(
-                resource, self.resolve(Field.of(resource, "TopicArn"), resource, "topic"), resource.attributes
-            )
+            self.subscribe(resource)
         for resource in self.of_type("AWS::SNS::Topic"):
             for entry in self.entries(resource, "Subscription"):
-                self._subscribe(resource, self._entity(resource), entry)
+                self.subscribe(resource, entry)
         for resource in self.of_type("AWS::Events::Rule"):
             if text(resource.attributes, "State") != "DISABLED":
-                self._add_targets(resource)
-        for resource in self.of_type("AWS::CloudWatch::.*Alarm"):
-            if text(resource.attributes, "ActionsEnabled") != "false":
-                self.alarm(
-                    resource, (Field.of(resource, f"{state}Actions") for state in ("Alarm", "OK", "InsufficientData"))
-                )
+                rule = self.rule(resource, Field.of(resource, "EventPattern"), Field.of(resource, "RoleArn"))
+                for entry in self.entries(resource, "Targets"):
+                    self.add_target(resource, rule, entry)
+        self.alarms("AWS::CloudWatch::.*Alarm")
         for resource in self.of_type(f"AWS::S3::Bucket|{_CDK_NOTIFICATIONS}"):
             self._add_notifications(resource)
         for resource in self.of_type("AWS::SQS::Queue"):
-            self.redrive(resource, self._entity(resource), Field.of(resource, "RedrivePolicy"))
+            self.redrive(resource, self.entity(resource))
         for resource in self.of_type("AWS::Lambda::EventSourceMapping"):
             if text(resource.attributes, "Enabled") != "false":
                 ends = Field.of(resource, "EventSourceArn"), Field.of(resource, "FunctionName")
                 self.mapping(resource, *ends, filters_of(resource))
-        for resource in self.of_type("AWS::(?:Pipes|Scheduler|EventsV2)::.*"):
-            self.unread_link(resource)
-
-    def _entity(self, resource: Resource) -> Entity:
-        return self.catalogue.by_address[resource.address]
+        self.unread_links("AWS::(?:Pipes|Scheduler|EventsV2)::.*")
 
     def _role_policies(self, role: Resource) -> Iterator[Policy]:
-        for entry in items(role.attributes.get("Policies")):
-            yield self.policy(
-                Field.of(role, "PolicyDocument", entry) if isinstance(entry, Attributes) else Field(entry, role.name),
-                role,
-            )
+        for field in Field.each(role, "PolicyDocument", role.attributes.get("Policies"), role.name):
+            yield self.policy(field, role)
         managed = {f"${{{policy.address}}}": policy for policy in self.of_type("AWS::IAM::ManagedPolicy")}
         for arn in texts(role.attributes.get("ManagedPolicyArns")):
             policy = managed.get(arn.replace(".PolicyArn}", "}"))
             yield self.policy(Field.of(policy, "PolicyDocument"), policy) if policy else self.managed_policy(arn, role)
         if role.attributes.get("PermissionsBoundary"):
             yield Policy(role.attributes.at["PermissionsBoundary"], (UNKNOWN_STATEMENT,))
-
-    def _subscribe(self, owner: Resource, topic: Entity, entry: Attributes) -> None:
-        options = [Field.of(owner, name, entry) for name in SUBSCRIPTION_OPTIONS]
-        self.subscription(owner, topic, text(entry, "Protocol"), Field.of(owner, "Endpoint", entry), options)
-
-    def _add_targets(self, resource: Resource) -> None:
-        rule = self.rule(
-            self._entity(resource), resource, Field.of(resource, "EventPattern"), Field.of(resource, "RoleArn")
-        )
-        for entry in self.entries(resource, "Targets"):
-            target, role = Field.of(resource, "Arn", entry), Field.of(resource, "RoleArn", entry)
-            link = self.target(resource, rule, target, role, keeps_body=keeps_body(entry))
-            stated = Field.of(resource, "DeadLetterConfig", entry)
-            self.dead_letters(
-                resource, link, stated if stated.text else Field.of(resource, "Arn", block(entry, "DeadLetterConfig"))
-            )
 
     def _add_notifications(self, resource: Resource) -> None:
         if isinstance(resource.attributes.get("NotificationConfiguration"), Located):
@@ -179,6 +132,6 @@ class _TemplateReader(Reader):
                 bucket = (
                     self.resolve(Field.of(resource, "BucketName"), resource, "bucket")
                     if is_cdk
-                    else self._entity(resource)
+                    else self.entity(resource)
                 )
                 self.notification(resource, bucket, Field.of(resource, key + "Arn" * is_cdk, entry), kind)

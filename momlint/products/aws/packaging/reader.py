@@ -1,9 +1,10 @@
-"""Builds the links and policies of a deployment. The readers of both languages call it with their own attributes."""
+"""Builds the links and policies of a deployment. The readers of both languages call it with their own types."""
 
 from __future__ import annotations
 
 import re
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from functools import cache
 from typing import Any, Literal, NamedTuple
 
 from momlint.base.labels import reserve
@@ -33,7 +34,7 @@ from momlint.products.aws.model import (
 )
 from momlint.products.aws.packaging.catalogue import Catalogue
 from momlint.products.aws.packaging.elsewhere import note_other_deployments
-from momlint.products.aws.packaging.values import document, items, place_in, texts
+from momlint.products.aws.packaging.values import document, first_block, items, place_in, texts
 from momlint.products.aws.policies import Statements, fault_in
 from momlint.source.gaps import Effect, gap, has_effect
 from momlint.source.template_variables import depends_on
@@ -41,6 +42,7 @@ from momlint.source.values import Invalid, Scalar
 
 NODES: tuple[Kind, ...] = ("topic", "queue", "bus", "function")
 _PROTOCOLS: dict[str, Kind] = {"sqs": "queue", "lambda": "function"}
+_WORD_BOUNDARY = re.compile(r"(?<=[a-z])(?=[A-Z])|(?<=[A-Z])(?=[A-Z][a-z])")
 
 
 class Field(NamedTuple):
@@ -54,6 +56,14 @@ class Field(NamedTuple):
         """Return an attribute of a resource, or of a mapping in it. One that is absent is located at the resource."""
         attributes = resource.attributes if within is None else within
         return cls(attributes.get(name), attributes.at.get(name, resource.name))
+
+    @classmethod
+    def each(cls, resource: Resource, name: str, entries: Attribute, at: Scalar) -> list[Field]:
+        """Return an attribute of each mapping in a list. An unknown element is located at `at`."""
+        return [
+            cls.of(resource, name, entry) if isinstance(entry, Attributes) else cls(entry, at)
+            for entry in items(entries)
+        ]
 
     @property
     def text(self) -> Located:
@@ -96,6 +106,10 @@ class Reader:
             resource for type_, found in self._by_type.items() if re.fullmatch(pattern, type_) for resource in found
         ]
 
+    def field(self, resource: Resource, name: str, within: Attributes | None = None) -> Field:
+        """Like `Field.of`, but take CloudFormation's name for an attribute that Terraform writes in snake case."""
+        return Field.of(resource, _snake_case(name) if self.stack.language == "terraform" else name, within)
+
     def finish(self) -> None:
         """Add the deployment to the project, unless it has no topic, queue, bus or link."""
         project, stack = self._resources.project, self.stack
@@ -114,33 +128,56 @@ class Reader:
 
     # Entities
 
+    def declare(self, entities: Mapping[str, tuple[Kind, str]], rules: str) -> None:
+        """Declare the resources of each type in `entities`, by kind and name attribute, and then the `rules`."""
+        for type_, (kind, name) in entities.items():
+            for resource in self.of_type(type_):
+                self.catalogue.declare(kind, resource, Field.of(resource, name).text)
+        for rule in self.of_type(rules):
+            self.catalogue.declare("rule", rule, self.field(rule, "Name").text, bus=self.bus(rule))
+
+    def declare_aliases(self, of_functions: str, of_keys: str, key_name: str) -> None:
+        """Declare the aliases of two types. `key_name` is the attribute with the name of a key's alias."""
+        catalogue = self.catalogue
+        for alias in self.of_type(of_functions):
+            if function := catalogue.find(self.field(alias, "FunctionName").text, ("function",), alias):
+                catalogue.declare("function", alias, f"{function.name}:{self.field(alias, 'Name').text}")
+        for alias in self.of_type(of_keys):
+            if key := catalogue.find(self.field(alias, "TargetKeyId").text, ("key",), alias):
+                catalogue.add_names(key, alias.address, catalogue.expand(Field.of(alias, key_name).text))
+
+    def entity(self, resource: Resource) -> Entity:
+        """Return the entity that a resource declares."""
+        return self.catalogue.by_address[resource.address]
+
     def resolve(self, field: Field, owner: Resource, *kinds: Kind) -> Entity:
         """Return the entity of one of the `kinds` that a field names."""
         return self.catalogue.resolve(field.text, kinds, owner, field.at)
 
-    def encrypt(self, owner: Resource, field: Field) -> None:
-        """Record the key of a queue or topic."""
-        if field.text:
-            managed = re.search(rf"{MANAGED_KEY}\w+$", field.text)
-            value = Located([field.at.with_value(managed[0])]) if managed else field.text
-            self.catalogue.by_address[owner.address].key = self.resolve(Field(value, field.at), owner, "key"), field.at
+    def encrypt(self, types: str) -> None:
+        """Record the keys of queues and topics."""
+        for owner in self.of_type(types):
+            if (field := self.field(owner, "KmsMasterKeyId")).text:
+                managed = re.search(rf"{MANAGED_KEY}\w+$", field.text)
+                value = Located([field.at.with_value(managed[0])]) if managed else field.text
+                self.entity(owner).key = self.resolve(Field(value, field.at), owner, "key"), field.at
 
-    def bus(self, name: Field, owner: Resource) -> Entity:
-        """Return the bus that a field names, or else the default bus."""
-        return self.resolve(
-            name if name.text else Field(Located([name.at.with_value("default")]), name.at), owner, "bus"
-        )
+    def bus(self, owner: Resource) -> Entity:
+        """Return the bus that a rule, target or bus policy names, or else the default bus."""
+        name = self.field(owner, "EventBusName")
+        return self.catalogue.resolve(name.text or Located([name.at.with_value("default")]), ("bus",), owner, name.at)
 
     def pass_on(self, owner: Resource, *, without: str = "") -> None:
         """Record that a resource which momlint cannot read may add grants to the entities that it receives."""
         for entity in self._received(owner, (*NODES, "role", "key"), without):
             entity.opening = owner.name, phrase("aws-passed-on", name=owner.address)
 
-    def unread_link(self, owner: Resource) -> None:
-        """Report a pipe or a schedule, which may publish anything to the buses and topics that it names."""
-        self.not_read(owner.name, owner.type)
-        for entity in self._received(owner, ("bus", "topic")):
-            entity.has_unknown_publishers = True
+    def unread_links(self, types: str) -> None:
+        """Report the pipes and schedules, which may publish anything to the buses and topics that they name."""
+        for owner in self.of_type(types):
+            self.not_read(owner.name, owner.type)
+            for entity in self._received(owner, ("bus", "topic")):
+                entity.has_unknown_publishers = True
 
     def _received(self, owner: Resource, kinds: Sequence[Kind], without: str = "") -> Iterator[Entity]:
         for value in strings_in(tuple(owner.attributes[name] for name in owner.attributes if name != without)):
@@ -150,23 +187,17 @@ class Reader:
     def not_read(self, at: Scalar, what: str) -> None:
         """Report a resource that moves messages or grants access, and that has no reader."""
         help_ = "review its effect on delivery, and then suppress this note"
-        self._unread.append(
-            gap(at.span, phrase("aws-not-read", what=what), help_, file=at.source.file, effect=Effect.LINK)
-        )
+        self._gap(at, phrase("aws-not-read", what=what), help_)
+
+    def _gap(self, at: Scalar, message: str, help_: str) -> None:
+        self._unread.append(gap(at.span, message, help_, file=at.source.file, effect=Effect.LINK))
 
     def entries(self, owner: Resource, name: str, within: Attributes | None = None) -> list[Attributes]:
         """Return the mappings in a list of links. An element that is unknown is a gap."""
         field = Field.of(owner, name, within)
         for value in texts(field.value):
-            self._unread.append(
-                gap(
-                    field.at.span,
-                    depends_on(phrase("the-setting", what="link"), value.unknown or name),
-                    "give it a value with `--var`",
-                    file=field.at.source.file,
-                    effect=Effect.LINK,
-                )
-            )
+            message = depends_on(phrase("the-setting", what="link"), value.unknown or name)
+            self._gap(field.at, message, "give it a value with `--var`")
         return [entry for entry in items(field.value) if isinstance(entry, Attributes)]
 
     # Policies
@@ -182,12 +213,7 @@ class Reader:
 
     def policy(self, field: Field, owner: Resource) -> Policy:
         """Read a policy document. A malformed one is reported, and its statements are unknown."""
-        try:
-            parsed = document(field.value, field.at, self.catalogue.expand)
-        except Invalid as error:
-            parsed = None
-            if "${" not in field.text:
-                self._reject(field.at, "policy", fields_of(error.problem.message)["why"])
+        parsed = self._document(field, "policy", None, self.catalogue.expand)
         stated = parsed.get("Statement") if isinstance(parsed, dict) else None
         if parsed is not None and stated is None and not is_unknown(parsed) and "${" not in str(parsed)[:3]:
             self._reject(field.at, "policy", phrase("aws-bad-element", name="Statement"))
@@ -211,26 +237,26 @@ class Reader:
                 for entity in (entity for entity in self.stack.entities if entity.kind == kind):
                     entity.opening = owner.name, phrase("aws-unresolved-policy")
 
-    def permit(
-        self, owner: Resource, function: Located, action: str, principal: str, conditions: dict[str, str]
-    ) -> None:
-        """Add a Lambda permission. `conditions` holds the value of each condition key, or an empty string."""
+    def permit(self, owner: Resource, function: Located) -> None:
+        """Add a Lambda permission."""
         expand = self.catalogue.expand
+        action, principal = self.field(owner, "Action").text, self.field(owner, "Principal").text
+        conditions = {key: self.field(owner, key).text for key in ("SourceArn", "SourceAccount", "PrincipalOrgID")}
+        kind = "AWS" if re.match(r"arn:|\d", expand(principal)) else "Service"
         statement = {
             "Effect": "Allow",
             "Action": str(action),
             "Resource": "*",
-            "Principal": "*"
-            if principal == "*"
-            else {"AWS" if re.match(r"arn:|\d", expand(principal)) else "Service": expand(principal)},
-            "Condition": {"StringLike": {key: expand(value) for key, value in conditions.items() if value}},
+            "Principal": "*" if principal == "*" else {kind: expand(principal)},
+            "Condition": {"StringLike": {f"aws:{key}": expand(value) for key, value in conditions.items() if value}},
         }
         self.attach(Policy(owner.name, (statement,), doubt_of(owner)), [function], "function", owner)
 
     # Links
 
-    def rule(self, entity: Entity, owner: Resource, pattern: Field, role: Field | None = None) -> Rule:
+    def rule(self, owner: Resource, pattern: Field, role: Field | None = None) -> Rule:
         """Read the pattern and the role of a declared rule."""
+        entity = self.entity(owner)
         own_role = self.resolve(role, owner, "role") if role and role.text else None
         if not pattern.is_set:
             return Rule(entity, entity, None, own_role)
@@ -243,14 +269,20 @@ class Reader:
         entity.arn = arn_of("rule", scope + entity.name, self.stack.account)
         return Rule(entity, entity, None)
 
-    def target(
-        self, owner: Resource, rule: Rule, target: Entity | Field, role: Field | None = None, *, keeps_body: bool
-    ) -> Link:
-        """Add the link from a rule's bus to one of its targets."""
+    def add_target(self, owner: Resource, rule: Rule, entry: Attributes | None = None) -> None:
+        """Add the links to a rule's target and to its dead-letter queue."""
+        link = self.target(owner, rule, self.field(owner, "Arn", entry), entry)
+        if (role := self.field(owner, "RoleArn", entry)).text:
+            link.role, link.is_rule_role = self.resolve(role, owner, "role"), False
+        stated = self.field(owner, "DeadLetterConfig", entry)
+        self.dead_letters(owner, link, stated if stated.text else self.field(owner, "Arn", first_block(stated.value)))
+
+    def target(self, owner: Resource, rule: Rule, target: Entity | Field, entry: Attributes | None = None) -> Link:
+        """Add the link from a rule's bus to one of its targets, with the rule's role."""
         link = self._link(owner, rule.source, target, NODES, rule.entity)
-        link.selector, link.keeps_body = rule.selector, keeps_body
-        link.is_rule_role = not (role and role.text)
-        link.role = self.resolve(role, owner, "role") if role and role.text else rule.role
+        link.selector, link.role, link.is_rule_role = rule.selector, rule.role, True
+        inputs = (self.field(owner, name, entry) for name in ("Input", "InputPath", "InputTransformer"))
+        link.keeps_body = not any(field.is_set for field in inputs)
         return link
 
     def dead_letters(self, owner: Resource, of: Link, queue: Entity | Field) -> None:
@@ -260,11 +292,18 @@ class Reader:
             link.selector, link.role, link.is_dead_letter = of.selector, of.role, True
             link.keeps_body, link.doubt = of.keeps_body, of.doubt
 
+    def subscribe(self, owner: Resource, entry: Attributes | None = None) -> None:
+        """Add a subscription resource, or an `entry` in a topic's own list."""
+        topic = self.resolve(self.field(owner, "TopicArn"), owner, "topic") if entry is None else self.entity(owner)
+        protocol, endpoint = self.field(owner, "Protocol", entry), self.field(owner, "Endpoint", entry)
+        self.subscription(owner, topic, protocol.text, endpoint, entry)
+
     def subscription(
-        self, owner: Resource, topic: Entity, protocol: str, endpoint: Entity | Field, options: Sequence[Field]
+        self, owner: Resource, topic: Entity, protocol: str, endpoint: Entity | Field, entry: Attributes | None = None
     ) -> Link:
-        """Add a subscription. `options` are its filter policy, filter scope, raw delivery and redrive policy."""
-        policy, scope, raw, redrive = options
+        """Add a subscription with the options in `entry`, or else in `owner`."""
+        options = ("FilterPolicy", "FilterPolicyScope", "RawMessageDelivery", "RedrivePolicy")
+        policy, scope, raw, redrive = (self.field(owner, name, entry) for name in options)
         if isinstance(endpoint, Field) and protocol.lower() not in _PROTOCOLS and "${" not in protocol:
             # An address may hold personal data or a token, so the endpoint has the name of its subscription.
             endpoint = Entity(
@@ -287,18 +326,18 @@ class Reader:
         """Add a link from a bucket or an alarm."""
         return self._link(owner, sender, target, kinds, sender)
 
-    def alarm(self, owner: Resource, actions: Iterable[Field]) -> None:
-        """Add the links from an alarm to topics and functions. Its other actions carry no messages."""
-        entity = self.catalogue.by_address[owner.address]
-        for value, at in {value: field.at for field in reversed([*actions]) for value in texts(field.value)}.items():
-            if not re.search(r"arn:[^:]*:(?!sns|lambda)|autoscaling|Policy", value) or self.catalogue.find(
-                value, NODES, owner
-            ):
-                self.notification(owner, entity, Field(value, at), "topic", "function")
+    def alarms(self, types: str) -> None:
+        """Add the links from alarms to topics and functions. Their other actions carry no messages."""
+        for owner in (owner for owner in self.of_type(types) if self.field(owner, "ActionsEnabled").text != "false"):
+            actions = [self.field(owner, f"{state}Actions") for state in ("Alarm", "OK", "InsufficientData")]
+            for value, at in {value: field.at for field in reversed(actions) for value in texts(field.value)}.items():
+                is_other = re.search(r"arn:[^:]*:(?!sns|lambda)|autoscaling|Policy", value)
+                if not is_other or self.catalogue.find(value, NODES, owner):
+                    self.notification(owner, self.entity(owner), Field(value, at), "topic", "function")
 
-    def redrive(self, owner: Resource, queue: Entity, policy: Field) -> None:
+    def redrive(self, owner: Resource, queue: Entity) -> None:
         """Add the link from a queue to its dead-letter queue."""
-        if (target := self._redrive_target(policy)).text:
+        if (target := self._redrive_target(self.field(owner, "RedrivePolicy"))).text:
             self._link(owner, queue, target, ("queue",), None).is_dead_letter = True
 
     def mapping(
@@ -338,23 +377,22 @@ class Reader:
         return self.stack.links[-1]
 
     def _redrive_target(self, policy: Field) -> Field:
-        try:
-            parsed = document(policy.value, policy.at) if policy.is_set else {}
-        except Invalid as error:
-            parsed = {}
-            if "${" not in policy.text:
-                self._reject(policy.at, "redrive policy", fields_of(error.problem.message)["why"])
+        parsed = self._document(policy, "redrive policy", {}) if policy.is_set else {}
         if not isinstance(parsed, dict):
             return policy
         return Field(Located([policy.at.with_value(str(parsed.get("deadLetterTargetArn") or ""))]), policy.at)
 
-    def _selector(self, field: Field, scope: Scope, reads: Literal["body", "attributes"]) -> Selector:
+    def _document(self, field: Field, what: str, otherwise: Any, expand: Callable[[str], str] = str) -> Any:
+        """Return a field as plain JSON, or else `otherwise`. Report malformed text that has no unknown part."""
         try:
-            return self._parsed(document(field.value, field.at), field, scope, reads)
+            return document(field.value, field.at, expand)
         except Invalid as error:
             if "${" not in field.text:
-                self._reject(field.at, "filter", fields_of(error.problem.message)["why"])
-            return self._parsed("${filter}", field, scope, reads)
+                self._reject(field.at, what, fields_of(error.problem.message)["why"])
+            return otherwise
+
+    def _selector(self, field: Field, scope: Scope, reads: Literal["body", "attributes"]) -> Selector:
+        return self._parsed(self._document(field, "filter", "${filter}"), field, scope, reads)
 
     def _parsed(
         self, value: Any, field: Field, scope: Scope, reads: Literal["body", "attributes", "envelope"]
@@ -381,3 +419,8 @@ def doubt_of(resource: Resource) -> str:
     start, end = resource.doubt.span
     condition = resource.name.source.text.lines[start.line - 1][start.column - 1 : end.column - 1].strip("\"'")
     return condition if "::" in resource.type else str(fields_of(resource.doubt.message).get("name", "its count"))
+
+
+@cache
+def _snake_case(name: str) -> str:
+    return _WORD_BOUNDARY.sub("_", name).lower()

@@ -11,32 +11,18 @@ from momlint.formats.strings import Located
 from momlint.products.aws.admission import ACTIONS, service_of
 from momlint.products.aws.model import Entity, Link, Policy
 from momlint.products.aws.packaging.reader import NODES, Field, Reader, doubt_of
-from momlint.products.aws.packaging.values import EMPTY, block, items, text
+from momlint.products.aws.packaging.values import EMPTY, block, text
 
-SUBSCRIPTION_OPTIONS = ("FilterPolicy", "FilterPolicyScope", "RawMessageDelivery", "RedrivePolicy")
 _RULES = ("EventBridgeRule", "CloudWatchEvent", "Schedule")
 #: The key of the connectors that a resource embeds.
 _EMBEDDED_CONNECTORS = re.compile(r"""(?m)^[ \t]+["']?(Connectors)["']?[ \t]*:""")
 
 
-def bus_of(reader: Reader, resource: Resource) -> Entity:
-    """Return the bus of a rule or a bus policy."""
-    return reader.bus(Field.of(resource, "EventBusName"), resource)
-
-
-def keeps_body(target: Attributes) -> bool:
-    """Return whether a rule's target gets the event unchanged."""
-    return not any(target.get(name) for name in ("Input", "InputPath", "InputTransformer"))
-
-
 def filters_of(mapping: Resource) -> list[Field]:
     """Return the patterns of an event source mapping."""
     stated = Field.of(mapping, "FilterCriteria")
-    entries = items(stated.value if stated.text else block(mapping.attributes, "FilterCriteria").get("Filters"))
-    return [
-        Field.of(mapping, "Pattern", entry) if isinstance(entry, Attributes) else Field(entry, stated.at)
-        for entry in entries
-    ]
+    entries = stated.value if stated.text else block(mapping.attributes, "FilterCriteria").get("Filters")
+    return Field.each(mapping, "Pattern", entries, stated.at)
 
 
 class Events:
@@ -55,7 +41,7 @@ class Events:
                 self._events.append((replace(event, doubt=owner.doubt), receiver))
                 if event.type in _RULES:
                     stated = text(event.attributes, "RuleName") or text(event.attributes, "Name")
-                    self._catalogue.declare("rule", event, stated, bus=bus_of(reader, event))
+                    self._catalogue.declare("rule", event, stated, bus=reader.bus(event))
 
     def add_links(self) -> None:
         """Add the links of the events that involve a topic, queue, bus or bucket."""
@@ -82,25 +68,21 @@ class Events:
 
     def _subscribe(self, event: Resource, function: Entity) -> None:
         reader, stated = self._reader, event.attributes.get("SqsSubscription")
-        topic, options = (
-            reader.resolve(Field.of(event, "Topic"), event, "topic"),
-            [Field.of(event, name) for name in SUBSCRIPTION_OPTIONS],
-        )
+        topic = reader.resolve(Field.of(event, "Topic"), event, "topic")
         if not stated or stated == "false":
-            self._grant(reader.subscription(event, topic, "lambda", function, options), event)
+            self._grant(reader.subscription(event, topic, "lambda", function), event)
             return
         if isinstance(stated, Attributes):
             queue = reader.resolve(Field.of(event, "QueueArn", stated), event, "queue")
         else:
             queue = self._queue(event)
-        self._grant(reader.subscription(event, topic, "sqs", queue, options), event)
+        self._grant(reader.subscription(event, topic, "sqs", queue), event)
         if not isinstance(stated, Attributes) or text(stated, "Enabled") != "false":
             reader.mapping(event, queue, function, ())
 
     def _add_rule(self, event: Resource, receiver: Entity) -> None:
         reader, stated = self._reader, block(event.attributes, "DeadLetterConfig")
-        rule = reader.rule(self._catalogue.by_address[event.address], event, Field.of(event, "Pattern"))
-        link = reader.target(event, rule, receiver, keeps_body=keeps_body(event.attributes))
+        link = reader.target(event, reader.rule(event, Field.of(event, "Pattern")), receiver)
         self._grant(link, event)
         if text(stated, "Type") == "SQS":
             reader.dead_letters(event, link, self._queue(event, text(stated, "QueueLogicalId")))

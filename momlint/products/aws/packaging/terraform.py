@@ -53,26 +53,17 @@ def read(module: ResourceSet) -> None:
 class _TerraformReader(Reader):
     def declare_entities(self) -> None:
         catalogue = self.catalogue
-        for type_, (kind, name) in _ENTITIES.items():
-            for resource in self.of_type(type_):
-                entity = catalogue.declare(kind, resource, text(resource.attributes, name))
-                entity.has_unknown_publishers = kind == "bus" and bool(text(resource.attributes, "event_source_name"))
-        for rule in self.of_type("aws_cloudwatch_event_rule"):
-            catalogue.declare("rule", rule, text(rule.attributes, "name"), bus=self._bus(rule))
-        for alias in self.of_type("aws_lambda_alias"):
-            if function := catalogue.find(text(alias.attributes, "function_name"), ("function",), alias):
-                catalogue.declare("function", alias, f"{function.name}:{text(alias.attributes, 'name')}")
-        for alias in self.of_type("aws_kms_alias"):
-            if key := catalogue.find(text(alias.attributes, "target_key_id"), ("key",), alias):
-                catalogue.add_names(key, alias.address, catalogue.expand(text(alias.attributes, "name")))
+        self.declare(_ENTITIES, "aws_cloudwatch_event_rule")
+        for bus in self.of_type("aws_cloudwatch_event_bus"):
+            self.entity(bus).has_unknown_publishers = bool(text(bus.attributes, "event_source_name"))
+        self.declare_aliases("aws_lambda_alias", "aws_kms_alias", "name")
         for lookup in self.of_type("data.aws_kms_(?:key|alias)"):
             field = Field.of(lookup, "name" if lookup.type.endswith("alias") else "key_id")
             if field.text.startswith(MANAGED_KEY) or catalogue.find(field.text, ("key",), lookup):
                 # A plan holds the ARN that the lookup has returned.
                 found = (text(lookup.attributes, name) for name in ("id", "arn", "target_key_id", "target_key_arn"))
                 catalogue.add_names(self.resolve(field, lookup, "key"), lookup.address, *{*filter(None, found)})
-        for resource in self.of_type("aws_sns_topic|aws_sqs_queue"):
-            self.encrypt(resource, Field.of(resource, "kms_master_key_id"))
+        self.encrypt("aws_sns_topic|aws_sqs_queue")
 
     def add_policies(self) -> None:
         self._documents = {source.address: source for source in self.of_type("data.aws_iam_policy_document")}
@@ -85,55 +76,28 @@ class _TerraformReader(Reader):
                 if kind != "role" or self.may_be_used(text(resource.attributes, holder), resource):
                     self.attach(self._policy(resource), texts(resource.attributes.get(holder)), kind, resource)
         for resource in self.of_type("aws_sqs_queue|aws_sns_topic|aws_kms_key"):
-            entity, field = self.catalogue.by_address[resource.address], Field.of(resource, "policy")
+            entity, field = self.entity(resource), Field.of(resource, "policy")
             # After an apply, a plan repeats the attached policy here.
             if field.is_set and not (entity.policies and field.at[1:4] == resource.name[1:4]):
                 entity.policies.insert(0, self._policy(resource)._replace(doubt=""))
         self._add_role_policies()
         for permission in self.of_type("aws_lambda_permission"):
-            function, action, principal, qualifier, *conditions = (
-                text(permission.attributes, name)
-                for name in (
-                    "function_name",
-                    "action",
-                    "principal",
-                    "qualifier",
-                    "source_arn",
-                    "source_account",
-                    "principal_org_id",
-                )
-            )
+            function, qualifier = (text(permission.attributes, name) for name in ("function_name", "qualifier"))
             if qualifier and (found := self.catalogue.find(function, ("function",), permission)):
                 function = Located([permission.name.with_value(f"{found.name}:{qualifier}")])
-            keys = ("aws:SourceArn", "aws:SourceAccount", "aws:PrincipalOrgID")
-            self.permit(permission, function, action, principal, dict(zip(keys, conditions, strict=True)))
+            self.permit(permission, function)
         for permission in self.of_type("aws_cloudwatch_event_permission"):
             account = {"AWS": self.catalogue.expand(text(permission.attributes, "principal"))}
             statement = {"Effect": "Allow", "Action": "events:PutEvents", "Resource": "*", "Principal": account}
-            self._bus(permission).policies.append(Policy(permission.name, (statement,), doubt_of(permission)))
+            self.bus(permission).policies.append(Policy(permission.name, (statement,), doubt_of(permission)))
         for resource in self.of_type("module|aws_kms_grant"):
             self.pass_on(resource)
 
     def add_links(self) -> None:
         for resource in self.of_type("aws_sns_topic_subscription"):
-            options = ("filter_policy", "filter_policy_scope", "raw_message_delivery", "redrive_policy")
-            topic, protocol = (
-                self.resolve(Field.of(resource, "topic_arn"), resource, "topic"),
-                text(resource.attributes, "protocol"),
-            )
-            self.subscription(
-                resource,
-                topic,
-                protocol,
-                Field.of(resource, "endpoint"),
-                [Field.of(resource, name) for name in options],
-            )
+            self.subscribe(resource)
         self._add_targets()
-        for resource in self.of_type("aws_cloudwatch_(?:metric|composite)_alarm"):
-            if text(resource.attributes, "actions_enabled") != "false":
-                self.alarm(
-                    resource, (Field.of(resource, f"{state}_actions") for state in ("alarm", "ok", "insufficient_data"))
-                )
+        self.alarms("aws_cloudwatch_(?:metric|composite)_alarm")
         for resource in self.of_type("aws_s3_bucket_notification"):
             bucket = self.resolve(Field.of(resource, "bucket"), resource, "bucket")
             for name, (kind, argument) in _NOTIFICATIONS.items():
@@ -148,57 +112,33 @@ class _TerraformReader(Reader):
             self.resolve(Field.of(resource, "queue_url"), resource, "queue"): resource
             for resource in self.of_type("aws_sqs_queue_redrive_policy")
         }
-        for queue, resource in (
-            {self.catalogue.by_address[own.address]: own for own in self.of_type("aws_sqs_queue")} | redriven
-        ).items():
-            self.redrive(resource, queue, Field.of(resource, "redrive_policy"))
+        for queue, resource in ({self.entity(own): own for own in self.of_type("aws_sqs_queue")} | redriven).items():
+            self.redrive(resource, queue)
         for resource in self.of_type("aws_lambda_event_source_mapping"):
             if text(resource.attributes, "enabled") != "false":
-                filters = items(block(resource.attributes, "filter_criteria").get("filter"))
-                patterns = [
-                    Field.of(resource, "pattern", entry)
-                    if isinstance(entry, Attributes)
-                    else Field(entry, resource.name)
-                    for entry in filters
-                ]
+                filters = block(resource.attributes, "filter_criteria").get("filter")
+                patterns = Field.each(resource, "pattern", filters, resource.name)
                 self.mapping(
                     resource, Field.of(resource, "event_source_arn"), Field.of(resource, "function_name"), patterns
                 )
-        for resource in self.of_type("aws_pipes_pipe|aws_scheduler_schedule|aws_eventbridgev2_.*"):
-            self.unread_link(resource)
-
-    def _bus(self, resource: Resource) -> Entity:
-        return self.bus(Field.of(resource, "event_bus_name"), resource)
+        self.unread_links("aws_pipes_pipe|aws_scheduler_schedule|aws_eventbridgev2_.*")
 
     def _add_targets(self) -> None:
         rules: dict[Entity, Rule | None] = {}
         for resource in self.of_type("aws_cloudwatch_event_rule"):
-            entity, attributes = self.catalogue.by_address[resource.address], resource.attributes
+            entity, attributes = self.entity(resource), resource.attributes
             is_disabled = text(attributes, "state") == "DISABLED" or text(attributes, "is_enabled") == "false"
             rules[entity] = (
                 None
                 if is_disabled
-                else self.rule(entity, resource, Field.of(resource, "event_pattern"), Field.of(resource, "role_arn"))
+                else self.rule(resource, Field.of(resource, "event_pattern"), Field.of(resource, "role_arn"))
             )
         for resource in self.of_type("aws_cloudwatch_event_target"):
-            name, bus = Field.of(resource, "rule"), self._bus(resource)
+            name, bus = Field.of(resource, "rule"), self.bus(resource)
             declared = self.catalogue.find(name.text, ("rule",), resource, bus)
             rule = rules[declared] if declared else self.external_rule(name, resource, bus)
             if rule is not None:
-                keeps_body = not any(
-                    resource.attributes.get(name) for name in ("input", "input_path", "input_transformer")
-                )
-                link = self.target(
-                    resource, rule, Field.of(resource, "arn"), Field.of(resource, "role_arn"), keeps_body=keeps_body
-                )
-                stated = Field.of(resource, "dead_letter_config")
-                self.dead_letters(
-                    resource,
-                    link,
-                    stated
-                    if stated.text
-                    else Field.of(resource, "arn", block(resource.attributes, "dead_letter_config")),
-                )
+                self.add_target(resource, rule)
 
     def _add_role_policies(self) -> None:
         managed = {
@@ -214,14 +154,9 @@ class _TerraformReader(Reader):
                 self.attach(policy._replace(doubt=doubt_of(owner)), roles, "role", owner)
 
         for resource in self.of_type("aws_iam_role"):
-            if (role := self.catalogue.by_address[resource.address]) in self.used_roles:
+            if (role := self.entity(resource)) in self.used_roles:
                 role.trust = self._policy(resource, "assume_role_policy")
-                for inline in items(resource.attributes.get("inline_policy")):
-                    field = (
-                        Field.of(resource, "policy", inline)
-                        if isinstance(inline, Attributes)
-                        else Field(inline, resource.name)
-                    )
+                for field in Field.each(resource, "policy", resource.attributes.get("inline_policy"), resource.name):
                     role.policies += [self._read(field, resource)._replace(doubt="")] if field.is_set else []
                 if text(resource.attributes, "permissions_boundary"):
                     role.policies.append(Policy(resource.attributes.at["permissions_boundary"], (UNKNOWN_STATEMENT,)))

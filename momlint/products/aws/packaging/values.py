@@ -35,7 +35,12 @@ def texts(value: Attribute) -> list[Located]:
 
 def block(attributes: Attributes, name: str) -> Attributes:
     """Return a mapping, or the first nested block of a name."""
-    return next((item for item in items(attributes.get(name)) if isinstance(item, Attributes)), EMPTY)
+    return first_block(attributes.get(name))
+
+
+def first_block(value: Attribute) -> Attributes:
+    """Return a mapping, or the first one in a list."""
+    return next((item for item in items(value) if isinstance(item, Attributes)), EMPTY)
 
 
 def document(value: Attribute, at: Scalar, expand: Callable[[str], str] = str) -> Any:
