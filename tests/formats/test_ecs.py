@@ -185,6 +185,7 @@ def test_a_container_writes_the_configuration_of_another():
 )
 def test_gaps_are_reported(text, monkeypatch):
     monkeypatch.setattr(tasks, "MAX_REPLICAS", 2)
+    monkeypatch.setattr("momlint.formats.containers.MAX_REPLICAS", 2)
     write({"main.tf": NETWORK + terraform("a", nats("far.example"), service=REGISTRY) + text})
     assert set(codes(check())) == {"MOM816 note"}
 

@@ -39,7 +39,7 @@ def example(*query: Any, **shape: Any) -> Any:
 
 def test_an_example_is_a_whole_event() -> None:
     orders = rule({"source": ["shop"], "resources": [{"prefix": "arn:"}], "detail": {"total": [{"numeric": [">", 9]}]}})
-    body = example([orders, parse_pattern({"order.state": ["paid"]}, Scope.BODY).under("detail")]).body
+    body = example([orders, rule({"detail": {"order.state": ["paid"]}})]).body
     assert list(body) == ["version", "id", "detail-type", "source", "account", "time", "region", "resources", "detail"]
     assert (body["source"], body["resources"]) == ("shop", ["arn:example"])
     assert body["detail"] == {"total": 10, "order": {"state": "paid"}}
@@ -68,9 +68,9 @@ def test_a_field_can_be_both_a_value_and_a_parent() -> None:
 def test_the_shape_restricts_the_message() -> None:
     storage, misspelt = rule({"source": ["aws.s3"]}), rule({"detailType": ["x"]})
     assert find_example([storage], [SERVICE_EVENT]).impossible
-    assert find_example([storage], pinned={"source": "aws.ec2"}).impossible
-    assert find_example([detail({"exists": True})], pinned={"detail.a": []}).impossible
-    assert [find_example([detail(1)], pinned={"detail.a": value}).impossible for value in (1, True)] == [False, True]
+    assert find_example([storage, rule({"source": ["aws.ec2"]})]).impossible
+    assert find_example([detail({"exists": True}), detail({"exists": False})]).impossible
+    assert [find_example([detail(1)], [detail(value)]).impossible for value in (1, True)] == [True, False]
     assert find_example([misspelt]).impossible
     assert example([misspelt], event=False).body == {"detailType": "x"}
 
@@ -111,7 +111,9 @@ def test_the_solver_limit_gives_no_proof(monkeypatch: pytest.MonkeyPatch) -> Non
 def test_easy_queries_do_not_import_the_solver() -> None:
     code = (
         "import sys; from momlint.products.aws.filters.examples import SERVICE_EVENT as service, find_example;"
-        "print(bool(find_example([service]).message), find_example([service], pinned={'source': 'a'}).impossible,"
+        "from momlint.products.aws.filters.parsing import Scope, parse_pattern;"
+        "other = parse_pattern({'source': ['a']}, Scope.EVENT);"
+        "print(bool(find_example([service]).message), find_example([service, other]).impossible,"
         "{'z3', 'jinja2'} & set(sys.modules))"
     )
     assert subprocess.check_output([sys.executable, "-c", code], text=True) == "True True set()\n"

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import itertools
 from collections import defaultdict
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable
 from functools import lru_cache
 from typing import NamedTuple
 
@@ -15,7 +15,7 @@ from momlint.base.errors import InternalError
 from momlint.base.phrasing import phrase
 from momlint.products.aws.filters.fields import Choice, Shape, fields_of, holds, message_of
 from momlint.products.aws.filters.matching import matches
-from momlint.products.aws.filters.model import Condition, Message, Pattern, Test, Text, Value
+from momlint.products.aws.filters.model import Condition, Message, Pattern, Test, Text
 from momlint.products.aws.filters.smt import Query
 from momlint.solving.limits import GaveUp
 
@@ -34,26 +34,18 @@ class Answer(NamedTuple):
 
 
 def find_example(
-    passes: Iterable[Pattern],
-    fails: Iterable[Pattern] = (),
-    *,
-    event: bool = True,
-    attributes: bool = True,
-    pinned: Mapping[str, Value | list[Value]] | None = None,
+    passes: Iterable[Pattern], fails: Iterable[Pattern] = (), *, event: bool = True, attributes: bool = True
 ) -> Answer:
     """Look for a message that matches all of `passes` and none of `fails`. The matcher confirms each example.
 
-    With `event`, the body is an EventBridge event. Without `attributes`, the message has none. `pinned` gives the
-    values of some dotted keys of the body; an empty list means absent. Answers are cached, so do not change a message.
+    With `event`, the body is an EventBridge event. Without `attributes`, the message has none. Answers are
+    cached, so do not change a message.
     """
-    values = {key: value if isinstance(value, list) else [value] for key, value in (pinned or {}).items()}
-    shape = Shape(event, attributes, tuple((f"body.{key}", tuple(found)) for key, found in values.items()))
-    return _answer(Pattern.all_of(passes), tuple(fails), shape, repr(values))
+    return _answer(Pattern.all_of(passes), tuple(fails), Shape(event, attributes))
 
 
 @lru_cache(maxsize=10_000)
-def _answer(passes: Pattern, fails: tuple[Pattern, ...], shape: Shape, _typed_values: str) -> Answer:
-    """Answer a query. The last argument keeps ``1`` and ``true`` apart in the cache."""
+def _answer(passes: Pattern, fails: tuple[Pattern, ...], shape: Shape) -> Answer:
     if any(set(pattern.filters) <= set(passes.filters) for pattern in fails):
         return Answer(impossible=True)
     search = Search(passes, fails, shape)
@@ -83,7 +75,7 @@ class Search:
                 if fitting:
                     misses = [sum(holds(tests, option) is False for tests in avoided[name]) for option in fitting]
                     choice[name] = fitting[misses.index(max(misses))]
-                elif field.complete and (field.single or field.pinned):
+                elif field.complete and (field.single or not field.classes):
                     contradicted |= all(False in [holds(tests, option) for tests in needed[name]] for option in options)
             if len(choice) == len(self._fields) and self._confirms(choice):
                 return Answer(message_of(choice, self._shape))

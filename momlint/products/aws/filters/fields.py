@@ -7,8 +7,8 @@ from collections.abc import Iterable, Mapping
 from typing import Any, NamedTuple
 
 from momlint.formats.verdicts import Verdict
-from momlint.products.aws.filters.model import Absent, Condition, Message, Test, Unknown, Value
-from momlint.products.aws.filters.values import ValueClass, classes_of, classify
+from momlint.products.aws.filters.model import Absent, Condition, Message, Test, Unknown
+from momlint.products.aws.filters.values import ValueClass, classes_of
 
 #: The strings that every EventBridge event has, with example values.
 ENVELOPE = {
@@ -30,23 +30,19 @@ class Shape(NamedTuple):
 
     event: bool = True
     attributes: bool = True
-    pinned: tuple[tuple[str, tuple[Value, ...]], ...] = ()
 
 
 class Field(NamedTuple):
-    """A field has any subset of its `classes`. A `single` field has exactly one, and a `pinned` field has all."""
+    """A field has any subset of its `classes`. A `single` field has exactly one."""
 
     name: str
     tests: tuple[Test, ...]
     classes: tuple[ValueClass, ...]
     complete: bool = True
     single: bool = False
-    pinned: bool = False
 
     def simple_options(self) -> list[tuple[ValueClass, ...]]:
         """Return the ways to give the field a value without making it an array, the simplest first."""
-        if self.pinned:
-            return [self.classes]
         return [*([] if self.single else [()]), *((value_class,) for value_class in self.classes)]
 
 
@@ -61,8 +57,7 @@ def holds(tests: tuple[Test, ...], option: tuple[ValueClass, ...]) -> Verdict:
 def fields_of(conditions: Iterable[Condition], shape: Shape) -> dict[str, Field]:
     """Return the fields that the conditions read or the shape requires, and a spare one for ``exists: false``."""
     tests: dict[str, dict[Test, None]] = defaultdict(dict)
-    pinned = dict(shape.pinned)
-    for name in [*(ENVELOPE if shape.event else ()), *pinned]:
+    for name in ENVELOPE if shape.event else ():
         tests[name] = {}
     for condition in conditions:
         tests[condition.field].update(dict.fromkeys(condition.tests))
@@ -71,17 +66,17 @@ def fields_of(conditions: Iterable[Condition], shape: Shape) -> dict[str, Field]
         while spare in tests:
             spare += "_"
         tests[spare] = {}
-    return {name: _field(name, tuple(tests[name]), shape, pinned.get(name)) for name in tests}
+    return {name: _field(name, tuple(tests[name]), shape) for name in tests}
 
 
-def _field(name: str, tests: tuple[Test, ...], shape: Shape, pinned: tuple[Value, ...] | None) -> Field:
+def _field(name: str, tests: tuple[Test, ...], shape: Shape) -> Field:
     if name.startswith("attributes"):
         exists, only_strings = shape.attributes, False
     else:
         only_strings = shape.event and (name in ENVELOPE or name in ("body.resources", "body.replay-name"))
         exists = not shape.event or only_strings or name.startswith("body.detail.")
-    if pinned is not None or not exists:
-        return Field(name, tests, tuple(classify(value, tests) for value in pinned or ()), pinned=True)
+    if not exists:
+        return Field(name, tests, ())
     single = shape.event and name in ENVELOPE
     classes, complete = classes_of(tests, ENVELOPE[name] if single else "example", only_strings=only_strings)
     return Field(name, tests, classes, complete, single)

@@ -135,12 +135,3 @@ class Pattern:
     @property
     def unknowns(self) -> list[Unknown]:
         return [test for condition in self.conditions for test in condition.tests if isinstance(test, Unknown)]
-
-    def under(self, key: str) -> Pattern:
-        """Return the pattern that reads the object at the dotted `key` where this one reads the whole body."""
-
-        def moved(condition: Condition) -> Condition:
-            root, dot, rest = condition.field.partition(".")
-            return Condition(f"body.{key}{dot}{rest}", condition.tests) if root == "body" else condition
-
-        return Pattern(tuple(tuple(tuple(map(moved, group)) for group in filter_) for filter_ in self.filters))
