@@ -52,10 +52,6 @@ class Disk:
             self._contents[path] = self.stock.get(path) or self._load(self.locate(path))
         return self._contents[path]
 
-    def missing(self) -> set[str]:
-        """Return the paths that could not be read."""
-        return {path for path, content in self._contents.items() if content is None}
-
     def names(self, folder: str) -> set[str]:
         """Return the names of the files and folders that the repository provides in a folder."""
         names = set()
