@@ -6,7 +6,7 @@ import os
 import posixpath
 from collections.abc import Iterator, Sequence
 
-from momlint.formats.filesystem import ContainerFiles, below
+from momlint.formats.filesystem import ContainerFiles, below, listing
 from momlint.formats.known_products import Products
 from momlint.formats.scripts.shell.strings import MAX_CHARACTERS, Piece, Str
 from momlint.source.decoding import Text, decode
@@ -52,10 +52,6 @@ class Disk:
             self._contents[path] = self.stock.get(path) or self._load(self.locate(path))
         return self._contents[path]
 
-    def missing(self) -> set[str]:
-        """Return the paths that could not be read."""
-        return {path for path, content in self._contents.items() if content is None}
-
     def names(self, folder: str) -> set[str]:
         """Return the names of the files and folders that the repository provides in a folder."""
         names = set()
@@ -65,8 +61,7 @@ class Disk:
             elif mount.name and (rest := below(folder, mount.target)) is not None:
                 name = join(mount.name, rest)
                 if os.path.isdir(name) and self.files.access.has(name):
-                    _, folders, files = next(os.walk(name), (name, [], []))
-                    names.update(folders, files)
+                    names.update(*listing(name))
         return names
 
     def is_opaque(self, path: str) -> bool:
