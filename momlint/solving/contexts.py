@@ -1,11 +1,13 @@
-"""Gives each kind of query its own z3 context, so that other queries cannot affect its results."""
+"""Sets up z3. Each kind of query has its own context, so that other queries cannot affect its results."""
 
 from __future__ import annotations
 
 import os
 from typing import Any
 
-from momlint.solving.limits import SEED
+from momlint.base.errors import InternalError
+from momlint.base.phrasing import phrase
+from momlint.solving.limits import SEED, GaveUp, SolverLimits
 
 
 class OwnContext:
@@ -23,3 +25,29 @@ class OwnContext:
             z3.set_param("sat.random_seed", SEED)
             self._made = (os.getpid(), z3.Context())
         return self._made[1]
+
+
+def load_script(solver: Any, text: str) -> None:
+    """Load an SMT-LIB script into a z3 solver or optimiser."""
+    import z3
+
+    try:
+        solver.from_string(text)
+    except z3.Z3Exception as problem:
+        raise InternalError(f"z3 cannot parse momlint's query: {problem}; please report it") from problem
+
+
+def set_limits(solver: Any, limits: SolverLimits) -> None:
+    """Limit each call of a z3 solver or optimiser. Raises `GaveUp` if the deadline has passed."""
+    milliseconds = limits.milliseconds_left()
+    solver.set(rlimit=limits.rlimit, **({} if milliseconds is None else {"timeout": milliseconds}))
+
+
+def is_satisfiable(solver: Any, limits: SolverLimits, *assumptions: Any) -> bool:
+    """Run a z3 solver or optimiser. Raises `GaveUp` if it has no answer."""
+    import z3
+
+    answer = solver.check(*assumptions)
+    if answer == z3.unknown:
+        raise limits.timed_out() if limits.is_over() else GaveUp(phrase("z3-gave-up", why=solver.reason_unknown()))
+    return bool(answer == z3.sat)

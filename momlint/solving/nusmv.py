@@ -213,14 +213,10 @@ def parse_answers(output: str) -> Iterator[Checked]:
 
     Traces may list all variables in each state, or only the changed ones.
     """
-    now: tuple[str, bool] | None = None
-    trace = _Trace()
+    answers: list[tuple[re.Match[str], _Trace]] = []
     for line in output.splitlines():
         if found := _ANSWER.match(line):
-            if now is not None:
-                yield Checked(*now, trace.done())
-            now, trace = (found["text"], found["verdict"] == "true"), _Trace()
-        elif now is not None:
-            trace.line(line)
-    if now is not None:
-        yield Checked(*now, trace.done())
+            answers.append((found, _Trace()))
+        elif answers:
+            answers[-1][1].line(line)
+    return (Checked(found["text"], found["verdict"] == "true", trace.done()) for found, trace in answers)

@@ -2,12 +2,8 @@
 
 from __future__ import annotations
 
-from typing import Any
-
-from momlint.base.errors import InternalError
-from momlint.base.phrasing import phrase
-from momlint.solving.contexts import OwnContext
-from momlint.solving.limits import GaveUp, SolverLimits
+from momlint.solving.contexts import OwnContext, is_satisfiable, load_script, set_limits
+from momlint.solving.limits import SolverLimits
 
 _context = OwnContext()
 
@@ -21,22 +17,11 @@ def optimum(text: str, names: list[str], limits: SolverLimits) -> list[str] | No
     import z3
 
     optimiser = z3.Optimize(ctx=_context.get())
-    settings: dict[str, Any] = {"priority": "lex", "rlimit": limits.rlimit}
-    milliseconds = limits.milliseconds_left()
-    if milliseconds is not None:
-        settings["timeout"] = milliseconds
-    optimiser.set(**settings)
-    try:
-        optimiser.from_string(text)
-    except z3.Z3Exception as problem:
-        raise InternalError(f"z3 cannot parse momlint's query: {problem}; please report it") from problem
-    answer = optimiser.check()
-    if answer == z3.unsat:
+    optimiser.set(priority="lex")
+    set_limits(optimiser, limits)
+    load_script(optimiser, text)
+    if not is_satisfiable(optimiser, limits):
         return None
-    if answer != z3.sat:
-        if limits.is_over():
-            raise limits.timed_out()
-        raise GaveUp(phrase("z3-gave-up", why=optimiser.reason_unknown()))
     model = optimiser.model()
     true = {str(symbol) for symbol in model.decls() if z3.is_true(model[symbol])}
     return [name for name in names if name in true]

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, Self
 
 from momlint.base.errors import InternalError
 from momlint.solving.limits import SEED, SolverLimits
@@ -14,7 +14,7 @@ if TYPE_CHECKING:
 
 
 class BitwuzlaSession:
-    """A `momlint.solving.session.Session` backed by bitwuzla.
+    """A `momlint.solving.session.Session` backed by bitwuzla, and the `Model` of its latest result.
 
     Only the time limit applies, because bitwuzla has no machine-independent resource limit.
     """
@@ -38,7 +38,7 @@ class BitwuzlaSession:
         self._symbols = {term.symbol(): term for term in self._parser.get_declared_funs()}
         self._pushed = False
 
-    def find(self, also: Formula | None = None) -> BitwuzlaModel | None:
+    def find(self, also: Formula | None = None) -> Self | None:
         """Return a solution under an optional extra assumption, or None if there is none. May raise `GaveUp`."""
         self._drop()
         if also is not None:
@@ -50,7 +50,7 @@ class BitwuzlaSession:
             self._solver.configure_terminator(self._limits.is_over)
         answer = self._solver.check_sat()
         if answer == self._library.Result.SAT:
-            return BitwuzlaModel(self._solver, self._symbols)
+            return self
         if answer == self._library.Result.UNSAT:
             return None
         self._limits.milliseconds_left()
@@ -60,6 +60,11 @@ class BitwuzlaSession:
         """Assert the formula for all later queries."""
         self._drop()
         self._solver.assert_formula(self._term(formula))
+
+    def true(self, names: Sequence[str]) -> list[int]:
+        """Return the ascending indices of the Booleans in `names` that are true."""
+        value, symbols = self._solver.get_value, self._symbols
+        return [index for index, name in enumerate(names) if value(symbols[name]).value()]
 
     def _drop(self) -> None:
         if self._pushed:
@@ -77,16 +82,3 @@ class BitwuzlaSession:
             every = isinstance(formula, Every)
             return parts[0] if parts else self._terms.mk_true() if every else self._terms.mk_false()
         return self._terms.mk_term(kind.AND if isinstance(formula, Every) else kind.OR, parts)
-
-
-class BitwuzlaModel:
-    """A `momlint.solving.session.Model` that reads bitwuzla's latest result."""
-
-    def __init__(self, solver: Any, symbols: dict[str, Any]) -> None:
-        self._solver = solver
-        self._symbols = symbols
-
-    def true(self, names: Sequence[str]) -> list[int]:
-        """Return the ascending indices of the Booleans in `names` that are true."""
-        value, symbols = self._solver.get_value, self._symbols
-        return [index for index, name in enumerate(names) if value(symbols[name]).value()]

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import io
 from collections.abc import Sequence
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, Self
 
 from momlint.base.errors import InternalError
 from momlint.solving.limits import SEED, SolverLimits
@@ -22,10 +22,10 @@ def installed() -> tuple[str, ...]:
 
 
 class PysmtSession:
-    """A `momlint.solving.session.Session` backed by the pysmt solver `name`. pysmt has no general way to stop a solver.
-    cvc5 receives both limits.
+    """A `momlint.solving.session.Session` backed by the pysmt solver `name`, and the `Model` of its latest result.
 
-    For other solvers, the deadline is checked only between calls.
+    pysmt has no general way to stop a solver. cvc5 receives both limits. For other solvers, the deadline is checked
+    only between calls.
     """
 
     def __init__(self, name: str, text: str, limits: SolverLimits) -> None:
@@ -58,7 +58,7 @@ class PysmtSession:
             self._solver.add_assertion(command.args[0])
         self._pushed = False
 
-    def find(self, also: Formula | None = None) -> PysmtModel | None:
+    def find(self, also: Formula | None = None) -> Self | None:
         """Return a solution under an optional extra assumption, or None if there is none. May raise `GaveUp`."""
         from pysmt.exceptions import SolverReturnedUnknownResultError
 
@@ -70,7 +70,7 @@ class PysmtSession:
             self._solver.add_assertion(self._formula(also))
         self._limits.milliseconds_left()
         try:
-            return PysmtModel(self._solver, self._manager) if self._solver.solve() else None
+            return self if self._solver.solve() else None
         except SolverReturnedUnknownResultError as unknown:
             self._limits.milliseconds_left()
             raise self._limits.exhausted() from unknown
@@ -79,6 +79,11 @@ class PysmtSession:
         """Assert the formula for all later queries."""
         self._drop()
         self._solver.add_assertion(self._formula(formula))
+
+    def true(self, names: Sequence[str]) -> list[int]:
+        """Return the ascending indices of the Booleans in `names` that are true."""
+        value, symbol = self._solver.get_py_value, self._manager.get_symbol
+        return [index for index, name in enumerate(names) if value(symbol(name))]
 
     def _drop(self) -> None:
         if self._pushed:
@@ -92,16 +97,3 @@ class PysmtSession:
             return self._manager.Not(self._formula(formula.part))
         parts = [self._formula(part) for part in formula.parts]
         return self._manager.And(parts) if isinstance(formula, Every) else self._manager.Or(parts)
-
-
-class PysmtModel:
-    """A `momlint.solving.session.Model` that reads a pysmt solver's latest result."""
-
-    def __init__(self, solver: Any, manager: Any) -> None:
-        self._solver = solver
-        self._manager = manager
-
-    def true(self, names: Sequence[str]) -> list[int]:
-        """Return the ascending indices of the Booleans in `names` that are true."""
-        value, symbol = self._solver.get_py_value, self._manager.get_symbol
-        return [index for index, name in enumerate(names) if value(symbol(name))]

@@ -10,8 +10,8 @@ import os
 from collections.abc import Sequence
 from typing import TYPE_CHECKING, Any, NamedTuple
 
-from momlint.base.errors import InternalError
 from momlint.base.phrasing import phrase
+from momlint.solving.contexts import load_script
 from momlint.solving.limits import SEED, GaveUp, SolverLimits
 from momlint.solving.session import Every, No, Some
 
@@ -118,10 +118,7 @@ class Z3Session:
         self._solver = z3.SolverFor("QF_FD", ctx=self._ctx)
         settings = {"random_seed": SEED, "rlimit": limits.rlimit}
         self._solver.set(**settings, **({"phase": "always_true"} if most_true else {}))
-        try:
-            self._solver.from_string(text)
-        except z3.Z3Exception as problem:
-            raise InternalError(f"z3 cannot parse momlint's query: {problem}; please report it") from problem
+        load_script(self._solver, text)
 
     def find(self, also: Formula | None = None) -> Z3Model | None:
         """Return a solution under an optional extra assumption, or None if there is none. May raise `GaveUp`."""
