@@ -3,11 +3,11 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from typing import TYPE_CHECKING, NamedTuple, TypeVar
+from typing import TYPE_CHECKING, NamedTuple
 
 from momlint.analysers.clients.form import Broker, Clients, Constant, Formula, Message, Property, Role, Step, Verb
 from momlint.analysers.clients.formulas import Names, parse
-from momlint.analysers.interface import declared_twice
+from momlint.analysers.interface import is_new
 from momlint.analysers.temporal.syntax import FormulaError
 from momlint.base.phrasing import phrase
 from momlint.findings import Draft, Place
@@ -17,8 +17,6 @@ from momlint.topology.nearest import did_you_mean
 if TYPE_CHECKING:
     from momlint.topology.load import LoadedTopology
     from momlint.topology.pubsub_model import ClientsEntry, PropertyEntry, PubsubBrokerEntry, PubsubEntry, StepEntry
-
-T = TypeVar("T")
 
 #: The verb and argument type (none, topic or message) of each action.
 _VERBS: dict[str, tuple[Verb, str]] = {
@@ -73,15 +71,15 @@ class _Read:
             for name, entry in (model.messages or {}).items():
                 topic, retained = (entry.topic, entry.retained) if entry is not None else (DEFAULT_TOPIC, False)
                 value = (topic, retained, places.message(number, name))
-                if self.is_new(f"message `{name}`", value[2], messages[name][2] if name in messages else None):
+                if is_new(f"message `{name}`", value[2], messages[name][2] if name in messages else None, self.drafts):
                     messages[name] = value
             for name, role in (model.clients or {}).items():
                 place = places.role(number, name)
-                if self.is_new(f"role `{name}`", place, roles[name][1] if name in roles else None):
+                if is_new(f"role `{name}`", place, roles[name][1] if name in roles else None, self.drafts):
                     roles[name] = role, place
             if model.broker is not None:
                 place = places.broker(number)
-                if self.is_new(phrase("clients-broker"), place, broker[1] if broker else None):
+                if is_new(phrase("clients-broker"), place, broker[1] if broker else None, self.drafts):
                     broker = model.broker, place
         topics = tuple(dict.fromkeys(topic for topic, _, _ in messages.values()))
         self.topics = topics
@@ -101,12 +99,6 @@ class _Read:
             ),
             self.drafts,
         )
-
-    def is_new(self, what: str, place: Place, first: Place | None) -> bool:
-        """Return whether this is the first declaration of a name. Report a repeated one as MOM103."""
-        if first is not None:
-            self.drafts.append(declared_twice(what, place, first))
-        return first is None
 
     def report_error(self, place: Place, message: str, help_: str) -> None:
         """Report an invalid step, which prevents all further checks of the clients."""

@@ -7,35 +7,31 @@ safeguards that are harmless alone are then checked together.
 from __future__ import annotations
 
 import contextlib
-import time
 from collections.abc import Collection, Iterator
-from dataclasses import dataclass, field, replace
+from dataclasses import replace
+from functools import partial
 from typing import TYPE_CHECKING, Final, NamedTuple
 
+from momlint.analysers.bounded import CROSS_CHECK_RLIMIT, EXPLORER, SOLVER, BoundedCheck, OutOfTime
 from momlint.analysers.sites.explore import explore
-from momlint.analysers.sites.form import Safeguards
-from momlint.analysers.sites.paths import Case
+from momlint.analysers.sites.form import Design, Safeguards
+from momlint.analysers.sites.paths import Case, Tree
 from momlint.analysers.sites.replay import ReplayedStep, replay
 from momlint.analysers.sites.world import FAULTS, Bound, Counterexample, Fault, Member, World
 from momlint.base.errors import ReplayError
 from momlint.base.phrasing import phrase
-from momlint.solving.limits import GaveUp, SolverLimits
+from momlint.solving.limits import SolverLimits
 
 if TYPE_CHECKING:
     from momlint.analysers.interface import Request
 
-#: The default time limit for all queries about one design. `--timeout` overrides it.
-SECONDS: Final = 60.0
-#: z3 resource units for a query and for a cross-check. Only designs with a `size` up to `SMALL` are cross-checked.
+#: z3 resource units for a query.
 RLIMIT: Final = 400_000_000
-CROSS_CHECK_RLIMIT: Final = 20_000_000
+#: Only designs with a `size` up to this are cross-checked.
 SMALL: Final = 12
 #: The tick limit of the optional search for further faults, and the order in which it tries them.
 _EXTRA_TICKS: Final = 50
 _EXTRA_FAULTS: Final[tuple[Fault, ...]] = ("number", "order", "twice", "lost")
-EXPLORER: Final = "graph"
-SOLVER: Final = "smt"
-
 #: The `Safeguards` fields that disable each safeguard.
 _MISSING: Final = {
     "counters": {"counters": False},
@@ -54,10 +50,6 @@ _BY_CAUSE: Final = {
 _BY_FAULT: Final[dict[Fault, str]] = {"number": "MOM826", "lost": "MOM827", "twice": "MOM828", "order": "MOM829"}
 
 
-class OutOfTime(Exception):
-    """The query exceeded its time limit."""
-
-
 class _TickLimitReached(Exception):
     """The optional search for further faults reached its work limit."""
 
@@ -72,24 +64,18 @@ class Violation(NamedTuple):
     replayed: tuple[ReplayedStep, ...]
 
 
-@dataclass(slots=True)
-class FailoverCheck(Case):
-    """A design with the results of its failover check. `undecided` and `disagreements` hold (subject, reason)."""
+class FailoverCheck(Case, BoundedCheck):
+    """A design with the results of its failover check."""
 
-    request: Request | None = None
-    undecided: list[tuple[str, str]] = field(default_factory=list)
-    disagreements: list[tuple[str, str]] = field(default_factory=list)
-    engines: set[str] = field(default_factory=set)
-    questions: int = 0
-    decided_twice: int = 0
-    _violations: list[Violation] | None = None
-    _deadline: float = 0.0
+    def __init__(self, design: Design, tree: Tree | None, request: Request) -> None:
+        Case.__init__(self, design, tree)
+        BoundedCheck.__init__(self, request)
+        self._violations: list[Violation] | None = None
 
     @property
     def bound(self) -> Bound:
         """Return the search bound. The default is three events, two publishers and the crashes in `tolerate`."""
-        asked = self.request.bound if self.request is not None else ()
-        given = {name: most for name, most in asked if name in Bound._fields}
+        given = {name: most for name, most in self.request.bound if name in Bound._fields}
         tolerated = self.design.tolerance.brokers if self.design.tolerance is not None else 0
         default = Bound(crashes=tolerated)
         return default._replace(**given)
@@ -121,27 +107,14 @@ class FailoverCheck(Case):
         """Return the replication, acknowledgement and retransmission safeguards that the topology turns off."""
         assert self.design.settings is not None
         safe = self.design.settings.safeguards
-        has = {
-            "counters": safe.counters,
-            "subscriptions": safe.subscriptions,
-            "seen": safe.seen,
-            "acknowledge": not safe.early,
-            "retransmit": safe.retransmit,
-        }
-        return [name for name, there in has.items() if not there]
+        return [name for name, fields in _MISSING.items() if replace(safe, **fields) == safe]
 
     def violations(self) -> list[Violation]:
         """Return all violations. The check runs on the first call."""
         if self._violations is None:
             self._violations = []
-            seconds = (self.request.timeout if self.request is not None else None) or SECONDS
-            self._deadline = time.monotonic() + seconds
-            try:
+            with self._timed():
                 self._ask(self._violations)
-            except OutOfTime:
-                self.undecided.append((self.subject(), phrase("time-limit", seconds=seconds)))
-            except GaveUp as error:
-                self.undecided.append((self.subject(), str(error)))
         return self._violations
 
     def found(self) -> list[Violation]:
@@ -181,13 +154,8 @@ class FailoverCheck(Case):
         assert world is not None
         return self._replay_all(causes, world, self._decide(causes, world))
 
-    def _tick(self) -> None:
-        if time.monotonic() > self._deadline:
-            raise OutOfTime
-
     def _decide(self, causes: tuple[str, ...], world: World) -> dict[Fault, Counterexample]:
         """Find counterexamples with the selected engines. The reported traces do not depend on the engine."""
-        assert self.request is not None
         self.questions += 1
         if self.request.engine == SOLVER:
             self.engines.add(SOLVER)
@@ -195,7 +163,8 @@ class FailoverCheck(Case):
         self.engines.add(EXPLORER)
         found = self._explore(causes, world)
         if self.request.engine == "auto" and size(world) <= SMALL:
-            self._cross_check(world, found)
+            solve = partial(self._solve, world, tuple(found) or FAULTS, CROSS_CHECK_RLIMIT)
+            self._cross_check(found, solve, partial(replay, world), set)
         return found
 
     def _explore(self, causes: tuple[str, ...], world: World) -> dict[Fault, Counterexample]:
@@ -238,33 +207,8 @@ class FailoverCheck(Case):
         """Find counterexamples with the SMT solver. Raises `GaveUp` at a time or resource limit."""
         from momlint.analysers.sites.smt import decide
 
-        assert self.request is not None
-        limits = SolverLimits(rlimit, self._deadline, self.request.timeout or SECONDS)
+        limits = SolverLimits(rlimit, self._deadline, self.seconds)
         return decide(world, wanted, limits, self.request.solver)
-
-    def _cross_check(self, world: World, found: dict[Fault, Counterexample]) -> None:
-        """Cross-check the faults found, or the absence of faults, with the SMT solver."""
-        try:
-            other = self._solve(world, tuple(found) or FAULTS, CROSS_CHECK_RLIMIT)
-        except GaveUp:
-            return  # The explicit search has already decided the query.
-        self.engines.add(SOLVER)
-        self.decided_twice += 1
-        if set(other) != set(found):
-            self._differ(found, other)
-        for trace in other.values():
-            try:
-                replay(world, trace)
-            except ReplayError as error:
-                self.disagreements.append(
-                    (self.subject(), phrase("solver-trace-not-replayed", solver=SOLVER, why=error))
-                )
-
-    def _differ(self, found: dict[Fault, Counterexample], solved: dict[Fault, Counterexample]) -> None:
-        here, there = (" and ".join(sorted(one)) or "nothing" for one in (found, solved))
-        self.disagreements.append(
-            (self.subject(), phrase("engines-find", explorer=EXPLORER, here=here, solver=SOLVER, there=there))
-        )
 
     def _replay_all(self, causes: tuple[str, ...], world: World, found: dict[Fault, Counterexample]) -> list[Violation]:
         """Replay one counterexample per rule and return the violations. A failed replay becomes a MOM902."""
@@ -276,7 +220,7 @@ class FailoverCheck(Case):
             try:
                 replayed = replay(world, found[fault])
             except ReplayError as error:
-                self.disagreements.append((self.subject(), phrase("trace-not-replayed", why=error)))
+                self._disagree(phrase("trace-not-replayed", why=error))
                 continue
             violations[code] = Violation(code, causes, world, found[fault], tuple(replayed))
         return list(violations.values())

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 from typing import TYPE_CHECKING, NamedTuple
 
-from momlint.analysers.interface import declared_twice
+from momlint.analysers.interface import is_new
 from momlint.analysers.sites.form import Client, DeliverySettings, Design, Numbering, Safeguards, Site, Tolerance
 from momlint.base.phrasing import phrase
 from momlint.findings import Draft, Place
@@ -43,8 +43,8 @@ class _Read:
 
     def run(self) -> Reading:
         sites = self.sites()
-        settings = self.settings(sites)
-        clients = self.clients(sites)
+        settings = self.settings()
+        clients = self.clients()
         known = "sites" not in self.lost
         return Reading(
             Design(
@@ -62,7 +62,7 @@ class _Read:
         for number, model in self.documents:
             for name, entry in (model.sites or {}).items():
                 place = delivery_places.site(number, name)
-                if self.is_new(f"site `{name}`", place, entries[name][1] if name in entries else None):
+                if is_new(f"site `{name}`", place, entries[name][1] if name in entries else None, self.drafts):
                     entries[name] = entry, place
         if not entries and "sites" not in self.lost:
             places = self.topology.section_places
@@ -79,18 +79,18 @@ class _Read:
             for position, broker in enumerate(entry.brokers):
                 here = delivery_places.item(place, "brokers", position)
                 # Count a broker even if another site also lists it. The duplicate is already reported.
-                if self.is_new(f"broker `{broker}`", here, at.get(broker)) or broker not in brokers:
+                if is_new(f"broker `{broker}`", here, at.get(broker), self.drafts) or broker not in brokers:
                     at.setdefault(broker, here)
                     brokers.append(broker)
             parent = self.index.get(entry.parent)
             found.append(Site(name, entry.parent, parent, tuple(brokers), entry.latency_ms, place))
         return found
 
-    def settings(self, sites: list[Site]) -> DeliverySettings | None:
+    def settings(self) -> DeliverySettings | None:
         first: tuple[DeliveryEntry, Place] | None = None
         for number, model in self.documents:
             place = delivery_places.delivery(number)
-            if model.delivery is not None and self.is_new("`delivery`", place, first[1] if first else None):
+            if model.delivery is not None and is_new("`delivery`", place, first[1] if first else None, self.drafts):
                 first = model.delivery, place
         if first is None or "delivery" in self.lost:
             return None
@@ -126,12 +126,12 @@ class _Read:
         )
         return DeliverySettings(entry.routing == "filtering", entry.order, number_by, sequencer, place, safeguards)
 
-    def clients(self, sites: list[Site]) -> tuple[Client, ...] | None:
+    def clients(self) -> tuple[Client, ...] | None:
         entries: dict[str, tuple[ClientEntry, Place]] = {}
         for number, model in self.documents:
             for name, entry in (model.clients or {}).items():
                 place = delivery_places.client(number, name)
-                if self.is_new(f"client `{name}`", place, entries[name][1] if name in entries else None):
+                if is_new(f"client `{name}`", place, entries[name][1] if name in entries else None, self.drafts):
                     entries[name] = entry, place
         found = []
         for name, (entry, place) in entries.items():
@@ -157,12 +157,6 @@ class _Read:
             message = phrase("unknown-site", name=name, hint=did_you_mean(name, self.index))
             self.drafts.append(Draft("MOM102", place, message, "declare it under `sites`"))
         return found
-
-    def is_new(self, what: str, place: Place, first: Place | None) -> bool:
-        """Return whether this is the first declaration of a name. Report a repeated one as MOM103."""
-        if first is not None:
-            self.drafts.append(declared_twice(what, place, first))
-        return first is None
 
 
 def _once(topics: Iterable[str] | None) -> tuple[str, ...]:

@@ -6,6 +6,7 @@ shares only the data model with the search engines.
 
 from __future__ import annotations
 
+from collections.abc import Iterator
 from dataclasses import dataclass, field
 from typing import NamedTuple
 
@@ -336,15 +337,19 @@ class Run:
         if self.world.order == "total" and site == self._home(event) and "asked" not in here.first[event]:
             asked = {other for one in self.sites[site] for other, kept in one.first.items() if "asked" in kept}
             return Step("number", event, site, term) if set(self._earlier(event)) <= asked else None
+        return next(self._pending(site, term, event), None)
+
+    def _pending(self, site: int, term: int, event: int) -> Iterator[Step]:
+        """Yield the steps with which a broker can now process an event, and then those that forward it."""
+        here = self.sites[site][term]
         for counter, number, other, other_term in self._turns(site, term, event):
             is_next = here.counters.get(counter, 0) + 1 == number if counter else (event, CLIENT) not in here.turned
             if is_next:
-                return Step("turn", event, site, term, other, other_term)
+                yield Step("turn", event, site, term, other, other_term)
         if self._is_ready(site, term, event):
             for on in self._targets(site, term, event):
                 if (event, on) not in here.sent:
-                    return Step("send", event, site, term, on)
-        return None
+                    yield Step("send", event, site, term, on)
 
     def omitted_step(self, inside: set[int], watched: set[int]) -> Step | None:
         """Return a pending protocol step for a site or client that the search skipped, or None.
@@ -357,17 +362,11 @@ class Run:
         for site, brokers in enumerate(self.sites):
             term, here = len(brokers) - 1, brokers[-1]
             for event in here.first:
-                for counter, number, other, other_term in self._turns(site, term, event):
-                    is_next = (
-                        here.counters.get(counter, 0) + 1 == number if counter else (event, CLIENT) not in here.turned
-                    )
-                    left_out = self.world.numbering == "subscriber" and other not in watched
-                    if is_next and (site not in inside or left_out):
-                        return Step("turn", event, site, term, other, other_term)
-                if self._is_ready(site, term, event):
-                    for on in self._targets(site, term, event):
-                        if (event, on) not in here.sent and on not in inside:
-                            return Step("send", event, site, term, on)
+                for step in self._pending(site, term, event):
+                    is_turn = step.kind == "turn"
+                    is_outside = (site if is_turn else step.other) not in inside
+                    if is_outside or (is_turn and self.world.numbering == "subscriber" and step.other not in watched):
+                        return step
                 if site not in inside and self.ack_blocker(site, term, event) is None:
                     return Step("ack", event, site, term)
         return None

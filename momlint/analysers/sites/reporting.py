@@ -12,7 +12,6 @@ from momlint.topology import delivery_places
 
 if TYPE_CHECKING:
     from momlint.analysers.sites.queries import FailoverCheck, Violation
-    from momlint.analysers.sites.replay import ReplayedStep
 
 _HELP = {
     "counters": "add `counters` to `replicate`",
@@ -107,11 +106,8 @@ class _FindingBuilder:
     def _broker(self, site: int, term: int) -> str:
         return self.sites[site].brokers[term]
 
-    def _sender(self, replayed: ReplayedStep) -> str:
-        step = replayed.step
-        if step.other == CLIENT:
-            return self.clients[self.trace.script[step.event][0]].name
-        return self._broker(step.other, step.other_term)
+    def _sender(self, event: int, site: int, term: int) -> str:
+        return self.clients[self.trace.script[event][0]].name if site == CLIENT else self._broker(site, term)
 
     def _summary(self) -> str:
         names = listed([self.event(event) for event in self.trace.events])
@@ -150,11 +146,7 @@ class _FindingBuilder:
                 here, successor = self._broker(step.site, step.term), self._broker(step.site, step.term + 1)
                 yield f"{here} {'crashes' if step.kind == 'crash' else 'is slow and suspected'}; {successor} takes over"
                 for event, source, source_term in replayed.lost:
-                    sender = (
-                        self.clients[self.trace.script[event][0]].name
-                        if source == CLIENT
-                        else self._broker(source, source_term)
-                    )
+                    sender = self._sender(event, source, source_term)
                     yield f"{self.event(event)} from {sender} to {here} is lost in transit"
                 continue
             here = self._broker(step.site, step.term)
@@ -165,7 +157,8 @@ class _FindingBuilder:
                     else ""
                 )
                 before = ", sent by the replaced broker" if (step.other, step.other_term) in gone else ""
-                yield f"{self._sender(replayed)} → {here}: {self.event(step.event)}{number}{before}"
+                sender = self._sender(step.event, step.other, step.other_term)
+                yield f"{sender} → {here}: {self.event(step.event)}{number}{before}"
             elif step.kind == "number":
                 sequencer = self.violation.world.sequencer
                 term = sum(site == sequencer for site, _ in gone)

@@ -151,7 +151,7 @@ def test_skipped_check_gives_a_reason(text: str, why: str) -> None:
 @pytest.mark.parametrize("engine", ["graph", "smt"])
 def test_timeout_is_undecided(engine: str, monkeypatch: pytest.MonkeyPatch) -> None:
     """The engine runs with a time limit of zero."""
-    monkeypatch.setattr("momlint.analysers.routed.flooding.queries.SECONDS", 0.0)
+    monkeypatch.setattr("momlint.analysers.bounded.SECONDS", 0.0)
     report = report_of(SERIAL, engine=engine)
     (finding,) = report.findings
     assert finding.code == "MOM901"

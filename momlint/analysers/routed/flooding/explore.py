@@ -10,10 +10,11 @@ from __future__ import annotations
 from collections.abc import Collection, Iterator, Mapping
 from dataclasses import dataclass
 from functools import cache
-from itertools import product
+from itertools import compress, product
 from typing import NamedTuple, TypeAlias
 
 from momlint.analysers.routed.flooding.world import LARGEST, Counterexample, Element, Fault, Step, Tick, World
+from momlint.base.components import connected
 
 _Table: TypeAlias = tuple[tuple[bool, ...], ...]
 _Steps: TypeAlias = tuple[Step, ...]
@@ -375,7 +376,7 @@ class _Search:
                 if origin != broker:
                     dead |= network.announced[origin][content[broker]] - world.own[broker]
             views[broker] = frozenset(dead)
-        for part in _parts(world, living, network.works):
+        for part in connected(living, compress(world.links, network.works)):
             near = frozenset().union(*(world.own[broker] for broker in part))
             truth = frozenset(link for link in near if not network.works[link])
             held = set()
@@ -480,13 +481,3 @@ def _versions(bits: int) -> Iterator[int]:
             yield version
         bits >>= 1
         version += 1
-
-
-def _parts(world: World, living: list[int], works: tuple[bool, ...]) -> list[set[int]]:
-    """Return the connected components of the live brokers."""
-    parts: list[set[int]] = [{broker} for broker in living]
-    for link, ends in enumerate(world.links):
-        if works[link]:
-            touched = [part for part in parts if not part.isdisjoint(ends)]
-            parts = [part for part in parts if part.isdisjoint(ends)] + [set().union(*touched)]
-    return parts

@@ -8,6 +8,7 @@ from itertools import chain, permutations
 from typing import TYPE_CHECKING, Any
 
 from momlint.analysers.routed.flooding.world import Bound, Element, ProtocolOptions, Tick, World
+from momlint.base.components import connected
 
 if TYPE_CHECKING:
     from momlint.analysers.routed.recovery.colours import Failure
@@ -89,14 +90,7 @@ class _Whole:
 
 def _small(n: int, ends: Sequence[tuple[int, int]], size: int) -> Iterator[tuple[int, ...]]:
     """Yield the connected components with fewer than `size` brokers."""
-    part = {broker: [broker] for broker in range(n)}
-    for one, other in ends:
-        if part[one] is not part[other]:
-            joined = part[one] + part[other]
-            part.update(dict.fromkeys(joined, joined))
-    for broker, together in part.items():
-        if broker == min(together) and len(together) < size:
-            yield tuple(sorted(together))
+    return (tuple(component) for component in connected(range(n), ends) if len(component) < size)
 
 
 def _connected(n: int, ends: Sequence[tuple[int, int]], size: int) -> Iterator[tuple[int, ...]]:

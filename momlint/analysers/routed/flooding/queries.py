@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
-import time
-from dataclasses import dataclass, field
+from functools import partial
 from typing import TYPE_CHECKING, Final, NamedTuple
 
+from momlint.analysers.bounded import CROSS_CHECK_RLIMIT, EXPLORER, SOLVER, BoundedCheck, OutOfTime
 from momlint.analysers.routed.flooding.explore import explore
 from momlint.analysers.routed.flooding.parts import Part, parts
 from momlint.analysers.routed.flooding.replay import FinalState, ReplayedStep, replay
@@ -14,7 +14,7 @@ from momlint.base.clock import with_timer_paused
 from momlint.base.errors import ReplayError, UsageError
 from momlint.base.phrasing import phrase
 from momlint.findings import Place
-from momlint.solving.limits import GaveUp, SolverLimits
+from momlint.solving.limits import SolverLimits
 
 if TYPE_CHECKING:
     from momlint.analysers.interface import Request
@@ -23,21 +23,12 @@ if TYPE_CHECKING:
     from momlint.topology.resolved import Topology
     from momlint.topology.simulation_model import SimulationEntry
 
-#: The default time limit for all queries about one topology. `--timeout` overrides it.
-SECONDS: Final = 60.0
-#: z3 resource units for a query and for a cross-check. A model is cross-checked only if it has at most `FEW` sequences
-#: of failures and recoveries.
+#: z3 resource units for a query.
 RLIMIT: Final = 1_000_000_000
-CROSS_CHECK_RLIMIT: Final = 20_000_000
+#: A model is cross-checked only if it has at most this many sequences of failures and recoveries.
 FEW: Final = 20
 #: Cross-checks stop after this fraction of the time limit, so that the main search can finish.
 SPARE: Final = 1 / 3
-EXPLORER: Final = "graph"
-SOLVER: Final = "smt"
-
-
-class OutOfTime(Exception):
-    """The query exceeded its time limit."""
 
 
 class Setting(NamedTuple):
@@ -68,22 +59,15 @@ class Violation(NamedTuple):
     ending: FinalState
 
 
-@dataclass(slots=True)
-class ConvergenceCheck:
-    """The check of a topology's recovery protocol. `undecided` and `disagreements` hold (subject, reason)."""
+class ConvergenceCheck(BoundedCheck):
+    """The check of a topology's recovery protocol."""
 
-    topology: Topology
-    setting: Setting
-    request: Request
-    undecided: list[tuple[str, str]] = field(default_factory=list)
-    disagreements: list[tuple[str, str]] = field(default_factory=list)
-    engines: set[str] = field(default_factory=set)
-    questions: int = 0
-    decided_twice: int = 0
-    _violations: list[Violation] | None = None
-    _colours: tuple[list[str], list[Failure]] | None = None
-    _deadline: float = 0.0
-    _spare: float = 0.0
+    def __init__(self, topology: Topology, setting: Setting, request: Request) -> None:
+        super().__init__(request)
+        self.topology = topology
+        self.setting = setting
+        self._violations: list[Violation] | None = None
+        self._colours: tuple[list[str], list[Failure]] | None = None
 
     @property
     def bound(self) -> Bound:
@@ -150,26 +134,18 @@ class ConvergenceCheck:
         return self._violations
 
     def _ask(self) -> None:
-        seconds = self.request.timeout or SECONDS
-        now = time.monotonic()
-        self._deadline, self._spare = now + seconds, now + seconds * SPARE
         assert self._violations is not None
         options = ProtocolOptions(wrap="naive" if self.setting.naive else "serial")
-        try:
-            _, failures = self.colours()
-            brokers, links = len(self.topology.brokers), self.topology.links
-            for part in parts(brokers, links, failures, options, self.bound, self._tick):
-                self._violations += self._replay_all(part, self._decide(part.world))
-                if self._violations:
-                    break
-        except OutOfTime:
-            self.undecided.append((self.subject(), phrase("time-limit", seconds=seconds)))
-        except (GaveUp, UsageError) as error:
-            self.undecided.append((self.subject(), str(error)))
-
-    def _tick(self) -> None:
-        if time.monotonic() > self._deadline:
-            raise OutOfTime
+        with self._timed():
+            try:
+                _, failures = self.colours()
+                brokers, links = len(self.topology.brokers), self.topology.links
+                for part in parts(brokers, links, failures, options, self.bound, self._tick):
+                    self._violations += self._replay_all(part, self._decide(part.world))
+                    if self._violations:
+                        break
+            except UsageError as error:
+                self.undecided.append((self.subject(), str(error)))
 
     def _decide(self, world: World) -> dict[Fault, Counterexample]:
         """Find counterexamples with the selected engines. The reported traces do not depend on the engine."""
@@ -180,7 +156,9 @@ class ConvergenceCheck:
         self.engines.add(EXPLORER)
         found = explore(world, FAULTS, self._tick, first=True)
         if self.request.engine == "auto" and len(world.sequences()) <= FEW:
-            self._cross_check(world, found)
+            solve = partial(self._solve, world, CROSS_CHECK_RLIMIT, self._deadline - self.seconds * (1 - SPARE))
+            # Each engine stops at its first fault, so compare only whether there is one.
+            self._cross_check(found, solve, partial(replay, world), bool)
         return found
 
     def _shorten(self, world: World, solved: dict[Fault, Counterexample]) -> dict[Fault, Counterexample]:
@@ -192,40 +170,15 @@ class ConvergenceCheck:
         except OutOfTime:
             return solved
         if not found:
-            self.disagreements.append(
-                (
-                    self.subject(),
-                    phrase("explorer-finds-nothing", explorer=EXPLORER, solver=SOLVER, found=_listed(solved)),
-                )
-            )
+            faults = " and ".join(sorted(solved))
+            self._disagree(phrase("explorer-finds-nothing", explorer=EXPLORER, solver=SOLVER, found=faults))
         return found or solved
 
     def _solve(self, world: World, rlimit: int, deadline: float) -> dict[Fault, Counterexample]:
         from momlint.analysers.routed.flooding.smt import decide
 
-        limits = SolverLimits(rlimit, deadline, self.request.timeout or SECONDS)
+        limits = SolverLimits(rlimit, deadline, self.seconds)
         return decide(world, FAULTS, limits, self.request.solver, first=True)
-
-    def _cross_check(self, world: World, found: dict[Fault, Counterexample]) -> None:
-        """Cross-check with the SMT solver whether any fault exists."""
-        try:
-            other = self._solve(world, CROSS_CHECK_RLIMIT, self._spare)
-        except GaveUp:
-            return  # The explicit search has already decided the query.
-        self.engines.add(SOLVER)
-        self.decided_twice += 1
-        if bool(other) != bool(found):
-            here, there = _listed(found), _listed(other)
-            self.disagreements.append(
-                (self.subject(), phrase("engines-find", explorer=EXPLORER, here=here, solver=SOLVER, there=there))
-            )
-        for trace in other.values():
-            try:
-                replay(world, trace)
-            except ReplayError as error:
-                self.disagreements.append(
-                    (self.subject(), phrase("solver-trace-not-replayed", solver=SOLVER, why=error))
-                )
 
     def _replay_all(self, part: Part, found: dict[Fault, Counterexample]) -> list[Violation]:
         violations = []
@@ -233,11 +186,7 @@ class ConvergenceCheck:
             try:
                 replayed, ending = replay(part.world, trace)
             except ReplayError as error:
-                self.disagreements.append((self.subject(), phrase("trace-not-replayed", why=error)))
+                self._disagree(phrase("trace-not-replayed", why=error))
                 continue
             violations.append(Violation(part, trace, tuple(replayed), ending))
         return violations
-
-
-def _listed(found: dict[Fault, Counterexample]) -> str:
-    return " and ".join(sorted(found)) or "nothing"

@@ -1,17 +1,8 @@
 """Reports MOM827: a failover loses an event that was acknowledged too early or is not retransmitted."""
 
-from __future__ import annotations
-
-from collections.abc import Iterator
-from typing import TYPE_CHECKING
+from functools import partial
 
 from momlint.analysers.sites.reporting import drafts
 
-if TYPE_CHECKING:
-    from momlint.analysers.sites.queries import FailoverCheck
-    from momlint.findings import Draft
-
-
-def find(case: FailoverCheck) -> Iterator[Draft]:
-    """Yield a finding with a trace for each delivery setting that lets a failover lose events."""
-    yield from drafts(case, "MOM827")
+#: Yields a finding with a trace for each delivery setting that lets a failover lose events.
+find = partial(drafts, code="MOM827")

@@ -44,27 +44,21 @@ class _Search:
         self.wanted, self.tick = wanted, tick
         self.found: dict[Fault, Counterexample] = {}
         self.states = 0
+        #: The predecessor of each state, and the steps from there.
+        self._come_from: dict[State, tuple[State | None, tuple[Step, ...]]] = {}
 
     def run(self, first: bool = False) -> None:
         """Search until the states run out or every fault is found. With `first`, stop at the first fault."""
         enough = 1 if first else len(self.wanted)
-        start = State(
-            tuple((Broker(),) for _ in self.model.sites),
-            frozenset(),
-            frozenset(),
-            frozenset(),
-            frozenset(),
-            frozenset(),
-            tuple(() for _ in self.model.watched),
-            0,
-        )
+        start = State(tuple((Broker(),) for _ in self.model.sites), tuple(() for _ in self.model.watched))
         self.effects.steps, self.effects.violations = [], []
         for event, home in enumerate(self.model.homes):
             if not self.model.publishes_late(home):
                 start = self.effects.publish(start, event)
         start = self.effects.settle(start)
-        come_from: dict[State, tuple[State | None, tuple[Step, ...]]] = {start: (None, tuple(self.effects.steps))}
-        self._note(start, come_from, [])
+        come_from = self._come_from
+        come_from[start] = None, tuple(self.effects.steps)
+        self._note(start, [])
         waiting = deque([start])
         while waiting and len(self.found) < enough:
             state = waiting.popleft()
@@ -78,18 +72,13 @@ class _Search:
                     come_from[after] = state, steps
                     waiting.append(after)
                 if bad:
-                    self._record_violations(bad, state, come_from, steps)
+                    self._record_violations(bad, state, steps)
             if settled and "lost" in self.wanted and "lost" not in self.found:
-                self._note(state, come_from, self._missing(state))
+                self._note(state, self._missing(state))
 
-    def _note(
-        self,
-        state: State,
-        come_from: dict[State, tuple[State | None, tuple[Step, ...]]],
-        bad: list[FaultInstance],
-    ) -> None:
+    def _note(self, state: State, bad: list[FaultInstance]) -> None:
         if bad or self.effects.violations:
-            self._record_violations(bad + self.effects.violations, state, come_from, ())
+            self._record_violations(bad + self.effects.violations, state, ())
         self.effects.violations = []
 
     def _missing(self, state: State) -> list[FaultInstance]:
@@ -100,19 +89,13 @@ class _Search:
             if topic in self.model.world.members[one].subscribes and event not in got
         ]
 
-    def _record_violations(
-        self,
-        bad: list[FaultInstance],
-        state: State,
-        come_from: dict[State, tuple[State | None, tuple[Step, ...]]],
-        last: tuple[Step, ...],
-    ) -> None:
+    def _record_violations(self, bad: list[FaultInstance], state: State, last: tuple[Step, ...]) -> None:
         for fault, events, subscribers in bad:
             if fault in self.wanted and fault not in self.found:
                 parts = [last]
                 at: State | None = state
                 while at is not None:
-                    at, steps = come_from[at]
+                    at, steps = self._come_from[at]
                     parts.append(steps)
                 taken_steps = tuple(step for steps in reversed(parts) for step in steps)
                 self.found[fault] = Counterexample(fault, self.model.script, taken_steps, events, subscribers)

@@ -59,13 +59,13 @@ class State(NamedTuple):
     """
 
     brokers: tuple[tuple[Broker, ...], ...]
-    slow: frozenset[tuple[int, int]]
-    copies: frozenset[Copy]
-    published: frozenset[int]
-    confirmed: frozenset[int]
-    given: frozenset[tuple[Counter, int, int]]
     got: tuple[tuple[int, ...], ...]
-    failures: int
+    slow: frozenset[tuple[int, int]] = frozenset()
+    copies: frozenset[Copy] = frozenset()
+    published: frozenset[int] = frozenset()
+    confirmed: frozenset[int] = frozenset()
+    given: frozenset[tuple[Counter, int, int]] = frozenset()
+    failures: int = 0
 
 
 def take_step(copy: Copy) -> Step:
