@@ -16,8 +16,9 @@ without affecting those k. The step count can be too low.
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
-from dataclasses import dataclass, field
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from dataclasses import dataclass
+from functools import cache, partial
 from typing import NamedTuple
 
 import numpy as np
@@ -94,20 +95,11 @@ def views(model: Compiled) -> NDArray[np.bool_]:
             return seen
 
 
-class _Map:
-    """A state transition that caches the predecessors of each set of states."""
-
-    def __init__(self, after: Ints, size: int) -> None:
-        self.after = np.where(after == NONE, size, after)
-        self.size = size
-        self.known: dict[int, int] = {}
-
-    def before(self, mask: int) -> int:
-        """Return the predecessors of a set of states, as a bit mask."""
-        found = self.known.get(mask)
-        if found is None:
-            found = self.known[mask] = to_mask(np.append(to_bits(mask, self.size), False)[self.after])
-        return found
+def _preimage(after: Ints) -> Callable[[int], int]:
+    """Return a cached function from a set of states to its predecessors under a transition. Sets are bit masks."""
+    size = after.size
+    index = np.where(after == NONE, size, after)
+    return cache(lambda mask: to_mask(np.append(to_bits(mask, size), False)[index]))
 
 
 def to_mask(bits: NDArray[np.bool_]) -> int:
@@ -123,33 +115,13 @@ def to_bits(mask: int, size: int) -> NDArray[np.bool_]:
 
 @dataclass(slots=True)
 class _Transition:
-    world: _Map
-    actor: _Map | None
-    others: _Map | None
+    """The preimage functions of a transition."""
+
+    world: Callable[[int], int]
+    actor: Callable[[int], int] | None
+    others: Callable[[int], int] | None
     #: Local states in which a client can act.
     able: int = 0
-
-
-@dataclass(slots=True)
-class _Views:
-    """The possibly reachable pairs of broker state and client state, stored as bit masks."""
-
-    rows: list[int]
-    columns: list[int]
-    locals_of: dict[int, int] = field(default_factory=dict)
-    worlds_of: dict[int, int] = field(default_factory=dict)
-
-    def locals(self, world: int) -> int:
-        found = self.locals_of.get(world)
-        if found is None:
-            found = self.locals_of[world] = _union(self.rows, world)
-        return found
-
-    def worlds(self, local: int) -> int:
-        found = self.worlds_of.get(local)
-        if found is None:
-            found = self.worlds_of[local] = _union(self.columns, local)
-        return found
 
 
 def _union(masks: Sequence[int], chosen: int) -> int:
@@ -166,18 +138,19 @@ class _Search:
         self.model = model
         self.budget = budget
         self.seen = views(model)
-        self.views = _Views([to_mask(row) for row in self.seen], [to_mask(column) for column in self.seen.T])
-        worlds, size = len(model.worlds), len(model.states)
-        maps: dict[bytes, _Map] = {}
+        #: The client states that may occur with a set of broker states, and the converse.
+        self.locals_of = cache(partial(_union, [to_mask(row) for row in self.seen]))
+        self.worlds_of = cache(partial(_union, [to_mask(column) for column in self.seen.T]))
+        maps: dict[bytes, Callable[[int], int]] = {}
 
-        def shared(after: Ints, count: int) -> _Map:
-            return maps.setdefault(after.tobytes() + bytes([count == worlds]), _Map(after, count))
+        def shared(after: Ints) -> Callable[[int], int]:
+            return maps.setdefault(after.tobytes(), _preimage(after))
 
         self.transitions = [
             _Transition(
-                shared(one.world, worlds),
-                None if one.actor is None else shared(one.actor, size),
-                None if one.others is None else shared(one.others, size),
+                shared(one.world),
+                None if one.actor is None else shared(one.actor),
+                None if one.others is None else shared(one.others),
                 0 if one.actor is None else to_mask(one.actor != NONE),
             )
             for one in model.transitions
@@ -220,12 +193,12 @@ class _Search:
     def before(self, cube: Cube) -> Iterator[tuple[int, tuple[int, ...]]]:
         """Yield the predecessors of a set of states, for each transition and each client that could take it."""
         for one in self.transitions:
-            world = one.world.before(cube.world)
+            world = one.world(cube.world)
             if not world:
                 continue
             others = cube.clients
             if one.others is not None:
-                others = tuple(one.others.before(mask) for mask in cube.clients)
+                others = tuple(one.others(mask) for mask in cube.clients)
             if one.actor is None:
                 yield world, others
                 continue
@@ -233,13 +206,11 @@ class _Search:
             for index, mask in enumerate(cube.clients):
                 if index and mask == cube.clients[index - 1]:
                     continue
-                acts = one.actor.before(mask)
+                acts = one.actor(mask)
                 if acts:
                     yield world, (*others[:index], acts, *others[index + 1 :])
 
-    def fresh(
-        self, found: Iterator[tuple[int, tuple[int, ...]]] | list[tuple[int, tuple[int, ...]]], steps: int
-    ) -> list[Cube]:
+    def fresh(self, found: Iterable[tuple[int, tuple[int, ...]]], steps: int) -> list[Cube]:
         """Store and return the sets of states that no known set contains."""
         new = []
         for world, clients in found:
@@ -269,7 +240,7 @@ class _Search:
         """Remove the unreachable states from a set. Return None if the set becomes empty."""
         masks = list(clients)
         while True:
-            allowed = self.views.locals(world)
+            allowed = self.locals_of(world)
             before = world, masks
             masks = [mask & allowed for mask in masks]
             for mask, most in self.limited:
@@ -279,7 +250,7 @@ class _Search:
                 if sum(certain) == most:
                     masks = [one if sure else one & ~mask for one, sure in zip(masks, certain, strict=True)]
             for mask in masks:
-                world &= self.views.worlds(mask)
+                world &= self.worlds_of(mask)
             if not world or not all(masks):
                 return None
             if (world, masks) == before:
@@ -298,13 +269,10 @@ class _Search:
         for number, cubes in self.living.items():
             if number < len(cube.clients):
                 continue
-            kept = [old for old in cubes if old.world & ~cube.world or not _fits(cube.clients, old.clients)]
-            if len(kept) < len(cubes):
-                staying = {(old.world, old.clients) for old in kept}
-                self.covered.update(
-                    (old.world, old.clients) for old in cubes if (old.world, old.clients) not in staying
-                )
-                self.living[number] = kept
+            gone = {old[:2] for old in cubes if not old.world & ~cube.world and _fits(cube.clients, old.clients)}
+            if gone:
+                self.covered |= gone
+                self.living[number] = [old for old in cubes if old[:2] not in gone]
 
     def at_least(self, clients: tuple[int, ...]) -> int:
         """Return a lower bound on the number of clients needed to reach a set of states."""
@@ -355,23 +323,14 @@ def _fits(wide: tuple[int, ...], narrow: tuple[int, ...]) -> bool:
     return False
 
 
-class Distance:
-    """A lower bound on the steps from a system state to a violation, derived from a backward search.
+def distance(reached: Reached, config: Sequence[int]) -> int:
+    """Return a lower bound on the steps to a violation. `config` lists the broker state and then the client states.
 
     The bound is valid for configurations of `Reached.fewest` clients, because the search keeps all cubes up to that
     size.
     """
-
-    def __init__(self, reached: Reached) -> None:
-        self._reached = reached
-
-    def __call__(self, config: Sequence[int]) -> int:
-        """Return a lower bound on the steps to a violation.
-
-        `config` lists the broker state and then the client states.
-        """
-        world, clients = 1 << config[0], tuple(1 << one for one in config[1:])
-        for cube in self._reached.cubes:
-            if cube.world & world and _fits(cube.clients, clients):
-                return cube.steps
-        return self._reached.layers
+    world, clients = 1 << config[0], tuple(1 << state for state in config[1:])
+    for cube in reached.cubes:
+        if cube.world & world and _fits(cube.clients, clients):
+            return cube.steps
+    return reached.layers

@@ -151,26 +151,11 @@ class _Compiler:
                     for value in (NONE, *kept)
                 ]
             case "unsubscribe":
-                return [
-                    _Rule(
-                        move,
-                        _anywhere,
-                        _then(go, lambda client: client._replace(lists=client.lists & ~(1 << topic))),
-                        None,
-                    )
-                ]
+                go = _then(go, lambda client: client._replace(subscribed=client.subscribed & ~(1 << topic)))
             case "disconnect":
-                keep = self.form.broker.persistent
-                return [
-                    _Rule(
-                        move,
-                        _anywhere,
-                        _then(go, lambda client: client._replace(connected=False, lists=client.lists if keep else 0)),
-                        None,
-                    )
-                ]
+                go = _then(go, self.disconnect)
             case "connect":
-                return [_Rule(move, _anywhere, _then(go, self.connect), None)]
+                go = _then(go, self.connect)
             case "publish":
                 message = self.same[step.object]
                 return [
@@ -182,8 +167,7 @@ class _Compiler:
                     )
                     for worker in range(self.form.broker.workers)
                 ]
-            case _:
-                return [_Rule(move, _anywhere, go, None)]
+        return [_Rule(move, _anywhere, go, None)]
 
     def go(self, number: int, index: int, step: Step) -> LocalMap:
         """Return a function that moves a client to the step's target state if the step is enabled."""
@@ -210,7 +194,7 @@ class _Compiler:
             if found is None:
                 return None
             bit = 1 << topic
-            found = found._replace(lists=found.lists | bit, ever=found.ever | bit & self.ever)
+            found = found._replace(subscribed=found.subscribed | bit, ever=found.ever | bit & self.ever)
             return found if retained == NONE else self.receive(found, retained)
 
         return subscribed
@@ -223,6 +207,9 @@ class _Compiler:
             if queue >> message & 1:
                 client = self.receive(client, message)
         return client
+
+    def disconnect(self, client: Local) -> Local:
+        return client._replace(connected=False, subscribed=client.subscribed if self.form.broker.persistent else 0)
 
     def crash(self, crashing: set[int]) -> LocalMap:
         return lambda client: client._replace(connected=False) if client.connected and client.role in crashing else None
@@ -248,7 +235,7 @@ class _Compiler:
         awaiting = _AWAITING if self.missed >> message & 1 else 0
 
         def copied(client: Local) -> Local:
-            if not client.lists >> topic & 1:
+            if not client.subscribed >> topic & 1:
                 return client
             return self.with_work(client, worker, listed | (awaiting if client.connected else 0))
 
@@ -276,7 +263,7 @@ class _Compiler:
         work = client.work[worker]
         if not self.form.broker.live:
             return bool(work & _LISTED)
-        return bool(client.lists >> self.form.messages[message].topic & 1) and not work & _DONE
+        return bool(client.subscribed >> self.form.messages[message].topic & 1) and not work & _DONE
 
     def served(self, client: Local, worker: int, message: int) -> Local:
         """Deliver a message to one recipient. If the recipient is offline, queue or drop the message."""
@@ -342,7 +329,7 @@ class _Compiler:
         return moved._replace(
             received=client.received | bit & self.received,
             twice=client.twice | bit & client.received & self.twice,
-            late=client.late | (0 if client.lists >> self.form.messages[message].topic & 1 else bit & self.late),
+            late=client.late | (0 if client.subscribed >> self.form.messages[message].topic & 1 else bit & self.late),
         )
 
     # -- state numbering ----------------------------------------------------------------------------------------------
@@ -405,8 +392,6 @@ class _Compiler:
             seen.add(key)
             kept.append(Transition(transition.move, transition.world, actor, others))
         return Compiled(
-            self.form,
-            self.question,
             tuple(worlds),
             tuple(states[index] for index in chosen),
             tuple(NONE if start == NONE else int(label[start]) for start in starts),

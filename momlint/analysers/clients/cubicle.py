@@ -10,13 +10,11 @@ from __future__ import annotations
 import re
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, field
-from typing import TYPE_CHECKING, NamedTuple, TypeAlias
+from typing import NamedTuple, TypeAlias
 
 from momlint.analysers.clients.form import All, Any, Atom, Clients, Constant, Formula, Negation, Step, atoms
+from momlint.analysers.temporal.smv_constants import comment
 from momlint.base.rendering import template
-
-if TYPE_CHECKING:
-    from momlint.analysers.clients.form import Property
 
 #: A value of an array: a constructor of its type.
 Value: TypeAlias = str
@@ -185,12 +183,7 @@ class Model:
                     (*before, *(after or (f"State[{name}] = State[{name}]",))) for before in ways for after in found
                 ]
             for way in ways:
-                yield Unsafe(_comment(self.title(asked)), " ".join(names), way)
-
-    @staticmethod
-    def title(asked: Property) -> str:
-        """Return the property's title for use in a comment."""
-        return asked.title
+                yield Unsafe(_comment(asked.title), " ".join(names), way)
 
     # -- transitions
 
@@ -490,4 +483,4 @@ def _upper(name: str) -> str:
 
 def _comment(text: str) -> str:
     """Make text safe for a comment by removing line breaks and comment delimiters."""
-    return re.sub(r"\(\*|\*\)", "( *", "".join(c if c.isprintable() else "�" for c in " ".join(text.split())))
+    return re.sub(r"\(\*|\*\)", "( *", comment(text))

@@ -4,9 +4,10 @@ from __future__ import annotations
 
 import time
 from dataclasses import dataclass
+from functools import partial
 from typing import Final
 
-from momlint.analysers.clients.backward import Distance, Reached
+from momlint.analysers.clients.backward import Reached, distance
 from momlint.analysers.clients.backward import search as search_backward
 from momlint.analysers.clients.budget import Budget, OutOfBudget
 from momlint.analysers.clients.compiled import compile_question
@@ -89,5 +90,5 @@ def _decide(model: Compiled, deadline: float, seconds: float) -> Answer:
     if too_many:
         raise OutOfBudget(phrase("trace-too-large", count=fixed))
     budget = Budget(_MAX_CONFIGURATIONS, deadline, seconds)
-    trace = search_forward(model, reached.fewest, budget, Distance(reached))
+    trace = search_forward(model, reached.fewest, budget, partial(distance, reached))
     return Answer(model, trace, reached)

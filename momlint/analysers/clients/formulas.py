@@ -52,6 +52,9 @@ class _Token(NamedTuple):
     start: int
     end: int
 
+    def error(self, message: str) -> FormulaError:
+        return FormulaError(message, self.start, self.end)
+
 
 def parse(text: str, names: Names) -> Formula:
     """Parse a formula. Raises `FormulaError` if it is invalid."""
@@ -115,7 +118,7 @@ class _Reader:
     def nested(self, inner: Callable[[], Formula], start: _Token) -> Formula:
         self.depth += 1
         if self.depth > MAX_DEPTH:
-            raise FormulaError(phrase("formula-too-deep", limit=MAX_DEPTH), start.start, start.end)
+            raise start.error(phrase("formula-too-deep", limit=MAX_DEPTH))
         found = inner()
         self.depth -= 1
         return found
@@ -155,28 +158,22 @@ class _Reader:
             name for name, states in zip(self.names.roles, self.names.states, strict=True) if token.text in states
         )
         other = f", or `{token.text}{argument}`" if argument else phrase("rename-state")
-        raise FormulaError(
-            phrase("predicate-or-state", name=token.text, role=role, other=other), token.start, token.end
-        )
+        raise token.error(phrase("predicate-or-state", name=token.text, role=role, other=other))
 
     def call(self, word: _Token) -> Atom:
         """Parse a predicate with an argument, such as ``received(claim)``."""
         found = CALLS.get(word.text)
         if found is None:
             hint = did_you_mean(word.text, tuple(CALLS))
-            raise FormulaError(phrase("unknown-predicate", name=word.text, hint=hint), word.start, word.end)
+            raise word.error(phrase("unknown-predicate", name=word.text, hint=hint))
         kind, what = found
         known = self.names.topics if what == "topic" else self.names.messages
         if self.token.text != "(":
-            raise FormulaError(
-                phrase("predicate-needs-argument", name=word.text, what=what, example=what.upper()),
-                word.start,
-                word.end,
-            )
+            raise word.error(phrase("predicate-needs-argument", name=word.text, what=what, example=what.upper()))
         opening = self.token
         close = self.text.find(")", opening.end)
         if close < 0:
-            raise FormulaError(phrase("unclosed-formula-bracket"), opening.start, opening.end)
+            raise opening.error(phrase("unclosed-formula-bracket"))
         written = self.text[opening.end : close]
         start = opening.end + len(written) - len(written.lstrip())
         argument = written.strip()
@@ -204,9 +201,7 @@ class _Reader:
         )
         is_role = name in self.names.roles
         if states and is_role:
-            raise FormulaError(
-                phrase("role-or-state", name=name, role=self.names.roles[min(states)[0]]), token.start, token.end
-            )
+            raise token.error(phrase("role-or-state", name=name, role=self.names.roles[min(states)[0]]))
         if is_role:
             return Atom("role", self.names.roles.index(name), start=token.start, end=token.end)
         if not states:
@@ -222,14 +217,12 @@ class _Reader:
                 if state in self.names.states[number]:
                     return frozenset({(number, self.names.states[number].index(state))})
                 hint = did_you_mean(state, self.names.states[number])
-                raise FormulaError(phrase("unknown-state", role=role, state=state, hint=hint), token.start, token.end)
+                raise token.error(phrase("unknown-state", role=role, state=state, hint=hint))
         if name in _FOREIGN:
-            raise FormulaError(phrase("foreign-operator", name=name, instead=_FOREIGN[name]), token.start, token.end)
+            raise token.error(phrase("foreign-operator", name=name, instead=_FOREIGN[name]))
         known = dict.fromkeys(state for states in self.names.states for state in states)
         words = (*known, *self.names.roles, "connected", *CALLS)
-        raise FormulaError(
-            phrase("unknown-formula-name", name=name, hint=did_you_mean(name, words)), token.start, token.end
-        )
+        raise token.error(phrase("unknown-formula-name", name=name, hint=did_you_mean(name, words)))
 
     def refuse(self, token: _Token, expected: str) -> NoReturn:
         if token.kind == "end":

@@ -5,6 +5,7 @@ from __future__ import annotations
 import time
 from collections.abc import Mapping
 from dataclasses import dataclass
+from functools import cache
 from typing import TYPE_CHECKING, Any, Final
 
 from momlint.analysers.clients.backward import to_mask, views
@@ -49,17 +50,15 @@ class ClientQueries:
         self.undecided: list[tuple[str, str]] = []
         self.disagreements: list[tuple[str, str]] = []
         self.engines: set[str] = set()
-        #: The numbers of properties checked, proved, refuted and confirmed by both engines.
+        #: The numbers of properties checked, refuted and confirmed by both engines.
         self.checked = 0
-        self.proved = 0
         self.refuted = 0
         self.decided_twice = 0
         self.unconfirmed: list[str] = []
         #: The seconds left for auxiliary queries (vacuity and unreachable steps).
         self._left = self.seconds
         self._properties: dict[int, tuple[Answer, ReplayedTrace | None]] = {}
-        self._reachable: dict[tuple[Formula, ...], bool | None] = {}
-        self._steps: dict[tuple[int, int], bool | None] = {}
+        self._can = cache(self._decide_auxiliary)
 
     def property(self, number: int) -> tuple[Answer, ReplayedTrace | None]:
         """Return the cached result for a property, with a replayed trace if the property is violated."""
@@ -68,26 +67,16 @@ class ClientQueries:
             found = self._properties[number] = self._decide_property(self.form.properties[number])
         return found
 
-    def answers(self) -> dict[int, Answer]:
-        """Return the results of the properties checked so far."""
-        return {number: answer for number, (answer, _) in self._properties.items()}
-
     def reachable(self, formula: Formula) -> bool | None:
         """Return whether a client can ever satisfy the formula, or None if undecided.
 
         This is not counted as a claim.
         """
-        key = (formula,)
-        if key not in self._reachable:
-            self._reachable[key] = self._can(Question(key))
-        return self._reachable[key]
+        return self._can(Question((formula,)))
 
     def takes(self, role: int, step: int) -> bool | None:
         """Return whether a client can ever take the step, or None if undecided."""
-        key = role, step
-        if key not in self._steps:
-            self._steps[key] = self._can(Question(step=key))
-        return self._steps[key]
+        return self._can(Question(step=(role, step)))
 
     def words(self, number: int) -> list[str]:
         """Describe the invariant of a proved property in terms of the property's predicates."""
@@ -116,7 +105,7 @@ class ClientQueries:
             proofs.append((asked, invariant, self.words(number)))
         return record(head, proofs)
 
-    def _can(self, question: Question) -> bool | None:
+    def _decide_auxiliary(self, question: Question) -> bool | None:
         """Decide an auxiliary reachability query. There are many of these, so they share one time limit."""
         if self._left <= 0:
             return None
@@ -140,7 +129,6 @@ class ClientQueries:
         if answer.trace is not None:
             self.refuted += 1
             return answer, self._replay(subject, answer, asked)
-        self.proved += 1
         if self.request.engine != "graph":
             confirmed = self.decided_twice
             self._check(subject, answer)

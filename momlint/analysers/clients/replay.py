@@ -21,7 +21,7 @@ class _Client:
     role: int
     state: int
     connected: bool
-    lists: set[int] = field(default_factory=set)
+    subscribed: set[int] = field(default_factory=set)
     queue: set[int] = field(default_factory=set)
     ever: set[int] = field(default_factory=set)
     received: set[int] = field(default_factory=set)
@@ -85,18 +85,9 @@ class Run:
                         return one.role == index
                     case "connected":
                         return one.connected
-                    case "subscribed":
-                        return index in one.lists
-                    case "ever":
-                        return index in one.ever
-                    case "received":
-                        return index in one.received
-                    case "twice":
-                        return index in one.twice
-                    case "late":
-                        return index in one.late
-                    case "missed":
-                        return index in one.missed
+                    case _:
+                        # Each other kind has a set of the same name.
+                        return index in getattr(one, kind)
 
     def violates(self, never: Sequence[Formula]) -> bool:
         """Return whether distinct clients currently satisfy all the formulas."""
@@ -137,7 +128,7 @@ class Run:
         change = self._state_change(client, before)
         match step.verb:
             case "subscribe":
-                client.lists.add(step.object)
+                client.subscribed.add(step.object)
                 client.ever.add(step.object)
                 described = f"{client.name} subscribes to {self.form.topics[step.object]}{change}"
                 kept = self.retained.get(step.object)
@@ -145,14 +136,14 @@ class Run:
                     return described
                 return f"{described} and at once receives the retained {self._receive(move.client, kept)}"
             case "unsubscribe":
-                client.lists.discard(step.object)
+                client.subscribed.discard(step.object)
                 return f"{client.name} unsubscribes from {self.form.topics[step.object]}{change}"
             case "publish":
                 return f"{client.name} publishes {self._publish(step.object, move.worker, change)}"
             case "disconnect":
                 client.connected = False
                 if not self.form.broker.persistent:
-                    client.lists.clear()
+                    client.subscribed.clear()
                 return f"{client.name} disconnects{change}"
             case "connect":
                 client.connected = True
@@ -174,7 +165,7 @@ class Run:
         if self.workers[worker] is not None:
             raise ReplayError(f"worker {worker + 1} is not idle")
         kind = self.form.messages[message]
-        on_list = frozenset(number for number, one in enumerate(self.clients) if kind.topic in one.lists)
+        on_list = frozenset(number for number, one in enumerate(self.clients) if kind.topic in one.subscribed)
         self.workers[worker] = _Task(message, on_list, {one for one in on_list if self.clients[one].connected})
         if kind.retained:
             self.retained[kind.topic] = message
@@ -202,7 +193,8 @@ class Run:
         return [
             number
             for number, client in enumerate(self.clients)
-            if number not in task.done and (topic in client.lists if self.form.broker.live else number in task.copy)
+            if number not in task.done
+            and (topic in client.subscribed if self.form.broker.live else number in task.copy)
         ]
 
     def _notify(self, worker: int) -> str:
@@ -213,9 +205,8 @@ class Run:
         for number in self._targets(task):
             client = self.clients[number]
             if client.connected:
-                before = client.name
                 text = self._receive(number, task.message).removeprefix(self.form.messages[task.message].name)
-                described.append(f"{before}{text}")
+                described.append(f"{client.name}{text}")
                 task.awaiting.discard(number)
             elif self.form.broker.persistent:
                 client.queue.add(task.message)
@@ -295,7 +286,7 @@ class Run:
             remarks.append("as a duplicate")
         client.received.add(message)
         topic = self.form.messages[message].topic
-        if topic not in client.lists:
+        if topic not in client.subscribed:
             client.late.add(message)
             remarks.append(f"though it is not subscribed to {self.form.topics[topic]}")
         wording = "".join(f", {remark}," for remark in remarks).removesuffix(",").replace(",,", ",")

@@ -13,7 +13,6 @@ from momlint.analysers.clients.form import (
     All,
     Any,
     Atom,
-    Clients,
     Constant,
     Formula,
     Move,
@@ -67,8 +66,6 @@ class Compiled:
     - `bad`: bool[k, L], the local states that satisfy the k-th formula.
     """
 
-    form: Clients
-    question: Question
     worlds: tuple[World, ...]
     states: tuple[Local, ...]
     starts: tuple[int, ...]
@@ -96,7 +93,7 @@ class Local(NamedTuple):
     role: int
     state: int
     connected: bool
-    lists: int = 0
+    subscribed: int = 0
     queue: int = 0
     ever: int = 0
     received: int = 0
@@ -130,15 +127,6 @@ def holds(formula: Formula, client: Local) -> bool:
                     return client.role == index
                 case "connected":
                     return client.connected
-                case "subscribed":
-                    return bool(client.lists >> index & 1)
-                case "ever":
-                    return bool(client.ever >> index & 1)
-                case "received":
-                    return bool(client.received >> index & 1)
-                case "twice":
-                    return bool(client.twice >> index & 1)
-                case "late":
-                    return bool(client.late >> index & 1)
-                case "missed":
-                    return bool(client.missed >> index & 1)
+                case _:
+                    # Each other kind has a bit mask of the same name.
+                    return bool(getattr(client, kind) >> index & 1)
