@@ -7,7 +7,7 @@ from collections.abc import Callable
 import numpy as np
 
 from momlint.analysers.temporal.formula import Formula, Junction, Not, Path
-from momlint.analysers.temporal.system import Run, System, Truth, junction
+from momlint.analysers.temporal.system import Run, System, Truth, fixpoint, junction, walk_to
 
 
 def refute_ctl(model: System, formula: Formula) -> Run | None:
@@ -70,7 +70,7 @@ class _Checker:
                 return self._junction(operator, left, right, at, value=False)
             case Path("AX", operand):
                 bad = ~self.holds(operand)
-                return self._then(at, [self._successor(at, bad)], lambda end: self.against(operand, end))
+                return self._then(at, self._successors(at, bad)[:1], lambda end: self.against(operand, end))
             case Path("AG", operand):
                 bad = ~self.holds(operand)
                 return self._reach(at, np.ones_like(bad), bad, lambda end: self.against(operand, end))
@@ -93,7 +93,9 @@ class _Checker:
             case Junction(operator, left, right):
                 return self._junction(operator, left, right, at, value=True)
             case Path("EX", operand):
-                return self._then(at, [self._successor(at, self.holds(operand))], lambda end: self.for_(operand, end))
+                return self._then(
+                    at, self._successors(at, self.holds(operand))[:1], lambda end: self.for_(operand, end)
+                )
             case Path("EF", operand):
                 goal = self.holds(operand)
                 return self._reach(at, np.ones_like(goal), goal, lambda end: self.for_(operand, end))
@@ -116,9 +118,9 @@ class _Checker:
             paths = [path for _, path in sides]
         return max(paths, key=lambda path: len(path.states))
 
-    def _successor(self, at: int, allowed: Truth) -> int:
+    def _successors(self, at: int, allowed: Truth) -> list[int]:
         successors = self.model.successors(at)
-        return int(successors[allowed[successors]][0])
+        return [*successors[allowed[successors]].tolist()]
 
     def _then(self, at: int, more: list[int], rest: Callable[[int], Run]) -> Run:
         path = [at, *more]
@@ -127,7 +129,12 @@ class _Checker:
 
     def _reach(self, at: int, through: Truth, goal: Truth, rest: Callable[[int], Run]) -> Run:
         """Return a shortest path through the allowed states to a goal state, continued by `rest`."""
-        return self._then(at, self._shortest(at, through, goal)[1:], rest)
+        if goal[at]:
+            return rest(at)
+        allowed = through | goal
+        more = walk_to(at, lambda state: self._successors(state, allowed), goal)
+        assert more, "no path was found to a state that is known to be reachable"
+        return self._then(at, more, rest)
 
     def _stay(self, at: int, inside: Truth) -> Run:
         """Return a looping path that stays in a set of states. Each state must have a successor in the set."""
@@ -136,7 +143,7 @@ class _Checker:
             # Prefer a visited state, which gives a shorter lasso.
             successors = set(self.model.successors(path[-1]).tolist())
             back = [state for state in path if state in successors]
-            after = back[0] if back else self._successor(path[-1], inside)
+            after = back[0] if back else self._successors(path[-1], inside)[0]
             if after in where:
                 return Run(path, where[after])
             where[after] = len(path)
@@ -144,34 +151,8 @@ class _Checker:
 
     def _until(self, meanwhile: Truth, goal: Truth) -> Truth:
         """Evaluate ``E [meanwhile U goal]`` as a least fixpoint."""
-        z = goal
-        while True:
-            larger = goal | meanwhile & self.model.before(z)
-            if (larger == z).all():
-                return z
-            z = larger
+        return fixpoint(lambda z: goal | meanwhile & self.model.before(z), goal)
 
     def _always(self, inside: Truth) -> Truth:
         """Evaluate ``EG inside`` as a greatest fixpoint."""
-        z = inside
-        while True:
-            smaller = inside & self.model.before(z)
-            if (smaller == z).all():
-                return z
-            z = smaller
-
-    def _shortest(self, at: int, through: Truth, goal: Truth) -> list[int]:
-        """Return a shortest path from `at` to `goal`, inclusive, that stays within `through`."""
-        came, todo, allowed = {at: at}, [at], through | goal
-        for state in todo:
-            if goal[state]:
-                path = [state]
-                while path[-1] != at:
-                    path.append(came[path[-1]])
-                return path[::-1]
-            successors = self.model.successors(state)
-            for after in successors[allowed[successors]].tolist():
-                if after not in came:
-                    came[after] = state
-                    todo.append(after)
-        raise AssertionError("no path was found to a state that is known to be reachable")
+        return fixpoint(lambda z: inside & self.model.before(z), inside)

@@ -108,40 +108,32 @@ TRUE, FALSE = Fixed(True), Fixed(False)
 PAST = frozenset({"Y", "Z", "O", "H", "S", "T"})
 
 
+def subformulas(formula: Formula) -> Iterator[Formula]:
+    """Yield the parts of a formula from left to right, each after its own parts."""
+    match formula:
+        case Not(operand) | Path(_, operand, None):
+            yield from subformulas(operand)
+        case Junction(_, left, right) | Path(_, right, left) if left is not None:
+            yield from subformulas(left)
+            yield from subformulas(right)
+    yield formula
+
+
 def atoms(formula: Formula) -> Iterator[Atom]:
     """Yield the basic conditions (atoms) of a formula from left to right."""
-    match formula:
-        case Not(operand):
-            yield from atoms(operand)
-        case Junction(_, left, right):
-            yield from atoms(left)
-            yield from atoms(right)
-        case Path(_, operand, first):
-            if first is not None:
-                yield from atoms(first)
-            yield from atoms(operand)
-        case _:
-            yield formula
+    return (part for part in subformulas(formula) if not isinstance(part, (Not, Junction, Path)))
 
 
 def operators(formula: Formula) -> set[str]:
     """Return the temporal operators that a formula uses."""
-    match formula:
-        case Not(operand):
-            return operators(operand)
-        case Junction(_, left, right):
-            return operators(left) | operators(right)
-        case Path(operator, operand, first):
-            return {operator} | operators(operand) | (operators(first) if first is not None else set())
-    return set()
+    return {part.operator for part in subformulas(formula) if isinstance(part, Path)}
 
 
 def fold(formula: Formula, value: Callable[[Atom], Atom]) -> Formula:
     """Replace each atom with ``value(atom)`` and fold the resulting constants."""
     match formula:
         case Not(operand):
-            inner = fold(operand, value)
-            return Fixed(not inner.value) if isinstance(inner, Fixed) else Not(inner)
+            return _negated(fold(operand, value))
         case Junction(operator, left, right):
             return _junction(operator, fold(left, value), fold(right, value))
         case Path(operator, operand, first):
@@ -149,10 +141,11 @@ def fold(formula: Formula, value: Callable[[Atom], Atom]) -> Formula:
     return value(formula)
 
 
-def _junction(operator: Literal["&", "|", "xor", "xnor", "->"], left: Formula, right: Formula) -> Formula:
-    def negated(one: Formula) -> Formula:
-        return Fixed(not one.value) if isinstance(one, Fixed) else Not(one)
+def _negated(formula: Formula) -> Formula:
+    return Fixed(not formula.value) if isinstance(formula, Fixed) else Not(formula)
 
+
+def _junction(operator: Literal["&", "|", "xor", "xnor", "->"], left: Formula, right: Formula) -> Formula:
     if isinstance(left, Fixed):
         match operator:
             case "&":
@@ -162,15 +155,13 @@ def _junction(operator: Literal["&", "|", "xor", "xnor", "->"], left: Formula, r
             case "->":
                 return right if left.value else TRUE
             case "xor":
-                return negated(right) if left.value else right
+                return _negated(right) if left.value else right
             case _:
-                return right if left.value else negated(right)
+                return right if left.value else _negated(right)
     if isinstance(right, Fixed):
-        match operator:
-            case "->":
-                return TRUE if right.value else negated(left)
-            case _:
-                return _junction(operator, right, left)
+        if operator == "->":
+            return TRUE if right.value else _negated(left)
+        return _junction(operator, right, left)
     return Junction(operator, left, right)
 
 

@@ -10,13 +10,13 @@ checked with the Emerson-Lei fixpoint on arrays.
 from __future__ import annotations
 
 import time
-from dataclasses import dataclass
+from functools import partial
 from typing import TYPE_CHECKING
 
 import numpy as np
 
-from momlint.analysers.temporal.formula import TRUE, Formula, Junction, Not, Path
-from momlint.analysers.temporal.system import Run, System, junction
+from momlint.analysers.temporal.formula import TRUE, Formula, Junction, Not, Path, subformulas
+from momlint.analysers.temporal.system import Run, System, fixpoint, junction, walk_to
 from momlint.base.phrasing import phrase
 from momlint.solving.limits import GaveUp
 
@@ -82,20 +82,12 @@ def _core(formula: Formula) -> Formula:
     return formula
 
 
-@dataclass(frozen=True, slots=True)
-class _Bit:
-    """A state bit that tracks a subformula about the next state (X, U) or the previous state (Y, S)."""
-
-    path: Path
-    future: bool
-
-
 class _Product:
     def __init__(self, model: System, formula: Formula, deadline: float | None) -> None:
         self.model = model
         self.deadline = deadline
-        self.bits: list[_Bit] = []
-        self._collect(formula)
+        #: Each state bit tracks a subformula about the next state (X, U) or the previous state (Y, S).
+        self.bits = [*dict.fromkeys(part for part in subformulas(formula) if isinstance(part, Path))]
         self.e = len(self.bits)
         self.shape = (model.atom(TRUE).size, 1 << self.e)
         if self.shape[0] << self.e > MAX_STATES:
@@ -104,21 +96,6 @@ class _Product:
         self.wanted = self.truth(formula).ravel()
         self._steps()
 
-    def _collect(self, formula: Formula) -> None:
-        match formula:
-            case Not(operand):
-                self._collect(operand)
-            case Junction(_, left, right):
-                self._collect(left)
-                self._collect(right)
-            case Path(operator, operand, left):
-                if left is not None:
-                    self._collect(left)
-                self._collect(operand)
-                bit = _Bit(formula, operator in ("X", "U"))
-                if bit not in self.bits:
-                    self.bits.append(bit)
-
     def truth(self, formula: Formula) -> NDArray[np.bool_]:
         """Evaluate a formula in every state of the LTL search (bool[model state, guess])."""
         if formula not in self.memo:
@@ -126,7 +103,7 @@ class _Product:
         return self.memo[formula]
 
     def _guess(self, path: Path) -> NDArray[np.bool_]:
-        number = next(i for i, bit in enumerate(self.bits) if bit.path == path)
+        number = self.bits.index(path)
         return np.broadcast_to(np.arange(1 << self.e) >> number & 1 == 1, self.shape)
 
     def _truth(self, formula: Formula) -> NDArray[np.bool_]:
@@ -149,18 +126,16 @@ class _Product:
         fulfilled = np.zeros(states.size, np.int64)  # the actual value of each bit's subformula
         future = 0
         for number, bit in enumerate(self.bits):
-            about = bit.path if bit.path.operator in ("U", "S") else bit.path.operand
+            about = bit if bit.operator in ("U", "S") else bit.operand
             fulfilled |= self.truth(about).ravel().astype(np.int64) << number
-            future |= bit.future << number
+            future |= (bit.operator in ("X", "U")) << number
         past = ((1 << self.e) - 1) ^ future
         # In a step s → t, s's future bits match t, and t's past bits match s. That is, t asks for what s offers.
         self.asks = (states - guess) | (fulfilled & future) | (guess & past)
         self.offers = (states - guess) | (guess & future) | (fulfilled & past)
         self.start = (states == guess) & (guess & past == 0) & self.wanted
         self.fair = [
-            (~self.truth(bit.path) | self.truth(bit.path.operand)).ravel()
-            for bit in self.bits
-            if bit.path.operator == "U"
+            (~self.truth(bit) | self.truth(bit.operand)).ravel() for bit in self.bits if bit.operator == "U"
         ] or [np.ones(states.size, bool)]
 
     def _some(self, z: NDArray[np.bool_]) -> NDArray[np.bool_]:
@@ -173,65 +148,40 @@ class _Product:
         return before
 
     def _until(self, meanwhile: NDArray[np.bool_], goal: NDArray[np.bool_]) -> NDArray[np.bool_]:
-        z = goal
-        while True:
-            larger = z | meanwhile & self._some(z)
-            if (larger == z).all():
-                return z
-            z = larger
+        return fixpoint(lambda z: z | meanwhile & self._some(z), goal)
 
     def fair_lasso(self) -> Run | None:
         """Find an infinite run that violates the specification, or return None.
 
         The run visits every fairness set infinitely often.
         """
-        z = np.ones(self.start.size, bool)
-        while True:
-            smaller = z
-            for fair in self.fair:
-                smaller = smaller & self._some(self._until(smaller, smaller & fair))
-            if (smaller == z).all():
-                break
-            z = smaller
-        if not (z & self.start).any():
-            return None
-        return self._lasso(z)
 
-    def _successors(self, state: int) -> NDArray[np.int64]:
+        def shrink(z: NDArray[np.bool_]) -> NDArray[np.bool_]:
+            for fair in self.fair:
+                z = z & self._some(self._until(z, z & fair))
+            return z
+
+        z = fixpoint(shrink, np.ones(self.start.size, bool))
+        return self._lasso(z) if (z & self.start).any() else None
+
+    def _successors(self, inside: NDArray[np.bool_], state: int) -> list[int]:
         guesses = self.shape[1]
         candidates = (self.model.successors(state >> self.e)[:, None] * guesses + np.arange(guesses)).ravel()
-        result: NDArray[np.int64] = candidates[self.asks[candidates] % guesses == self.offers[state] % guesses]
-        return result
-
-    def _walk_to(self, state: int, inside: NDArray[np.bool_], goal: NDArray[np.bool_]) -> list[int]:
-        """Return a shortest non-empty path from `state` to `goal`, excluding `state`."""
-        came: dict[int, int] = {}
-        todo = [state]
-        for at in todo:
-            for after in self._successors(at).tolist():
-                if after in came or not inside[after]:
-                    continue
-                came[after] = at
-                if goal[after]:
-                    path = [after]
-                    while came[path[-1]] != state:
-                        path.append(came[path[-1]])
-                    return path[::-1]
-                todo.append(after)
-        return []
+        fitting = self.asks[candidates] % guesses == self.offers[state] % guesses
+        return [*candidates[fitting & inside[candidates]].tolist()]
 
     def _lasso(self, z: NDArray[np.bool_]) -> Run:
-        path = [int(np.flatnonzero(z & self.start)[0])]
+        path, successors = [int(np.flatnonzero(z & self.start)[0])], partial(self._successors, z)
         while True:
             # Visit all fairness sets and try to close the loop. If that fails, the path has entered a later strongly
             # connected component, so retry from there. This terminates because the components are ordered.
             begin = len(path) - 1
             for fair in self.fair:
-                path += self._walk_to(path[-1], z, z & fair)
+                path += walk_to(path[-1], successors, z & fair)
             loop = begin + 1
             goal = np.zeros_like(z)
             goal[path[loop]] = True
-            back = self._walk_to(path[-1], z, goal)
+            back = walk_to(path[-1], successors, goal)
             if back:
                 path += back[:-1]
                 break

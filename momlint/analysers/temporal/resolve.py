@@ -73,6 +73,10 @@ def resolve(tree: Node, names: Names) -> Resolved:
     return _Resolver(names).resolve(tree)
 
 
+def _error(node: Node, message: str) -> FormulaError:
+    return FormulaError(message, node.start, node.end)
+
+
 class _Resolver:
     def __init__(self, names: Names) -> None:
         self.names = names
@@ -95,13 +99,11 @@ class _Resolver:
         formula = self.condition(tree)
         if self.names.bridged:
             if (client := self.attaches) is not None:
-                raise FormulaError(phrase("routed-only-variable", name=client.text), client.start, client.end)
+                raise _error(client, phrase("routed-only-variable", name=client.text))
             return Resolved(formula, "overlay")
         if self.walks is not None and self.attaches is not None:
             later = max(self.walks, self.attaches, key=lambda name: name.start)
-            raise FormulaError(
-                phrase("mixed-models", walks=self.walks.text, attaches=self.attaches.text), later.start, later.end
-            )
+            raise _error(later, phrase("mixed-models", walks=self.walks.text, attaches=self.attaches.text))
         model: ModelName = "overlay"
         if self.attaches is not None or (self.walks is None and self.names.takeover):
             model = "takeover"
@@ -117,7 +119,7 @@ class _Resolver:
                 return self.named_condition(node)
             case Unary("!", operand):
                 if isinstance(operand, Name) and self.is_value(operand):
-                    raise FormulaError(phrase("negated-value", operand=operand.text), node.start, node.end)
+                    raise _error(node, phrase("negated-value", operand=operand.text))
                 return Not(self.condition(operand))
             case Unary(operator, operand):
                 return Path(operator, self.condition(operand))
@@ -130,7 +132,7 @@ class _Resolver:
                 junction = cast(Literal["&", "|", "xor", "xnor", "->"], word)
                 return Junction(junction, self.condition(left), self.condition(right))
             case Set():
-                raise FormulaError(phrase("set-as-condition"), node.start, node.end)
+                raise _error(node, phrase("set-as-condition"))
         raise AssertionError(node)
 
     def is_value(self, node: Node) -> bool:
@@ -144,7 +146,7 @@ class _Resolver:
         if found is not None:
             return found
         if not node.quoted and self.variable(node) is not None:
-            raise FormulaError(phrase("value-as-condition", name=node.text), node.start, node.end)
+            raise _error(node, phrase("value-as-condition", name=node.text))
         self.explain_unknown_part(node)
         raise self.unknown_variable(node)
 
@@ -183,10 +185,9 @@ class _Resolver:
                     node.start + len(name),
                 )
             if parts["part"] != parts["role"][:3]:
-                raise FormulaError(
+                raise _error(
+                    node,
                     phrase("wrong-client-variable", role=parts["role"], prefix=parts["role"][:3], part=parts["part"]),
-                    node.start,
-                    node.end,
                 )
             if "broker" in parts:
                 self.no_broker(parts["broker"], node.end - len(parts["broker"]), node.end)
@@ -196,9 +197,7 @@ class _Resolver:
 
     def unknown_variable(self, node: Name) -> FormulaError:
         hint = did_you_mean(node.text, self.variables())
-        return FormulaError(
-            phrase("unknown-variable", name=node.text, hint=hint, known=self.known_variables()), node.start, node.end
-        )
+        return _error(node, phrase("unknown-variable", name=node.text, hint=hint, known=self.known_variables()))
 
     def no_broker(self, text: str, start: int, end: int) -> None:
         raise FormulaError(
@@ -215,11 +214,11 @@ class _Resolver:
         if node.operator != "in":
             for side in (left, right):
                 if isinstance(side, Set):
-                    raise FormulaError(phrase("set-compared"), node.start, node.end)
+                    raise _error(node, phrase("set-compared"))
             found = self.equal(self.term(left), self.term(right), node)
         else:
             if not self.is_value(left) or isinstance(left, Set):
-                raise FormulaError(phrase("in-without-variable"), left.start, left.end)
+                raise _error(left, phrase("in-without-variable"))
             items = right.items if isinstance(right, Set) else (right,)
             term = self.term(left)
             found = FALSE
@@ -239,14 +238,13 @@ class _Resolver:
                     self.condition(other)
                 if isinstance(side, Name) and not side.quoted and self.variable(side) is None:
                     self.named_condition(side)
-                raise FormulaError(phrase("value-compared-with-condition", word=word), node.start, node.end)
+                raise _error(node, phrase("value-compared-with-condition", word=word))
             if self.is_temporal(side):
-                raise FormulaError(
+                raise _error(
+                    node,
                     phrase(
                         "temporal-comparison", operator=node.operator, instead="<->" if node.operator == "=" else "xor"
                     ),
-                    node.start,
-                    node.end,
                 )
         return Junction(
             "xnor" if node.operator == "=" else "xor", self.condition(node.left), self.condition(node.right)
@@ -263,19 +261,19 @@ class _Resolver:
     def term(self, node: Node) -> _Term:
         if isinstance(node, Name):
             return (None if node.quoted else self.variable(node)) or _Value(node)
-        raise FormulaError(phrase("variable-expected"), node.start, node.end)
+        raise _error(node, phrase("variable-expected"))
 
     def variable(self, node: Name) -> _Variable | _EndTopic | None:
         if node.text == "dest" and self.names.bridged:
-            raise FormulaError(phrase("bridged-destination"), node.start, node.end)
+            raise _error(node, phrase("bridged-destination"))
         if node.text in BROKER_VARIABLES:
             self.walks = self.walks or node
             return _Variable("broker", node.text)
         if node.text in ("colour", "topic"):
             if node.text == "colour" and not self.colours:
-                raise FormulaError(phrase("spec-without-colours"), node.start, node.end)
+                raise _error(node, phrase("spec-without-colours"))
             if node.text == "topic" and "topic" not in self.variables():
-                raise FormulaError(phrase("spec-without-topics"), node.start, node.end)
+                raise _error(node, phrase("spec-without-topics"))
             self.walks = self.walks or node
             return _Variable(cast(Kind, node.text), cast(Variable, node.text))
         found = _TOPIC.fullmatch(node.text)
@@ -300,17 +298,17 @@ class _Resolver:
                 return TopicOf(left.end, frozenset({self.value("topic", right.node, self.ends.topics)}))
             if left.kind == "topic" and self.names.bridged:
                 if not right.node.text:
-                    raise FormulaError(phrase("empty-spec-filter"), right.node.start, right.node.end)
+                    raise _error(right.node, phrase("empty-spec-filter"))
                 return TopicMatches(right.node.text)
             table = tuple({"broker": self.brokers, "colour": self.colours}.get(left.kind) or self.topics)
             return VariableIn(left.name, frozenset({self.value(left.kind, right.node, table)}))
         if left.kind != right.kind:
-            raise FormulaError(phrase("kinds-compared", kind=left.kind, other_kind=right.kind), node.start, node.end)
+            raise _error(node, phrase("kinds-compared", kind=left.kind, other_kind=right.kind))
         if isinstance(left, _EndTopic) and isinstance(right, _EndTopic):
             return SameTopic(left.end, right.end)
         if isinstance(left, _Variable) and isinstance(right, _Variable):
             return Fixed(True) if left == right else Same(left.name, right.name)
-        raise FormulaError(phrase("mixed-topic-models"), node.start, node.end)
+        raise _error(node, phrase("mixed-topic-models"))
 
     def value(self, kind: Kind, node: Name, table: Sequence[str]) -> int:
         if kind == "broker":
@@ -322,10 +320,8 @@ class _Resolver:
         if found is None:
             if not node.quoted:
                 self.explain_unknown_part(node)
-            raise FormulaError(
-                phrase("unknown-spec-value", kind=kind, name=node.text, hint=did_you_mean(node.text, table)),
-                node.start,
-                node.end,
+            raise _error(
+                node, phrase("unknown-spec-value", kind=kind, name=node.text, hint=did_you_mean(node.text, table))
             )
         return found
 

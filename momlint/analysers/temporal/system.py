@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable, Iterable
 from typing import TYPE_CHECKING, NamedTuple, Protocol, TypeAlias, TypeVar
 
 import numpy as np
@@ -51,6 +52,31 @@ def junction(operator: str, left: Truth, right: Truth) -> Truth:
             return ~(left ^ right)
     assert operator == "->"
     return ~left | right
+
+
+def fixpoint(step: Callable[[Truth], Truth], start: Truth) -> Truth:
+    """Apply `step` until the set of states no longer changes."""
+    while ((after := step(start)) != start).any():
+        start = after
+    return start
+
+
+def walk_to(start: int, successors: Callable[[int], Iterable[int]], goal: Truth) -> list[int]:
+    """Return a shortest non-empty path to a `goal` state, excluding `start`, or an empty list if there is none."""
+    came: dict[int, int] = {}
+    todo = [start]
+    for state in todo:
+        for after in successors(state):
+            if after in came:
+                continue
+            came[after] = state
+            if goal[after]:
+                path = [after]
+                while came[path[-1]] != start:
+                    path.append(came[path[-1]])
+                return path[::-1]
+            todo.append(after)
+    return []
 
 
 def shortened(states: list[T], loop: int) -> tuple[list[T], int]:
