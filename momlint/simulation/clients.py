@@ -23,16 +23,10 @@ class ClientNode(Sender):
     """A simulated client. `delivered` is called for each event it receives."""
 
     def __init__(self, name: str, site: int, network: Network, delivered: Callable[[str, Event], None]) -> None:
-        super().__init__(name, site, network)
-        self._presumed_active = {site: network.setting.sites[site].brokers[0]}
+        super().__init__(name, site, network, {site: network.setting.sites[site].brokers[0]})
         self._delivered = delivered
         self._published = 0
         self._versions = 0
-
-    @property
-    def presumed_active(self) -> dict[int, str]:
-        """Return the presumed active broker of the client's own site, keyed by site."""
-        return self._presumed_active
 
     def publish(self, topic: str) -> Event:
         """Publish a new event to the client's site and return it."""
@@ -62,7 +56,7 @@ class ClientNode(Sender):
                 self.sign(message)
             case FailoverNotice():
                 # A client receives announcements only about its own site.
-                if self._presumed_active[self.site] != message.broker:
+                if self.presumed_active[self.site] != message.broker:
                     self.handle_failover(message)
                 else:
                     self._alerted.pop(self.site, None)

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING, Final
 
 from momlint.analysers.sites.form import Client, Numbering, Order, Site
@@ -97,18 +97,7 @@ class Setting:
             "total": ("total", "subscriber" if filtering else "sequencer"),
         }
         kind, numbering = numberings[order]
-        return Policy(
-            filtering,
-            kind,
-            numbering,
-            own.sequencer,
-            own.ordered_channels,
-            own.replicate,
-            own.acknowledge_first,
-            own.retransmit,
-            own.suspect_after,
-            own.dead_after,
-        )
+        return replace(own, filtering=filtering, order=kind, numbering=numbering)
 
     def latency(self, one: int, other: int) -> float:
         """Return the latency between two neighbouring sites, which is the same in both directions."""

@@ -57,9 +57,7 @@ def read_faults(text: str, elements: Mapping[str, Element]) -> FaultScript:
         if fault.fails == (fault.element in down):
             state = phrase("failed-already") if fault.fails else phrase("not-failed")
             problems.append(
-                word.error_here(
-                    phrase("impossible-fault", name=fault.name, state=state, at=fault.at), "remove this line"
-                )
+                word.problem(phrase("impossible-fault", name=fault.name, state=state, at=fault.at), "remove this line")
             )
         elif fault.fails:
             down.add(fault.element)
@@ -72,17 +70,17 @@ def read_faults(text: str, elements: Mapping[str, Element]) -> FaultScript:
 def _fault(words: list[Word], elements: Mapping[str, Element]) -> tuple[Incident, Word]:
     first = words[0]
     if first.text != "at":
-        raise ScriptError(first.error_here(phrase("at-expected", word=first.text), _FORM))
+        raise first.error(phrase("at-expected", word=first.text), _FORM)
     if len(words) < 4:
-        raise ScriptError(words[-1].error_here(phrase("line-ends-early", word=words[-1].text), _FORM))
+        raise words[-1].error(phrase("line-ends-early", word=words[-1].text), _FORM)
     _, time, verb, name, *rest = words
     if not re.fullmatch(r"[0-9]{1,10}(\.[0-9]{1,9})?", time.text) or float(time.text) > _LATEST:
-        raise ScriptError(time.error_here(phrase("invalid-time", time=time.text), _FORM))
+        raise time.error(phrase("invalid-time", time=time.text), _FORM)
     if verb.text not in ("fail", "heal"):
-        raise ScriptError(verb.error_here(phrase("fail-or-heal-expected", verb=verb.text), _FORM))
+        raise verb.error(phrase("fail-or-heal-expected", verb=verb.text), _FORM)
     if name.text not in elements:
         near = did_you_mean(name.text, list(elements))
-        raise ScriptError(name.error_here(phrase("unknown-link-or-broker", name=name.text, hint=near)))
+        raise name.error(phrase("unknown-link-or-broker", name=name.text, hint=near))
     if rest:
-        raise ScriptError(rest[0].error_here(phrase("extra-word", word=rest[0].text), _FORM))
+        raise rest[0].error(phrase("extra-word", word=rest[0].text), _FORM)
     return Incident(float(time.text), verb.text == "fail", elements[name.text], name.text, first.line), name

@@ -32,8 +32,10 @@ from momlint.simulation.wire import (
 class Handler(Sender):
     """The protocol logic of a broker at site `home`. Its `Memory` can be replicated, but its jobs are not."""
 
+    is_broker = True
+
     def __init__(self, name: str, home: SiteNode, network: Network) -> None:
-        super().__init__(name, home.index, network)
+        super().__init__(name, home.index, network, home.presumed_active)
         self.home = home
         self.memory = Memory()
         self.jobs: dict[Hashable, Job] = {}
@@ -42,16 +44,6 @@ class Handler(Sender):
         #: The copies that the current message has produced for other sites (sent first) and for subscribers.
         self._copies = 0
         self._delivered = 0
-
-    @property
-    def presumed_active(self) -> dict[int, str]:
-        """Return the presumed active broker of each site, as this site knows it."""
-        return self.home.presumed_active
-
-    @property
-    def is_broker(self) -> bool:
-        """Return True, because this sender is a broker."""
-        return True
 
     def discard(self) -> bool:
         """Discard all pending work and return whether there was any."""

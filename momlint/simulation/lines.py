@@ -28,9 +28,13 @@ class Word:
         """Return the word's source span."""
         return Span(Position(self.line, self.column), Position(self.line, self.column + len(self.text)))
 
-    def error_here(self, message: str, help: str = "") -> Problem:
+    def problem(self, message: str, help: str = "") -> Problem:
         """Create a MOM102 problem located at this word."""
         return Problem("MOM102", self.span, message, help)
+
+    def error(self, message: str, help: str = "") -> ScriptError:
+        """Create the error for a problem at this word."""
+        return ScriptError(self.problem(message, help))
 
 
 def lines_of(text: str) -> list[str]:
@@ -53,7 +57,7 @@ def tokenise(text: str) -> Iterator[list[Word]]:
 def whole(word: Word, what: str, least: int = 0) -> int:
     """Parse a word as an integer of at least `least`. Raises `ScriptError` if it is invalid."""
     if not re.fullmatch("[0-9]{1,10}", word.text) or not least <= int(word.text) <= LARGEST_WHOLE:
-        raise ScriptError(word.error_here(phrase("whole-number-expected", what=what, least=least, word=word.text)))
+        raise word.error(phrase("whole-number-expected", what=what, least=least, word=word.text))
     return int(word.text)
 
 

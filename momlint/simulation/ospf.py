@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable
+
 from momlint.simulation.cabling import Control, Fabric, Packet
-from momlint.simulation.overlays import Hops, Topology, shortest_hops
+from momlint.simulation.overlays import Hops
 from momlint.simulation.routers import NOTICE_BITS, Flooding, Port, World
 
 
@@ -12,35 +14,17 @@ def computing_time(brokers: int) -> float:
     return 0.00000247 * brokers**2 + 0.000978 * brokers
 
 
-class Paths:
-    """A cache of shortest paths by set of failed links, shared because all brokers compute the same result."""
-
-    def __init__(self, topology: Topology) -> None:
-        self._topology = topology
-        self._known: dict[frozenset[int], Hops] = {}
-
-    def without(self, down: frozenset[int]) -> Hops:
-        """Return the next hops, by destination and broker, that avoid the links in `down`."""
-        if down not in self._known:
-            self._known[down] = shortest_hops(self._topology, down)
-        return self._known[down]
-
-
 class OspfRouter(Flooding):
     """A broker that floods its link states and computes its next hops from those of all brokers."""
 
-    def __init__(self, me: int, fabric: Fabric, world: World, paths: Paths) -> None:
+    def __init__(self, me: int, fabric: Fabric, world: World, paths: Callable[[frozenset[int]], Hops]) -> None:
+        """`paths` returns the next hops, by destination and broker, that avoid the given links."""
         setting = fabric.topology.ospf
         super().__init__(me, fabric, world, setting.hello, setting.dead_after)
         self.setting = setting
-        # The topology has no OSPF acknowledgement timeout, so use that of PCRT.
-        self.ack_timeout = fabric.topology.pcrt.ack_timeout
         self.paths = paths
-        self.sequence = 1
-        self.known = [1] * fabric.topology.n
-        self.reports: list[frozenset[int]] = [frozenset()] * fabric.topology.n
         self.installed: frozenset[int] = frozenset()
-        self.hops = paths.without(self.installed)
+        self.hops = paths(self.installed)
         self._scheduled = False
         self._computed = float("-inf")
 
@@ -55,9 +39,8 @@ class OspfRouter(Flooding):
     def port_changed(self, port: Port) -> None:
         """Flood this broker's link states and schedule a recomputation."""
         self.reports[self.me] = frozenset(link for link, one in self.ports.items() if not one.up)
-        self.sequence += 1
-        self.known[self.me] = self.sequence
-        notice = Control("flood", NOTICE_BITS, False, self.me, self.sequence, self.reports[self.me])
+        self.known[self.me] += 1
+        notice = Control("flood", NOTICE_BITS, False, self.me, self.known[self.me], self.reports[self.me])
         self.fabric.after(self.setting.lsa_delay, lambda: self.flood(notice))
         if port.up:
             self.catch_up(port)
@@ -93,7 +76,7 @@ class OspfRouter(Flooding):
 
         def install() -> None:
             self.installed = down
-            self.hops = self.paths.without(down)
+            self.hops = self.paths(down)
             self.world.changed()
 
         self.fabric.after(takes, install)

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
-from itertools import pairwise
+from itertools import combinations, pairwise
 from typing import NamedTuple
 
 from momlint.analysers.sites.form import Order
@@ -113,12 +113,9 @@ def disorder_of(order: Order, deliveries: Mapping[str, Sequence[Delivered]]) -> 
                 if before is None or before.number < event.number:
                     latest[event.publisher] = event
     if order == "total":
-        names = list(firsts)
-        for place, one in enumerate(names):
-            for other in names[place + 1 :]:
-                pair = _crossed(firsts[one], firsts[other])
-                if pair is not None:
-                    found.append(Disorder(other, one, *pair))
+        for name, other in combinations(firsts, 2):
+            if (pair := _crossed(firsts[name], firsts[other])) is not None:
+                found.append(Disorder(other, name, *pair))
     return found
 
 

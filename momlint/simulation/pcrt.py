@@ -42,11 +42,6 @@ class PcrtRouter(Flooding):
         super().__init__(me, fabric, world, setting.heartbeat, setting.dead_after)
         self.colours = colours
         self.map = colour_map
-        self.ack_timeout = setting.ack_timeout
-        self.sequence = 1
-        self.known = [1] * fabric.topology.n
-        #: The dead links that each broker has reported.
-        self.reports: list[frozenset[int]] = [frozenset()] * fabric.topology.n
         self.colour = colour_map.of(frozenset())
         self._links = [frozenset(fabric.topology.links_of(broker)) for broker in range(fabric.topology.n)]
         #: This broker's links that the neighbour reported dead and that have been silent since.
@@ -65,11 +60,10 @@ class PcrtRouter(Flooding):
     def port_changed(self, port: Port) -> None:
         """Update the colour and flood it to all brokers."""
         self.reports[self.me] = frozenset(link for link, one in self.ports.items() if not one.up)
-        self.sequence = self.sequence % LARGEST + 1
-        self.known[self.me] = self.sequence
+        self.known[self.me] = self.known[self.me] % LARGEST + 1
         self._recolour()
         colour = self.map.reporting(self.reports[self.me], self._links[self.me])
-        self.flood(Control("flood", NOTICE_BITS, False, self.me, self.sequence, colour))
+        self.flood(Control("flood", NOTICE_BITS, False, self.me, self.known[self.me], colour))
         if port.up:
             self.catch_up(port)
 

@@ -5,17 +5,19 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
+from functools import cache, partial
 from itertools import pairwise
 from random import Random
 from typing import Final
 
 from momlint.analysers.routed.recovery.colour_map import ColourMap
+from momlint.base.components import connected
 from momlint.base.decimals import decimal_of
 from momlint.simulation.cabling import Control, Fabric, Packet
 from momlint.simulation.faults import Incident
 from momlint.simulation.moments import wait_until
-from momlint.simulation.ospf import OspfRouter, Paths
-from momlint.simulation.overlays import Topology
+from momlint.simulation.ospf import OspfRouter
+from momlint.simulation.overlays import Topology, shortest_hops
 from momlint.simulation.pcrt import PcrtRouter
 from momlint.simulation.routers import Router
 from momlint.simulation.rrl import RrlRouter, layers_of
@@ -125,22 +127,20 @@ class Recovery:
         for number, flow in enumerate(topology.flows):
             self.fabric.after(flow.since, self._sending(number))
         for fault in faults:
-            self.fabric.after(fault.at, self._injector(fault))
+            self.fabric.after(fault.at, partial(self._inject, fault))
 
     def _routers(self) -> list[Router]:
         brokers, fabric = range(self.topology.n), self.fabric
-        make: Callable[[int], Router]
         if self.protocol == "pcrt":
             colours = self.topology.colours
             colour_map = ColourMap([colour.down for colour in colours])
-            make = lambda me: PcrtRouter(me, fabric, self, colours, colour_map)  # noqa: E731
-        elif self.protocol == "ospf":
-            paths = Paths(self.topology)
-            make = lambda me: OspfRouter(me, fabric, self, paths)  # noqa: E731
-        else:
-            layers = layers_of(self.topology, self.topology.rrl.layers)
-            make = lambda me: RrlRouter(me, fabric, self, layers)  # noqa: E731
-        return [make(me) for me in brokers]
+            return [PcrtRouter(me, fabric, self, colours, colour_map) for me in brokers]
+        if self.protocol == "ospf":
+            # All brokers compute the same paths, so they share a cache.
+            paths = cache(partial(shortest_hops, self.topology))
+            return [OspfRouter(me, fabric, self, paths) for me in brokers]
+        layers = layers_of(self.topology, self.topology.rrl.layers)
+        return [RrlRouter(me, fabric, self, layers) for me in brokers]
 
     def run(self, until: float) -> RecoveryOutcome:
         """Run the simulation up to time `until` and return the results."""
@@ -189,21 +189,18 @@ class Recovery:
 
         return send
 
-    def _injector(self, fault: Incident) -> Callable[[], None]:
-        def inject() -> None:
-            before = self.fabric.down()
-            self.fabric.inject(fault.element.is_link, fault.element.number, fault.fails)
-            if not fault.element.is_link and not fault.fails:
-                self.routers[fault.element.number].revive()
-            links = before ^ self.fabric.down()
-            concerned = {flow for flow, path in self._last_path.items() if self._uses(path, fault)}
-            for window in self._windows:
-                window.is_over = window.is_over or bool(window.links & links)
-                window.is_known = window.agreed is not None
-            self._windows.append(_Window(fault, concerned, links))
-            self.changed()
-
-        return inject
+    def _inject(self, fault: Incident) -> None:
+        before = self.fabric.down()
+        self.fabric.inject(fault.element.is_link, fault.element.number, fault.fails)
+        if not fault.element.is_link and not fault.fails:
+            self.routers[fault.element.number].revive()
+        links = before ^ self.fabric.down()
+        concerned = {flow for flow, path in self._last_path.items() if self._uses(path, fault)}
+        for window in self._windows:
+            window.is_over = window.is_over or bool(window.links & links)
+            window.is_known = window.agreed is not None
+        self._windows.append(_Window(fault, concerned, links))
+        self.changed()
 
     def _uses(self, path: Sequence[int], fault: Incident) -> bool:
         if not fault.element.is_link:
@@ -255,15 +252,10 @@ class Recovery:
         own = [frozenset(self.topology.links_of(one)) for one in range(self.topology.n)]
         if self.protocol == "rrl":
             return own
-        part = list(range(self.topology.n))
-        for link, cable in enumerate(cables):
-            one, other = (part[end] for end in cable.ends)
-            if link not in down and one != other:
-                part = [one if number == other else number for number in part]
-        found = {
-            number: frozenset().union(*(own[i] for i, p in enumerate(part) if p == number)) for number in set(part)
-        }
-        return [found[number] for number in part]
+        found: dict[int, frozenset[int]] = {}
+        for part in connected(range(len(own)), (cable.ends for link, cable in enumerate(cables) if link not in down)):
+            found |= dict.fromkeys(part, frozenset().union(*(own[broker] for broker in part)))
+        return [found[broker] for broker in range(len(own))]
 
     def _arrive(self, broker: int, link: int, message: Packet | Control) -> None:
         self.routers[broker].take(link, message)

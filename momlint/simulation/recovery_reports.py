@@ -6,13 +6,17 @@ import csv
 import io
 import json
 from collections.abc import Mapping, Sequence
+from dataclasses import asdict
 from statistics import mean, median
 from typing import Any
 
-from momlint.simulation.recovering import Convergence, RecoveryOutcome
-from momlint.simulation.tables import columns, spread_of
+from momlint.base.columns import aligned
+from momlint.simulation.recovering import RecoveryOutcome
+from momlint.simulation.tables import spread_of
 
 Runs = Mapping[str, Sequence[RecoveryOutcome]]
+#: The fields of `Convergence` that vary between runs.
+_MOMENTS = ("detected", "all_agree", "first_delivery")
 
 
 def latencies(run: RecoveryOutcome) -> dict[str, float | None]:
@@ -38,16 +42,7 @@ def _one(run: RecoveryOutcome) -> dict[str, Any]:
         "under_way": run.under_way,
         "lost": dict(run.lost),
         "latency": latencies(run),
-        "converged_at": [
-            {
-                "event": one.event,
-                "at": one.at,
-                "detected": one.detected,
-                "all_agree": one.all_agree,
-                "first_delivery": one.first_delivery,
-            }
-            for one in run.converged
-        ],
+        "converged_at": [*map(asdict, run.converged)],
         "control_bits": run.control_bits,
         "false_alarms": run.false_alarms,
         "path_hops": {str(hops): count for hops, count in run.path_hops.items()},
@@ -63,18 +58,10 @@ def _spread(runs: Sequence[RecoveryOutcome]) -> dict[str, Any]:
     found["lost"] = {why: spread_of([run.lost[why] for run in runs]) for why in runs[0].lost}
     per_run = [latencies(run) for run in runs]
     found["latency"] = {name: spread_of([one[name] for one in per_run]) for name in per_run[0]}
-    found["converged_at"] = []
-    for number, first in enumerate(runs[0].converged):
-        same = [run.converged[number] for run in runs]
-        found["converged_at"].append(
-            {
-                "event": first.event,
-                "at": first.at,
-                "detected": spread_of([one.detected for one in same]),
-                "all_agree": spread_of([one.all_agree for one in same]),
-                "first_delivery": spread_of([one.first_delivery for one in same]),
-            }
-        )
+    found["converged_at"] = [
+        asdict(same[0]) | {name: spread_of([getattr(incident, name) for incident in same]) for name in _MOMENTS}
+        for same in zip(*(run.converged for run in runs), strict=True)
+    ]
     found["control_bits"] = spread_of([run.control_bits for run in runs])
     found["false_alarms"] = spread_of([run.false_alarms for run in runs])
     return found
@@ -120,24 +107,20 @@ def as_text(runs: Runs) -> str:
         # Use means, because a median would hide losses that occur in only half of the runs.
         cells = (f"{mean(values):,.1f}" if several else f"{values[0]:,}" for values in numbers)
         rows.append((name, *cells, _middle(medians, ".3f"), _middle(bits, ",.0f")))
-    lines = columns(rows, left=1)
+    lines = aligned(rows, left=1)
     faults: list[Sequence[str]] = [("fault", "at", "protocol", "detected", "all agree", "first delivery")]
     count = len(next(iter(runs.values()))[0].converged)
     for number in range(count):
         for name, own in runs.items():
             same = [run.converged[number] for run in own]
-            faults.append((same[0].event, f"{same[0].at:g}", name, *_times(same)))
+            times = (_middle([getattr(incident, moment) for incident in same], ".2f") for moment in _MOMENTS)
+            faults.append((same[0].event, f"{same[0].at:g}", name, *times))
     if count:
-        lines += ["", *columns(faults, left=3)]
+        lines += ["", *aligned(faults, left=3)]
     lines += ["", "Losses are grouped by cause. Latency is the median. Times are measured from the start of the run."]
     if several:
         lines.append("Across runs, packet counts are means and the other values are medians.")
     return "\n".join(lines) + "\n"
-
-
-def _times(same: Sequence[Convergence]) -> list[str]:
-    each = ([one.detected for one in same], [one.all_agree for one in same], [one.first_delivery for one in same])
-    return [_middle(values, ".2f") for values in each]
 
 
 def _middle(values: Sequence[float | None], form: str) -> str:

@@ -9,10 +9,10 @@ from collections.abc import Mapping, Sequence
 from statistics import median
 from typing import Any
 
+from momlint.base.columns import aligned
 from momlint.base.phrasing import counted
 from momlint.simulation.outcomes import Delivered, Disorder, Missing, Outcome
-from momlint.simulation.tables import columns, spread_of
-from momlint.simulation.wire import Event
+from momlint.simulation.tables import spread_of
 
 #: The maximum number of events named in each list of the text report.
 _NAMED = 3
@@ -24,19 +24,15 @@ def as_json(runs: Mapping[str, Sequence[Outcome]], *, log: bool = False) -> str:
     return json.dumps({"policies": policies}, ensure_ascii=False, indent=2) + "\n"
 
 
-def _event(event: Event) -> dict[str, Any]:
-    return {"publisher": event.publisher, "number": event.number, "topic": event.topic}
-
-
 def _missing(missing: Sequence[Missing]) -> list[dict[str, Any]]:
-    return [{"subscriber": one.subscriber, **_event(one.event)} for one in missing]
+    return [{"subscriber": one.subscriber, **one.event._asdict()} for one in missing]
 
 
 def _one(run: Outcome, log: bool) -> dict[str, Any]:
     found: dict[str, Any] = {
         "numbering": run.numbering,
         "deliveries": {
-            name: [{**_event(event), "at_ms": at} for event, at in got] for name, got in run.deliveries.items()
+            name: [{**event._asdict(), "at_ms": at} for event, at in got] for name, got in run.deliveries.items()
         },
         "published": len(run.published),
         "messages": run.messages_sent,
@@ -48,8 +44,8 @@ def _one(run: Outcome, log: bool) -> dict[str, Any]:
             {
                 "subscriber": one.subscriber,
                 "compared_with": one.other,
-                "first": _event(one.first),
-                "second": _event(one.second),
+                "first": one.first._asdict(),
+                "second": one.second._asdict(),
             }
             for one in run.disorder
         ],
@@ -138,7 +134,7 @@ def _side_by_side(runs: Mapping[str, Sequence[Outcome]]) -> list[str]:
         ends = ["-" if one is None else f"{one:,.1f} ms" for one in (_median(run), run.last_delivery_ms)]
         counts = (*numbers, len(run.disorder), run.messages_sent)
         rows.append((name, run.numbering or "-", *(f"{one:,}" for one in counts), *ends))
-    return [*columns(rows, left=2), "", "Latency is the median. The last column is the time of the final delivery."]
+    return [*aligned(rows, left=2), "", "Latency is the median. The last column is the time of the final delivery."]
 
 
 def _several(runs: Mapping[str, Sequence[Outcome]]) -> list[str]:
@@ -164,7 +160,7 @@ def _several(runs: Mapping[str, Sequence[Outcome]]) -> list[str]:
             formatted = _range([one[measure] for one in taken], ",.1f")
             words.append(formatted if formatted == "-" else f"{formatted} ms")
         rows.append((name, own[0].numbering or "-", f"{len(own):,}", *words))
-    lines = columns(rows, left=2)
+    lines = aligned(rows, left=2)
     return [*lines, "", "Values are minimum / median / maximum across runs. Latency is each run's median."]
 
 

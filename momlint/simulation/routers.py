@@ -39,11 +39,6 @@ class Port:
         self.tests = 0
         self.tested = float("-inf")
 
-    @property
-    def state(self) -> str:
-        """Return the port state: normal, waiting (for an acknowledgement) or failure."""
-        return "failure" if not self.up else "waiting" if self.waiting else "normal"
-
 
 class Router(ABC):
     """A broker that forwards packets. Subclasses choose next hops and react to port changes."""
@@ -56,7 +51,6 @@ class Router(ABC):
         self.dead_after = dead_after
         topology = fabric.topology
         self.ports = {link: Port(link, topology.cables[link].other(me)) for link in topology.links_of(me)}
-        self.beats = 0
 
     @property
     def now(self) -> float:
@@ -80,21 +74,19 @@ class Router(ABC):
         for port in self.ports.values():
             port.heard = self.now
             self._watch(port)
-            self.reopened(port)
+            self.catch_up(port)
 
-    def reopened(self, port: Port) -> None:  # noqa: B027  only flooding routers queue notices
+    def catch_up(self, port: Port) -> None:  # noqa: B027  only flooding routers queue notices
         """Resume any pending transmissions on a port after the broker recovers."""
 
     def _beat(self) -> None:
         if self.alive:
-            self.beats += 1
             for link in self.ports:
                 self.fabric.send(self.me, link, Control("hello", HELLO_BITS, content=self.now))
         self.fabric.after(self.interval, self._beat)
 
     def _watch(self, port: Port) -> None:
-        heard = port.heard
-        left = heard + port.patience - self.now
+        left = port.heard + port.patience - self.now
 
         def look() -> None:
             if not self.alive or not port.up:
@@ -176,7 +168,13 @@ class Router(ABC):
 class Flooding(Router):
     """A broker that floods notices and retransmits them until each neighbour acknowledges them."""
 
-    ack_timeout: float
+    def __init__(self, me: int, fabric: Fabric, world: World, interval: float, dead_after: float) -> None:
+        super().__init__(me, fabric, world, interval, dead_after)
+        # The topology has no OSPF acknowledgement timeout, so OSPF uses that of PCRT.
+        self.ack_timeout = fabric.topology.pcrt.ack_timeout
+        #: The newest sequence number of each broker, and the dead links that it has reported.
+        self.known = [1] * fabric.topology.n
+        self.reports: list[frozenset[int]] = [frozenset()] * fabric.topology.n
 
     def flood(self, notice: Control, but: Port | None = None) -> None:
         """Send a notice on every port except `but`. A dead port keeps it until the link recovers."""
@@ -199,13 +197,9 @@ class Flooding(Router):
         self.fabric.after(self.ack_timeout, again)
 
     def catch_up(self, port: Port) -> None:
-        """Send the notices that are queued for a recovered link."""
+        """Send the queued notices, whose retransmission stopped while the link or the broker was down."""
         for origin in list(port.waiting):
             self._send(port, origin)
-
-    def reopened(self, port: Port) -> None:
-        """Send the queued notices, whose retransmission stopped while the broker was down."""
-        self.catch_up(port)
 
     def acknowledge(self, port: Port, notice: Control) -> None:
         """Acknowledge a notice."""

@@ -29,23 +29,19 @@ _INSTANT = 1e-6
 class Sender(ABC):
     """A client or broker at `site` that sends payloads and waits for their acknowledgements."""
 
-    def __init__(self, name: str, site: int, network: Network) -> None:
+    #: Whether the sender is a broker rather than a client.
+    is_broker = False
+
+    def __init__(self, name: str, site: int, network: Network, presumed_active: dict[int, str]) -> None:
         self.name = name
         self.site = site
         self.network = network
-        self._outbox: dict[tuple[int, Hashable], Sent] = {}
+        #: The presumed active broker of each site. A client knows only its own site. The brokers of a site share one.
+        self.presumed_active = presumed_active
+        #: The unacknowledged payloads, keyed by site and payload key.
+        self.outbox: dict[tuple[int, Hashable], Sent] = {}
         #: For each unresponsive site: the standbys alerted in this round, and the number of completed rounds.
         self._alerted: dict[int, tuple[list[str], int]] = {}
-
-    @property
-    def outbox(self) -> dict[tuple[int, Hashable], Sent]:
-        """Return the unacknowledged payloads, keyed by site and payload key."""
-        return self._outbox
-
-    @property
-    @abstractmethod
-    def presumed_active(self) -> dict[int, str]:
-        """Return the presumed active broker of each site."""
 
     @property
     def acts(self) -> bool:
@@ -82,11 +78,6 @@ class Sender(ABC):
 
     def _wait(self, site: int, key: Hashable, attempt: int, patience: float) -> None:
         self.network.after(patience, lambda: self._late(site, key, attempt), idle=True)
-
-    @property
-    def is_broker(self) -> bool:
-        """Return whether the sender is a broker rather than a client."""
-        return False
 
     def _late(self, site: int, key: Hashable, attempt: int) -> None:
         """Suspect the receiver if it has been silent for the suspicion timeout."""

@@ -98,7 +98,7 @@ def read_script(text: str, names: Names) -> Script:
             events += count
             # Report only the line that crosses the limit.
             if events - count <= MAX_EVENTS < events:
-                raise ScriptError(words[0].error_here(phrase("too-many-events", limit=MAX_EVENTS)))
+                raise words[0].error(phrase("too-many-events", limit=MAX_EVENTS))
             steps.append(step)
         except ScriptError as error:
             problems.append(error.problem)
@@ -110,7 +110,7 @@ def _step(words: list[Word], names: Names) -> Step:
     form = _FORMS.get(first.text)
     if form is None:
         near = did_you_mean(first.text, list(_FORMS))
-        raise ScriptError(first.error_here(phrase("unknown-step", word=first.text, hint=near), f"write {_all_forms()}"))
+        raise first.error(phrase("unknown-step", word=first.text, hint=near), f"write {_all_forms()}")
     if first.text == "Subscriber":
         name, verb, topic = _parts(first, rest, form, (None, ("Subscribe", "Unsubscribe"), None))
         _known(name, names.clients, "client")
@@ -152,17 +152,13 @@ def _parts(first: Word, rest: list[Word], form: str, shape: tuple[tuple[str, ...
     for word, allowed in zip(rest, shape, strict=False):
         if allowed is not None and word.text not in allowed:
             wanted = " or ".join(f"`{one}`" for one in allowed)
-            raise ScriptError(
-                word.error_here(
-                    phrase("wrong-step-word", step=first.text, wanted=wanted, word=word.text), f"write {form}"
-                )
-            )
+            raise word.error(phrase("wrong-step-word", step=first.text, wanted=wanted, word=word.text), f"write {form}")
     if len(rest) > len(shape):
         extra = rest[len(shape)]
-        raise ScriptError(extra.error_here(phrase("extra-word", word=extra.text), f"write {form}"))
+        raise extra.error(phrase("extra-word", word=extra.text), f"write {form}")
     if len(rest) < len(shape):
         last = rest[-1] if rest else first
-        raise ScriptError(last.error_here(phrase("line-ends-early", word=last.text), f"write {form}"))
+        raise last.error(phrase("line-ends-early", word=last.text), f"write {form}")
     return rest
 
 
@@ -170,9 +166,7 @@ def _known(word: Word, names: Collection[str], what: str) -> None:
     if word.text not in names:
         near = did_you_mean(word.text, names)
         section = "clients" if what == "client" else "sites"
-        raise ScriptError(
-            word.error_here(
-                phrase("unknown-name", what=what, name=word.text, hint=near),
-                f"declare it under `{section}` in the topology file",
-            )
+        raise word.error(
+            phrase("unknown-name", what=what, name=word.text, hint=near),
+            f"declare it under `{section}` in the topology file",
         )
