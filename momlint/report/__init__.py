@@ -9,6 +9,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import TYPE_CHECKING, NamedTuple
 
+from momlint.base.loading import load
 from momlint.report.options import FORMATS, FailOn, Format, Notes, RuleInfo
 
 if TYPE_CHECKING:
@@ -51,32 +52,14 @@ def render(
             from momlint.report import text
 
             return Rendered(text.render(report, colour=colour, width=width, quiet=quiet, notes=notes))
-        case "concise":
-            from momlint.report import concise
-
-            return Rendered(concise.render(report))
-        case "json":
-            from momlint.report import json
-
-            return Rendered(json.render(report))
         case "sarif":
             from momlint.report import sarif
 
             notice = sarif.left_out(report)
             return Rendered(sarif.render(report, rules), (notice,) if notice else ())
-        case "github":
-            from momlint.report import github
-
-            return Rendered(github.render(report))
-        case "gitlab":
-            from momlint.report import gitlab
-
-            return Rendered(gitlab.render(report))
-        case "markdown":
-            from momlint.report import markdown
-
-            return Rendered(markdown.render(report))
         case "junit":
             from momlint.report import junit
 
             return Rendered(junit.render(report, fail_on=fail_on))
+        case _:
+            return Rendered(load(f"momlint.report.{name}:render")(report))

@@ -6,6 +6,7 @@ dropped annotations. It comes before the other notices, so that GitHub shows it.
 
 from __future__ import annotations
 
+from collections import Counter
 from typing import TYPE_CHECKING
 
 from momlint.base.escaping import printable
@@ -28,26 +29,22 @@ def render(report: Report) -> str:
     notes = [finding for finding in findings if finding.severity is Severity.NOTE]
     lines = [f"::error title=momlint::{_data(printable(sentence))}" for sentence in report.failures]
     lines += [_command(finding) for finding in findings if finding.severity is not Severity.NOTE]
-    hidden = _hidden(findings, len(notes), len(report.failures))
+    hidden = _hidden(findings, len(report.failures))
     if hidden:
         lines.append(f"::notice title=momlint::{_data(hidden)}")
     lines.extend(_command(finding) for finding in notes)
     return "".join(line + "\n" for line in lines)
 
 
-def _hidden(findings: list[Finding], notes: int, failures: int) -> str:
-    totals = {
-        severity: sum(finding.severity is severity for finding in findings)
-        for severity in (Severity.ERROR, Severity.WARNING)
-    }
+def _hidden(findings: list[Finding], failures: int) -> str:
+    totals = Counter(finding.severity for finding in findings)
     totals[Severity.ERROR] += failures
-    over = {severity: max(0, total - SHOWN) for severity, total in totals.items()}
-    # This notice counts towards the limit of ten.
-    limit = SHOWN - 1 if any(over.values()) or notes > SHOWN else SHOWN
-    over[Severity.NOTE] = max(0, notes - limit)
-    if not any(over.values()):
+    if max(totals.values()) <= SHOWN:
         return ""
-    hidden = joined([counted(number, severity.value) for severity, number in over.items() if number])
+    # This notice counts towards the limit of ten.
+    totals[Severity.NOTE] += 1
+    over = [counted(totals[severity] - SHOWN, severity.value) for severity in _COMMANDS if totals[severity] > SHOWN]
+    hidden = joined(over)
     return f"GitHub shows {SHOWN} annotations per severity and step. Not shown: {hidden}; see the log of this step."
 
 

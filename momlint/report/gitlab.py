@@ -48,10 +48,7 @@ def _entry(finding: Finding, seen: Counter[str]) -> dict[str, Any]:
         "severity": _SEVERITIES[finding.severity],
         "location": {
             "path": _path(finding.file),
-            "positions": {
-                "begin": {"line": start.line, "column": start.column},
-                "end": {"line": end.line, "column": end.column},
-            },
+            "positions": {"begin": start._asdict(), "end": end._asdict()},
         },
     }
 

@@ -70,10 +70,7 @@ def data_object(data: Data) -> dict[str, Any]:
 
 def span_object(span: Span) -> dict[str, Any]:
     """Convert a span to a JSON object. Lines and columns start at 1, and the end is exclusive."""
-    return {
-        "start": {"line": span.start.line, "column": span.start.column},
-        "end": {"line": span.end.line, "column": span.end.column},
-    }
+    return {"start": span.start._asdict(), "end": span.end._asdict()}
 
 
 def witness_object(witness: Witness) -> dict[str, Any]:

@@ -6,6 +6,7 @@ import os
 import re
 from collections.abc import Callable
 from dataclasses import replace
+from functools import cache, partial
 from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:
@@ -19,12 +20,7 @@ def placed(report: Report, root: str, working: str) -> Report:
 
     Files outside `root`, standard input and URLs keep their names. Findings keep their order.
     """
-    names: dict[str, str] = {}
-
-    def name(file: str) -> str:
-        if file not in names:
-            names[file] = _placed(file, root, working)
-        return names[file]
+    name = cache(partial(_placed, root=root, working=working))
 
     def failure(sentence: str) -> str:
         file, colon, rest = sentence.partition(": ")

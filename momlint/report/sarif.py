@@ -17,14 +17,14 @@ from urllib.parse import quote
 from momlint.base.escaping import json_printable, printable
 from momlint.compat.wording import released
 from momlint.findings import OWN_FAULT, Severity
-from momlint.report.json import affected_object, data_object, witness_object
+from momlint.report.json import finding_object
 from momlint.report.line_hash import line_hashes
 from momlint.report.masking import unmasked
 from momlint.report.wording import by_severity, details
 from momlint.version import __version__
 
 if TYPE_CHECKING:
-    from momlint.findings import Finding, Report, Span
+    from momlint.findings import Finding, Related, Report, Span
     from momlint.report.options import RuleInfo
 
 #: The maximum number of results in a log.
@@ -132,35 +132,20 @@ def _result(finding: Finding, rule_index: int, fingerprints: dict[str, str]) -> 
     }
     if finding.related:
         result["relatedLocations"] = [
-            {
-                "id": number,
-                "physicalLocation": _physical(other.file, other.span),
-                "message": {"text": _unlinked(other.message)},
-            }
-            for number, other in enumerate(finding.related, start=1)
+            {"id": number, **_location(other)} for number, other in enumerate(finding.related, start=1)
         ]
     if finding.steps:
         # One thread is enough, because a message is at one broker at a time.
-        steps = [
-            {
-                "location": {
-                    "physicalLocation": _physical(step.file, step.span),
-                    "message": {"text": _unlinked(step.message)},
-                }
-            }
-            for step in finding.steps
-        ]
+        steps = [{"location": _location(step)} for step in finding.steps]
         result["codeFlows"] = [{"threadFlows": [{"locations": steps}]}]
-    properties: dict[str, Any] = {}
-    if finding.witness is not None:
-        properties["witness"] = witness_object(finding.witness)
-    if finding.affected is not None:
-        properties["affected"] = affected_object(finding.affected)
-    if finding.data:
-        properties["data"] = data_object(finding.data)
-    if properties:
+    in_json = finding_object(finding)
+    if properties := {key: in_json[key] for key in ("witness", "affected", "data") if key in in_json}:
         result["properties"] = properties
     return result
+
+
+def _location(related: Related) -> dict[str, Any]:
+    return {"physicalLocation": _physical(related.file, related.span), "message": {"text": _unlinked(related.message)}}
 
 
 def _message(finding: Finding) -> str:

@@ -10,6 +10,9 @@ from momlint.report.json import VERSION
 
 _COUNT = {"type": "integer", "minimum": 0}
 _TEXT = {"type": "string"}
+_TEXTS = {"type": "array", "items": _TEXT}
+_CODE = {"type": "string", "pattern": "^MOM[0-9]{3}$"}
+_SEVERITY = {"enum": [severity.value for severity in Severity]}
 _BOOLEAN = {"type": "boolean"}
 _POSITIVE = {"type": "integer", "minimum": 1}
 #: A time in milliseconds, or in the topology's own unit.
@@ -19,70 +22,54 @@ _NUMBERING = {"enum": ["publisher", "link", "sequencer", "subscriber", None]}
 
 def json_schema() -> dict[str, Any]:
     """Return the JSON Schema (draft 2020-12) of ``check --format json``. It allows keys to be added later."""
-    text = {"type": "string"}
-    texts = {"type": "array", "items": text}
-    position = _object({"line": {"type": "integer", "minimum": 1}, "column": {"type": "integer", "minimum": 1}})
-    span = {
-        **_object({"start": position, "end": position}),
-        "description": "1-based, in characters. The end is exclusive.",
-    }
+    span = {**_SPAN, "description": "1-based, in characters. The end is exclusive."}
     witness = {
-        "colour": text,
-        "source": text,
-        "destination": text,
-        "topic": text,
-        "walk": {**texts, "description": "The brokers that a message passes, in order."},
-        "clients": texts,
-        "paths": texts,
-        "cut": {**texts, "description": "Links and brokers that fail together in the counterexample."},
-        "trace": {**texts, "description": "The states or steps of a counterexample, one per line."},
+        "colour": _TEXT,
+        "source": _TEXT,
+        "destination": _TEXT,
+        "topic": _TEXT,
+        "walk": {**_TEXTS, "description": "The brokers that a message passes, in order."},
+        "clients": _TEXTS,
+        "paths": _TEXTS,
+        "cut": {**_TEXTS, "description": "Links and brokers that fail together in the counterexample."},
+        "trace": {**_TEXTS, "description": "The states or steps of a counterexample, one per line."},
     }
     finding = _object(
         {
-            "code": {"type": "string", "pattern": "^MOM[0-9]{3}$"},
-            "rule": text,
-            "severity": {"enum": [severity.value for severity in Severity]},
-            "file": text,
+            "code": _CODE,
+            "rule": _TEXT,
+            "severity": _SEVERITY,
+            "file": _TEXT,
             "span": span,
-            "message": text,
-            "help": text,
-            "url": text,
-            "related": {"type": "array", "items": _object({"file": text, "span": span, "message": text})},
+            "message": _TEXT,
+            "help": _TEXT,
+            "url": _TEXT,
+            "related": {"type": "array", "items": _object({"file": _TEXT, "span": span, "message": _TEXT})},
         },
         {
             "witness": _object({}, witness),
-            "affected": _object({"topics": texts, "pairs": _COUNT}),
-            "label": text,
+            "affected": _object({"topics": _TEXTS, "pairs": _COUNT}),
+            "label": _TEXT,
             "data": {
                 "type": "object",
                 "description": "Machine-readable details of the finding.",
-                "additionalProperties": {"type": ["string", "number", "array"], "items": text},
+                "additionalProperties": {"type": ["string", "number", "array"], "items": _TEXT},
             },
         },
     )
-    findings = {"type": "array", "items": finding}
-    required = {"version": {"const": VERSION}, "summary": _summary(), "findings": findings}
+    required = {"version": {"const": VERSION}, "summary": _summary(), "findings": _list(finding)}
     return _document("report", required, {"coverage": _list(_coverage())})
 
 
 def statistics_schema() -> dict[str, Any]:
     """Return the schema of ``check --statistics --format json``."""
-    row = _object(
-        {
-            "code": {"type": "string", "pattern": "^MOM[0-9]{3}$"},
-            "rule": {"type": "string"},
-            "severity": {"enum": [severity.value for severity in Severity]},
-            "count": {"type": "integer", "minimum": 1},
-        }
-    )
-    rows = {"type": "array", "items": row}
-    return _document("statistics", {"version": {"const": VERSION}, "summary": _summary(), "statistics": rows})
+    row = _object({"code": _CODE, "rule": _TEXT, "severity": _SEVERITY, "count": _POSITIVE})
+    return _document("statistics", {"version": {"const": VERSION}, "summary": _summary(), "statistics": _list(row)})
 
 
 def inspect_schema() -> dict[str, Any]:
     """Return the schema of ``inspect --format json``."""
-    flag = {"type": "boolean"}
-    broker = _object({"name": _TEXT, "kind": _nullable(_TEXT), "external": flag, "files": _list(_TEXT)})
+    broker = _object({"name": _TEXT, "kind": _nullable(_TEXT), "external": _BOOLEAN, "files": _list(_TEXT)})
     link = _object({"from": _TEXT, "to": _TEXT, "file": _TEXT, "line": _POSITIVE})
     input_ = {
         **_object({"file": _TEXT, "status": {"enum": ["read", "partial", "failed", "skipped"]}}, {"reason": _TEXT}),
@@ -93,7 +80,7 @@ def inspect_schema() -> dict[str, Any]:
         {
             "name": _TEXT,
             "grouped_by": {**_TEXT, "description": "manifest, files, or a packaging format such as compose."},
-            "complete": flag,
+            "complete": _BOOLEAN,
             "brokers": _list(broker),
             "links": {**_list(link), "description": "One entry for each direction of a link."},
             "inputs": _list(input_),
@@ -104,48 +91,46 @@ def inspect_schema() -> dict[str, Any]:
 
 def diff_schema() -> dict[str, Any]:
     """Return the schema of ``diff --format json``."""
-    text, texts = {"type": "string"}, {"type": "array", "items": {"type": "string"}}
     failure = {
-        **_object({"failed": {**texts, "description": "Links and brokers."}}, {"colour": text}),
+        **_object({"failed": {**_TEXTS, "description": "Links and brokers."}}, {"colour": _TEXT}),
         "description": "A failure scenario. The list is empty in normal operation.",
     }
     failures = {"type": "array", "items": failure}
-    way = _object({"walk": texts, "end": {"enum": list(get_args(get_type_hints(Way)["end"]))}})
+    way = _object({"walk": _TEXTS, "end": {"enum": list(get_args(get_type_hints(Way)["end"]))}})
     change = _object(
         {
             "change": {"enum": list(KINDS)},
-            "source": text,
-            "destination": text,
-            "topics": texts,
+            "source": _TEXT,
+            "destination": _TEXT,
+            "topics": _TEXTS,
             "failures": {**failures, "minItems": 1},
             "old": {**way, "description": "The path in the first failure scenario."},
             "new": way,
         }
     )
     summary = _object(dict.fromkeys(("pairs", "failures", "not_compared", *KINDS), _COUNT))
-    changes = {"type": "array", "items": change}
-    routed = _object({"summary": summary, "not_compared": failures, "changes": changes}, {"incomplete": texts})
+    routed = _object({"summary": summary, "not_compared": failures, "changes": _list(change)}, {"incomplete": _TEXTS})
     flow = _object(
         {
             "kind": {"enum": list(FLOW_KINDS)},
             "breaking": _BOOLEAN,
             "topics": _topics(),
-            **dict.fromkeys(("sources", "destinations", "old_names", "new_names"), texts),
+            **dict.fromkeys(("sources", "destinations", "old_names", "new_names"), _TEXTS),
             "copies": _nullable(_POSITIVE),
         },
         {"failure": failure},
     )
     deployment = _object(
         {
-            "name": text,
-            "added_brokers": texts,
-            "removed_brokers": texts,
+            "name": _TEXT,
+            "added_brokers": _TEXTS,
+            "removed_brokers": _TEXTS,
             "changes": _list(flow),
             "routed": _list(routed),
         }
     )
     verdict = _object({"breaking": _BOOLEAN, "complete": _BOOLEAN})
-    general = _object({"summary": verdict, "incomplete": texts, "undecided": texts, "deployments": _list(deployment)})
+    general = _object({"summary": verdict, "incomplete": _TEXTS, "undecided": _TEXTS, "deployments": _list(deployment)})
     version = {"version": {"const": VERSION}}
     for one in (routed, general):
         one["properties"].update(version)
@@ -154,7 +139,6 @@ def diff_schema() -> dict[str, Any]:
 
 def trace_schema() -> dict[str, Any]:
     """Return the schema of ``trace --format json``."""
-    texts = _list(_TEXT)
     copies = {**_nullable(_POSITIVE), "description": "Null if a loop makes the copies endless."}
     step = {**dict.fromkeys(("from", "to", "topic", "link", "file"), _TEXT), "line": _POSITIVE}
     return _document(
@@ -163,10 +147,10 @@ def trace_schema() -> dict[str, Any]:
             "version": {"const": VERSION},
             "estate": _TEXT,
             "from": _TEXT,
-            "failed": texts,
+            "failed": _TEXTS,
             "loops": _BOOLEAN,
             "complete": _BOOLEAN,
-            "incomplete": texts,
+            "incomplete": _TEXTS,
         },
         {
             "to": _TEXT,
@@ -177,8 +161,8 @@ def trace_schema() -> dict[str, Any]:
                 _object({**step, "depth": _POSITIVE, "repeats": {"enum": ["loop", "growth", "duplicate", None]}})
             ),
             "stops": _list(_object({**step, "reason": _TEXT})),
-            "patterns": _list(_object({"broker": _TEXT, "topics": _topics(), "names": texts, "copies": copies})),
-            "walk": {**texts, "description": "The path in a routed topology."},
+            "patterns": _list(_object({"broker": _TEXT, "topics": _topics(), "names": _TEXTS, "copies": copies})),
+            "walk": {**_TEXTS, "description": "The path in a routed topology."},
         },
     )
 
@@ -262,7 +246,6 @@ def _recoveries() -> dict[str, Any]:
 
 def why_schema() -> dict[str, Any]:
     """Return the schema of ``why --format json``."""
-    texts = _list(_TEXT)
     lines = _list(line_schema())
     return _document(
         "why",
@@ -274,7 +257,7 @@ def why_schema() -> dict[str, Any]:
             "arrives": {"type": "boolean"},
             "end": {"enum": ["arrived", "stopped", "looped", "failed"]},
             "walk": {
-                **texts,
+                **_TEXTS,
                 "description": "The brokers that the message passes. Empty if the source or destination is down.",
             },
             "lines": {
@@ -282,9 +265,9 @@ def why_schema() -> dict[str, Any]:
                 "description": "The lines that the delivery depends on, or the lines to change if it fails.",
             },
             "either": {**_list(lines), "description": "Groups of links. Delivery needs one link of each group."},
-            "way": {**texts, "description": "For a failed delivery, the path after the suggested changes."},
+            "way": {**_TEXTS, "description": "For a failed delivery, the path after the suggested changes."},
         },
-        {"colour": _TEXT, "topic": _TEXT, "complete": _BOOLEAN, "incomplete": texts},
+        {"colour": _TEXT, "topic": _TEXT, "complete": _BOOLEAN, "incomplete": _TEXTS},
     )
 
 
@@ -300,13 +283,12 @@ def _coverage() -> dict[str, Any]:
 
 def line_schema() -> dict[str, Any]:
     """Return the schema of a route, link or colour with its source location."""
-    position = _object({"line": _POSITIVE, "column": _POSITIVE})
     return _object(
         {
             "kind": {"enum": ["row", "link", "colour", "new-row", "new-link"]},
             "name": _TEXT,
             "file": _TEXT,
-            "span": _object({"start": position, "end": position}),
+            "span": _SPAN,
             "text": {**_TEXT, "description": "The line, without surrounding spaces."},
         },
         {
@@ -361,4 +343,5 @@ def _object(required: dict[str, Any], optional: dict[str, Any] | None = None) ->
     return {"type": "object", "required": list(required), "properties": {**required, **(optional or {})}}
 
 
+_SPAN = _object(dict.fromkeys(("start", "end"), _object({"line": _POSITIVE, "column": _POSITIVE})))
 _SPREAD = _object(dict.fromkeys(("least", "median", "most"), _TIME))

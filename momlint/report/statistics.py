@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+from collections import Counter
 from typing import TYPE_CHECKING, NamedTuple
 
 from momlint.findings import Severity
@@ -24,10 +25,7 @@ class Count(NamedTuple):
 
 def counts(report: Report) -> list[Count]:
     """Count the findings per rule. Sort by descending count, then by code."""
-    found: dict[tuple[str, str, Severity], int] = {}
-    for finding in report.findings:
-        key = (finding.code, finding.rule, finding.severity)
-        found[key] = found.get(key, 0) + 1
+    found = Counter((finding.code, finding.rule, finding.severity) for finding in report.findings)
     rows = [Count(*key, number) for key, number in found.items()]
     return sorted(rows, key=lambda row: (-row.number, row.code))
 
