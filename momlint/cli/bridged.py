@@ -12,6 +12,7 @@ from momlint.analysers.bridged.graph import MAX_COPIES
 from momlint.analysers.bridged.patterns import TooLarge
 from momlint.analysers.bridged.scenarios import Element, Scenario, elements, scenario_in, scenario_of
 from momlint.base.clock import limited
+from momlint.base.columns import aligned
 from momlint.base.errors import UsageError
 from momlint.base.phrasing import arrow, counted, joined
 from momlint.cli import exits, topologies
@@ -21,6 +22,7 @@ from momlint.flow.causes import Cause, Explanation, explain
 from momlint.flow.message import REASONS, Delivery, Hop, Message, Stop
 from momlint.flow.spread import travelling
 from momlint.flow.topology import SourceLine, Topology
+from momlint.report.json import span_object
 from momlint.report.review import brokers_phrase, topics_phrase
 from momlint.topology.syntaxes import SEPARATORS, WILDCARDS
 
@@ -252,11 +254,8 @@ def _why(query: Query, topic: str) -> _Result:
 
 def line_data(line: SourceLine, hop: str, reason: str) -> dict[str, object]:
     """Return the JSON form of a line that ``why`` lists."""
-    file, (start, end), text = line
-    span = {"start": start._asdict(), "end": end._asdict()}
-    return {"kind": "link", "name": hop, "file": file, "span": span, "text": text} | (
-        {"reason": reason} if reason else {}
-    )
+    data: dict[str, object] = {"kind": "link", "name": hop, "file": line.file, "span": span_object(line.span)}
+    return data | {"text": line.text} | ({"reason": reason} if reason else {})
 
 
 def _copies(count: int | None) -> str:
@@ -273,9 +272,7 @@ def shorten(text: str) -> str:
 def table(rows: Iterable[Sequence[str]]) -> list[str]:
     """Align rows in indented columns, and count those beyond the limit."""
     everything = [*rows]
-    shown = everything[:_MAX_ROWS]
-    widths = [max(map(len, column)) for column in zip(*shown, strict=True)]
-    lines = ["  " + "  ".join(map(str.ljust, row, widths)).rstrip() for row in shown]
+    lines = [f"  {line}" for line in aligned(everything[:_MAX_ROWS])]
     if len(everything) > _MAX_ROWS:
         lines.append(f"  and {len(everything) - _MAX_ROWS:,} more (--format json lists them all)")
     return lines

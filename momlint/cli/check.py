@@ -33,7 +33,6 @@ if TYPE_CHECKING:
     from momlint.analysers.custom_rules.form import Policy
     from momlint.cache.results import Cache
     from momlint.findings import Report
-    from momlint.lint import Options
     from momlint.report.options import Notes
     from momlint.run.config import FailOnName, FormatName
 
@@ -244,9 +243,3 @@ def exit_code(report: Report, fail_on: FailOnName) -> int:
         return exits.UNDECIDED
     limit = Severity(fail_on).rank
     return exits.FINDINGS if any(severity.rank <= limit for severity in found) else exits.OK
-
-
-def prepared(arguments: Arguments) -> tuple[Options, list[str], list[str]]:
-    """Return the options, the input files and the discovery failures. Raise `UsageError` for invalid arguments."""
-    run = Run(arguments, note_printer(arguments))
-    return run.options, run.files, run.failures

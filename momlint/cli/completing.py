@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import Sequence
 from typing import Any
 
 
@@ -32,5 +32,4 @@ def words(of: str | Sequence[str]) -> dict[str, Any]:
     def complete(incomplete: str) -> list[str]:
         return [word for word in known if word.startswith(incomplete)]
 
-    complete_words: Callable[[str], list[str]] = complete
-    return {"metavar": "|".join(known), "autocompletion": complete_words}
+    return {"metavar": "|".join(known), "autocompletion": complete}

@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 from typing import TYPE_CHECKING, Any
 
+from momlint.base.columns import aligned
 from momlint.base.escaping import printable
 from momlint.cli import exits
 from momlint.cli.console import write
@@ -25,9 +26,7 @@ def show(path: str, named: str | None, form: str) -> int:
         write(json.dumps(values, ensure_ascii=False, indent=2) + "\n")
         return exits.OK
     rows = [(key, _as_toml(value), source) for key, value, source in _rows(settings)]
-    widths = [max(len(row[column]) for row in rows) for column in (0, 1)]
-    lines = [f"{key:{widths[0]}}  {value:{widths[1]}}  {source}".rstrip() for key, value, source in rows]
-    write("".join(printable(line) + "\n" for line in lines))
+    write("".join(printable(line) + "\n" for line in aligned(rows)))
     return exits.OK
 
 

@@ -9,10 +9,10 @@ import sys
 import threading
 import time
 from collections.abc import Iterable, Iterator
-from types import TracebackType
-from typing import NoReturn, Self, TextIO
+from typing import Self, TextIO
 
 from momlint.base.access import MAX_MEGABYTES, MEGABYTE, read_stream, reason
+from momlint.base.errors import UsageError
 from momlint.base.escaping import printable
 from momlint.base.progress import LISTENERS
 from momlint.cli.estimates import Estimate
@@ -33,7 +33,6 @@ def write(text: str, output: str | None = None) -> None:
     # A file name that is not UTF-8 contains lone surrogates. Escape them so that JSON can restore them.
     data = text.encode("utf-8", "backslashreplace")
     if output is not None:
-        from momlint.base.errors import UsageError
         from momlint.base.writing import write_file
 
         try:
@@ -43,7 +42,7 @@ def write(text: str, output: str | None = None) -> None:
             raise UsageError(f"{output}: the report cannot be written: {words}") from error
         return
     if sys.stdout is None:  # the parent process closed it
-        _unwritten("standard output is closed")
+        raise UsageError("the report cannot be written: standard output is closed")
     try:
         with _LINE.hidden():
             if _is_terminal(sys.stdout):
@@ -56,13 +55,7 @@ def write(text: str, output: str | None = None) -> None:
         # Python flushes again at exit. Send that output to the null device.
         os.dup2(os.open(os.devnull, os.O_WRONLY), sys.stdout.fileno())
     except (OSError, ValueError) as error:
-        _unwritten(getattr(error, "strerror", None) or str(error))
-
-
-def _unwritten(why: str) -> NoReturn:
-    from momlint.base.errors import UsageError
-
-    raise UsageError(f"the report cannot be written: {why}")
+        raise UsageError(f"the report cannot be written: {getattr(error, 'strerror', None) or error}") from error
 
 
 def refuse_input(option: str, output: str | None, inputs: Iterable[str]) -> None:
@@ -70,15 +63,11 @@ def refuse_input(option: str, output: str | None, inputs: Iterable[str]) -> None
     if output is None or not os.path.exists(output):
         return
     if any(os.path.realpath(output) == os.path.realpath(file) for file in inputs):
-        from momlint.base.errors import UsageError
-
         raise UsageError(f"{option}: {output} is read by this run and would be overwritten; choose another file")
 
 
 def read_stdin(most: int = MAX_MEGABYTES * MEGABYTE) -> bytes:
     """Read all of standard input. Raise `UsageError` if it is closed, unreadable or longer than `most` bytes."""
-    from momlint.base.errors import UsageError
-
     try:
         if sys.stdin is None:
             raise UsageError("standard input is closed")
@@ -221,9 +210,7 @@ class Progress:
             self._thread.start()
         return self
 
-    def __exit__(
-        self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None
-    ) -> None:
+    def __exit__(self, *_: object) -> None:
         with _LINE.hidden():
             _LINE.active.remove(self)
         if self._live:

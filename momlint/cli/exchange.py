@@ -264,9 +264,10 @@ def graphml(topology: ResolvedTopology) -> str:
     graph: nx.Graph[str] = nx.MultiDiGraph() if directed else nx.MultiGraph()
     names = [_xml(broker.id) for broker in topology.brokers]
     for name, broker in zip(names, topology.brokers, strict=True):
-        graph.add_node(name, **_broker_attributes(broker))
+        texts = {key: _xml(text) for key in BROKER_TEXTS if (text := getattr(broker, key)) is not None}
+        graph.add_node(name, **_attributes(broker, "processing_ms", texts))
     for link in topology.links:
-        attributes = _link_attributes(link)
+        attributes = _attributes(link, "latency_ms", {LINK_ID: _xml(link.id), "cost": float(link.cost)})
         tail, head = names[link.tail], names[link.head]
         graph.add_edge(tail, head, **attributes)
         if directed and not link.one_way:
@@ -277,24 +278,10 @@ def graphml(topology: ResolvedTopology) -> str:
     return stream.getvalue().decode("utf-8").rstrip("\n") + "\n"
 
 
-def _broker_attributes(broker: Broker) -> dict[str, str | float]:
-    found: dict[str, str | float] = {
-        key: _xml(value) for key in BROKER_TEXTS if (value := getattr(broker, key)) is not None
-    }
-    if broker.processing_ms:
-        found["processing_ms"] = float(broker.processing_ms)
-    if broker.availability is not None:
-        found["availability"] = float(broker.availability)
-    return found
-
-
-def _link_attributes(link: Link) -> dict[str, str | float]:
-    found: dict[str, str | float] = {LINK_ID: _xml(link.id), "cost": float(link.cost)}
-    if link.latency_ms:
-        found["latency_ms"] = float(link.latency_ms)
-    if link.availability is not None:
-        found["availability"] = float(link.availability)
-    return found
+def _attributes(element: Broker | Link, delay: str, own: Mapping[str, str | float]) -> dict[str, str | float]:
+    """Add the delay and the availability of a broker or link to its `own` attributes, if it has them."""
+    numbers = {delay: getattr(element, delay) or None, "availability": element.availability}
+    return {**own, **{key: float(number) for key, number in numbers.items() if number is not None}}
 
 
 def _xml(text: str) -> str:

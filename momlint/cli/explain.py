@@ -48,20 +48,16 @@ def page(rule: Rule, width: int) -> str:
     """Format a rule's full description as plain text of `width` columns. Examples are not wrapped."""
     width = max(40, min(width, _WIDEST))
     since = f"since {rule.since}" if rule.since else "custom rule"
-    parts = [
-        f"{rule.code} {rule.id}\n{_wrapped(rule.title, width, '')}{rule.severity.value}, {since}\n",
-        f"Why\n{_wrapped(rule.why, width)}",
-    ]
-    if rule.remedy:
-        parts.append(f"What to do\n{_wrapped(rule.remedy, width)}")
-    if rule.mend:
-        parts.append(f"What `momlint fix` does\n{_wrapped(rule.mend, width)}")
-    if rule.yields_to:
-        parts.append(f"Superseded by\n{_wrapped(yields(rule), width)}")
-    if rule.bad.strip():
-        parts.append(f"Wrong\n{_example(rule, rule.bad)}")
-    if rule.good.strip():
-        parts.append(f"Corrected\n{_example(rule, rule.good)}")
+    parts = [f"{rule.code} {rule.id}\n{_wrapped(rule.title, width, '')}{rule.severity.value}, {since}\n"]
+    texts = {
+        "Why": rule.why,
+        "What to do": rule.remedy,
+        "What `momlint fix` does": rule.mend,
+        "Superseded by": yields(rule) if rule.yields_to else "",
+    }
+    parts += [f"{heading}\n{_wrapped(text, width)}" for heading, text in texts.items() if text]
+    examples = {"Wrong": rule.bad, "Corrected": rule.good}
+    parts += [f"{heading}\n{_example(rule, text)}" for heading, text in examples.items() if text.strip()]
     if rule.url:
         parts.append(f"See {rule.url}\n")
     return "\n".join(parts)

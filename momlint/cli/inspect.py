@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 from collections.abc import Iterator
 
+from momlint.base.columns import aligned
 from momlint.base.escaping import json_printable, printable
 from momlint.base.phrasing import counted
 from momlint.cli import exits
@@ -59,5 +60,4 @@ def _as_text(one: Overview) -> Iterator[str]:
     }
     for noun, rows in tables.items():
         yield f"  {counted(len(rows), noun)}"
-        first, second = (max((len(row[column]) for row in rows), default=0) for column in (0, 1))
-        yield from (f"    {row[0]:{first}}  {row[1]:{second}}  {row[2]}".rstrip() for row in rows)
+        yield from (f"    {line}" for line in aligned(rows))

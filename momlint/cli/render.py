@@ -43,17 +43,22 @@ def render(arguments: Arguments) -> int:
     loaded = topologies.load(arguments.path, arguments.topology, arguments.reading, section=section)
     assert loaded.topology is not None
     refuse_input("--output", arguments.output, [source.file for source in loaded.sources])
-    if arguments.to == "cub":
-        write(_cub(loaded), arguments.output)
-        return exits.OK
-    if arguments.to != "graphml" and loaded.content:
-        raise UsageError(f"--to {arguments.to} does not apply to links that select messages by their content")
-    if arguments.to != "graphml" and loaded.topology.protocol == "relay":
-        write(_bridged(loaded, arguments), arguments.output)
-        return exits.OK
-    make = {"smv": _smv, "smt2": _smt2, "graphml": _graphml}[arguments.to]
-    write(make(loaded.topology, arguments), arguments.output)
+    write(_text(loaded, loaded.topology, arguments), arguments.output)
     return exits.OK
+
+
+def _text(loaded: LoadedTopology, topology: Topology, arguments: Arguments) -> str:
+    if arguments.to == "cub":
+        return _cub(loaded)
+    if arguments.to == "graphml":
+        from momlint.cli.exchange import graphml
+
+        return graphml(topology)
+    if loaded.content:
+        raise UsageError(f"--to {arguments.to} does not apply to links that select messages by their content")
+    if topology.protocol == "relay":
+        return _bridged(loaded, arguments)
+    return (_smv if arguments.to == "smv" else _smt2)(topology, arguments)
 
 
 def _reject_unused_options(arguments: Arguments) -> None:
@@ -124,13 +129,6 @@ def _smv(topology: Topology, arguments: Arguments) -> str:
     if arguments.model == "addresses":
         return render_addresses(overlay, names, all_pairs=arguments.all_pairs)
     return render_overlay(overlay, names, literal=arguments.literal, all_pairs=arguments.all_pairs, specs=specs)
-
-
-def _graphml(topology: Topology, arguments: Arguments) -> str:
-    del arguments  # none of the options has an effect
-    from momlint.cli.exchange import graphml
-
-    return graphml(topology)
 
 
 def _smt2(topology: Topology, arguments: Arguments) -> str:

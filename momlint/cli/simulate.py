@@ -2,8 +2,7 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass, field
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, NamedTuple
 
 from momlint.base.access import reason
 from momlint.base.errors import UsageError
@@ -27,8 +26,7 @@ MAX_RUNS = 100_000
 LATEST = 1e9
 
 
-@dataclass(frozen=True, slots=True)
-class Arguments:
+class Arguments(NamedTuple):
     """The arguments of ``momlint simulate``."""
 
     path: str
@@ -47,7 +45,7 @@ class Arguments:
     jobs: str | None = None
     spark: str | None = None
     topology: str | None = None
-    reading: Reading = field(default_factory=Reading)
+    reading: Reading = Reading()
 
 
 def simulate(arguments: Arguments) -> int:

@@ -6,9 +6,10 @@ import os
 
 from momlint.base.errors import UsageError
 from momlint.cli import exits
-from momlint.cli.check import prepared
 from momlint.cli.console import Progress, complain, write
+from momlint.cli.outputs import note_printer
 from momlint.run.arguments import Arguments
+from momlint.run.checking import Run
 
 #: The initial content of a new file.
 _START = "momlint: 1\nname: {name}\nbrokers:\n  a:\nrouting: {{protocol: shortest-path}}\n"
@@ -22,7 +23,8 @@ def studio(arguments: Arguments, port: int, *, opens: bool) -> int:
     (path,) = arguments.paths
     is_new = path.endswith((".yaml", ".yml")) and not os.path.lexists(path)
     with Progress(not arguments.quiet):
-        options, files, failures = prepared(arguments)
+        run = Run(arguments, note_printer(arguments))
+        options, files, failures = run.options, run.files, run.failures
     if is_new:
         parent = os.path.dirname(path) or os.curdir
         if not os.path.isdir(parent):

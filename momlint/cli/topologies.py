@@ -174,21 +174,22 @@ def _choose(loaded: Sequence[LoadedTopology], name: str | None, file: str) -> Lo
     return loaded[names.index(name)]
 
 
+def index_of(name: str, names: Sequence[str], option: str, noun: str) -> int:
+    """Return the index of the name that `option` gives. Raise `UsageError` if it is unknown."""
+    if name not in names:
+        raise UsageError(f"{option}: there is no {noun} `{name}`{candidates(name, names)}")
+    return names.index(name)
+
+
 def broker(topology: ResolvedTopology, name: str, option: str) -> int:
     """Return the index of the broker called `name`. Raise `UsageError` if there is none."""
-    names = [one.id for one in topology.brokers]
-    if name not in names:
-        raise UsageError(f"{option}: there is no broker `{name}`{candidates(name, names)}")
-    return names.index(name)
+    return index_of(name, [broker.id for broker in topology.brokers], option, "broker")
 
 
 def colour(topology: ResolvedTopology, name: str | None) -> int:
     """Return the index of the colour called `name`, or 0 without a name. Raise `UsageError` if it is unknown."""
     if name is None:
         return 0
-    names = [one.name for one in topology.colours]
     if not topology.colours_declared:
         raise UsageError("--scenario: this topology declares no failure scenarios")
-    if name not in names:
-        raise UsageError(f"--scenario: there is no scenario `{name}`{candidates(name, names)}")
-    return names.index(name)
+    return index_of(name, [scenario.name for scenario in topology.colours], "--scenario", "scenario")

@@ -10,7 +10,6 @@ from momlint.base.phrasing import arrow, joined
 from momlint.cli import exits, topologies
 from momlint.cli.console import columns
 from momlint.cli.query import Arguments, Query
-from momlint.report.masking import mask_lines
 
 if TYPE_CHECKING:
     from momlint.analysers.routed.overlay.following import Walk
@@ -70,8 +69,7 @@ def _scenario(topology: Topology, colour: str | None, fail: Sequence[str]) -> tu
         raise UsageError("--scenario and --fail both select a failure scenario; choose one")
     names = [*(one.id for one in topology.brokers), *(one.id for one in topology.links)]
     for name in fail:
-        if name not in names:
-            raise UsageError(f"--fail: there is no broker or link `{name}`{topologies.candidates(name, names)}")
+        topologies.index_of(name, names, "--fail", "broker or link")
     links = tuple(number for number, one in enumerate(topology.links) if one.id in fail)
     brokers = tuple(number for number, one in enumerate(topology.brokers) if one.id in fail)
     for number, one in enumerate(topology.colours):
@@ -87,7 +85,9 @@ def _hops(
 ) -> list[str]:
     """Format one line per hop: the brokers, the link, and the location and text of the routing entry."""
     from momlint.analysers.routed.overlay.form import NO_HOP, NO_ROW
+    from momlint.analysers.routed.why.lines import Lines
 
+    lines = Lines(loaded, topology)
     stops = [*taken.brokers, taken.refused] if taken.refused != NO_HOP else list(taken.brokers)
     table = []
     for tail, head, row in zip(stops, stops[1:], taken.rows, strict=False):
@@ -98,7 +98,8 @@ def _hops(
         if row == NO_ROW:
             table.append((*hop, "shortest path", ""))
         else:
-            table.append((*hop, *_row(loaded, topology, row, goal)))
+            line = lines.row(row, goal)
+            table.append((*hop, line.location, line.text))
     widths = [max((len(line[column]) for line in table), default=0) for column in (0, 1, 2)]
     # Shorten the entry's text so that the terminal does not wrap the line.
     width = columns()
@@ -122,15 +123,3 @@ def _link(topology: Topology, overlay: Overlay, scenario: int, tail: int, head: 
 
     link, _ = link_of(overlay, scenario, tail, head)
     return "no link" if link < 0 else f"link {topology.links[link].id}"
-
-
-def _row(loaded: LoadedTopology, topology: Topology, row: int, goal: int) -> tuple[str, str]:
-    """Return the ``file:line:column`` and the source text of the routing entry for `goal`."""
-    if topology.recovery_rows is not None:
-        place = topology.recovery_rows[row].place
-    else:
-        place = topology.table_rows[row].destination_place(goal)
-    file, span, _ = loaded.locate(place)
-    lines = next((one.lines for one in loaded.sources if one.file == file), [])
-    text = mask_lines(lines)[span.start.line - 1].strip() if span.start.line <= len(lines) else ""
-    return f"{file}:{span.start.line}:{span.start.column}", text

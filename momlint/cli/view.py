@@ -9,7 +9,7 @@ from momlint.base.phrasing import counted
 from momlint.cli import exits
 from momlint.cli.console import Progress, complain, read_stdin, refuse_input, write
 from momlint.cli.outputs import note_printer
-from momlint.cli.topologies import candidates
+from momlint.cli.topologies import index_of
 from momlint.inputs import discover
 from momlint.run.arguments import Arguments
 from momlint.run.checking import Run
@@ -84,20 +84,15 @@ def _chosen(pictures: list[Picture], drawing: Drawing) -> Picture:
 def _state(picture: Picture, colour: str | None) -> int:
     if colour is None:
         return 0
-    names = [state.name for state in picture.states if state.kind == "colour"]
-    if colour not in names:
-        raise UsageError(f"--scenario: there is no scenario `{colour}`{candidates(colour, names)}")
-    return next(i for i, state in enumerate(picture.states) if state.kind == "colour" and state.name == colour)
+    numbers = [number for number, state in enumerate(picture.states) if state.kind == "colour"]
+    return numbers[index_of(colour, [picture.states[number].name for number in numbers], "--scenario", "scenario")]
 
 
 def _way(picture: Picture, state: int, drawing: Drawing) -> Way | None:
     if drawing.source is None or drawing.dest is None:
         return None
     names = [broker.id for broker in picture.brokers]
-    for option, name in (("--from", drawing.source), ("--to", drawing.dest)):
-        if name not in names:
-            raise UsageError(f"{option}: there is no broker `{name}`{candidates(name, names)}")
-    tail, head = names.index(drawing.source), names.index(drawing.dest)
+    tail, head = index_of(drawing.source, names, "--from", "broker"), index_of(drawing.dest, names, "--to", "broker")
     for pair in picture.pairs:
         if (pair.tail, pair.head) == (tail, head):
             fare = pair.others.get(state, pair.usual)

@@ -10,6 +10,7 @@ import os
 import time
 from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
+from pathlib import Path
 from typing import NoReturn, TypeAlias
 
 from momlint.base.access import CONFIGURATIONS
@@ -49,27 +50,19 @@ class Watched:
 
     def _configurations(self) -> Iterator[str]:
         """Yield every path at which a configuration file would apply, whether or not it exists."""
-        folder = os.path.abspath(self.paths[0])
-        while True:
-            yield from (os.path.join(folder, name) for name in CONFIGURATIONS)
-            parent = os.path.dirname(folder)
-            if parent == folder:
-                return
-            folder = parent
+        start = Path(os.path.abspath(self.paths[0]))
+        return (str(folder / name) for folder in (start, *start.parents) for name in CONFIGURATIONS)
 
-    def _names(self, folder: str) -> Iterator[tuple[str, Seen]]:
+    def _names(self, folder: str, *, with_inner: bool = True) -> Iterator[tuple[str, Seen]]:
         try:
             entries = [entry for entry in os.scandir(folder) if self._is_relevant(entry)]
-            inner = sorted(entry.path for entry in entries if entry.is_dir())[:_MAX_FOLDERS]
+            inner = sorted(entry.path for entry in entries if entry.is_dir())[:_MAX_FOLDERS] if with_inner else []
         except OSError:
             yield folder + os.sep, None
             return
         yield folder + os.sep, tuple(sorted(entry.name for entry in entries))
         for name in inner:
-            try:
-                yield name + os.sep, tuple(sorted(entry.name for entry in os.scandir(name) if self._is_relevant(entry)))
-            except OSError:
-                yield name + os.sep, None
+            yield from self._names(name, with_inner=False)
 
     def _is_relevant(self, entry: os.DirEntry[str]) -> bool:
         """Return whether to watch a folder entry. Hidden files, temporary files and reports are ignored."""

@@ -81,7 +81,7 @@ def _as_text(found: Answer) -> Iterator[str]:
 def _listed(lines: Iterable[Line]) -> list[str]:
     """Format source lines in columns: location, name and text, followed by any suggested change."""
     entries = list(lines)
-    places = [f"{one.file}:{one.span.start.line}:{one.span.start.column}" for one in entries]
+    places = [line.location for line in entries]
     widths = max(map(len, places)), max(len(one.name) for one in entries)
     listed = []
     for place, one in zip(places, entries, strict=True):

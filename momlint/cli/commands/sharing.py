@@ -7,6 +7,7 @@ from functools import wraps
 from inspect import Parameter, Signature, signature
 from typing import Any, Final
 
+from momlint.base.loading import load
 from momlint.cli.commands import options
 from momlint.run.reading import Reading
 
@@ -34,16 +35,18 @@ READING: Final = Reading._fields
 PLACEHOLDERS: Final = ("var", "var_file", "render", "values")
 
 
-def takes(*names: str) -> Callable[[Callable[..., None]], Callable[..., None]]:
+def takes(
+    *names: str, record: str = "momlint.run.arguments:Arguments"
+) -> Callable[[Callable[..., None]], Callable[..., None]]:
     """Return a decorator that adds the named shared options after a command's own.
 
     The command's first parameter is not an option. It is called `reading` or `arguments`, and receives a `Reading` or
-    an `Arguments` with the value of each option that has the name of a field.
+    a `record` with the value of each option that has the name of a field. A field `reading` gets the `Reading`.
     """
 
     def decorate(command: Callable[..., None]) -> Callable[..., None]:
         # `Arguments` is slow to import, so only a command that runs loads it.
-        record, *own = signature(command, locals={"Arguments": Any}, eval_str=True).parameters.values()
+        first, *own = signature(command, locals={"Arguments": Any}, eval_str=True).parameters.values()
         shared = [
             Parameter(name, Parameter.KEYWORD_ONLY, annotation=_SHARED[name][0], default=_SHARED[name][1])
             for name in names
@@ -51,7 +54,7 @@ def takes(*names: str) -> Callable[[Callable[..., None]], Callable[..., None]]:
 
         @wraps(command)
         def run(**given: Any) -> None:
-            command(_record(record.name, given), *(given[parameter.name] for parameter in own))
+            command(_record(first.name, record, given), *(given[parameter.name] for parameter in own))
 
         run.__signature__ = Signature([*own, *shared])  # type: ignore[attr-defined]
         run.__annotations__ = {parameter.name: parameter.annotation for parameter in (*own, *shared)}
@@ -60,10 +63,10 @@ def takes(*names: str) -> Callable[[Callable[..., None]], Callable[..., None]]:
     return decorate
 
 
-def _record(name: str, given: Mapping[str, Any]) -> object:
-    values = {key: value for key, value in given.items() if value is not None}
+def _record(name: str, record: str, given: Mapping[str, Any]) -> object:
+    values = {"paths": (), **{key: value for key, value in given.items() if value is not None}}
+    values["reading"] = Reading(**{key: values[key] for key in Reading._fields if key in values})
     if name == "reading":
-        return Reading(**{key: values[key] for key in Reading._fields if key in values})
-    from momlint.run.arguments import Arguments
-
-    return Arguments(())._replace(**{key: values[key] for key in Arguments._fields if key in values})
+        return values["reading"]
+    kind = load(record)
+    return kind(**{key: values[key] for key in kind._fields if key in values})

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Annotated
+from typing import TYPE_CHECKING, Annotated
 
 import typer
 
@@ -14,12 +14,14 @@ from momlint.cli.commands.options import (
 )
 from momlint.cli.commands.sharing import READING, takes
 from momlint.cli.completing import words
-from momlint.run.reading import Reading
+
+if TYPE_CHECKING:
+    from momlint.cli.simulate import Arguments
 
 
-@takes(*READING)
+@takes(*READING, record="momlint.cli.simulate:Arguments")
 def simulate(
-    reading: Reading,
+    arguments: Arguments,
     path: TopologyPath,
     script: Annotated[
         str | None, typer.Option(metavar="FILE", help="A script of client actions and broker crashes.")
@@ -59,29 +61,6 @@ def simulate(
 
     Exit codes: 0 success; 1 errors in the script; 2 invalid usage or a topology that cannot be simulated.
     """
-    from momlint.cli.simulate import Arguments
     from momlint.cli.simulate import simulate as run_simulate
 
-    raise typer.Exit(
-        run_simulate(
-            Arguments(
-                path,
-                script,
-                failures,
-                protocol,
-                until,
-                policy,
-                all_policies,
-                seed,
-                runs,
-                form,
-                log,
-                output,
-                plot,
-                jobs,
-                spark,
-                topology,
-                reading,
-            )
-        )
-    )
+    raise typer.Exit(run_simulate(arguments))

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import time
 from itertools import pairwise
+from operator import attrgetter
 from typing import Literal, TypeAlias
 
 from momlint.analysers.routed.why import graph
@@ -13,13 +14,13 @@ from momlint.analysers.routed.why.question import Question
 from momlint.base.errors import InternalError
 from momlint.base.phrasing import joined
 from momlint.base.records import dataclass
-from momlint.findings import Position
 from momlint.solving.limits import SolverLimits
 from momlint.topology.load import LoadedTopology
 
 Engine: TypeAlias = Literal["auto", "graph", "smt"]
 #: The z3 resource limit per query.
 _RLIMIT = 200_000_000
+_order = attrgetter("order")
 
 
 @dataclass(frozen=True, slots=True)
@@ -68,10 +69,6 @@ def lines_of(lines: Lines, question: Question, needed: Dependencies) -> tuple[Li
     result = [lines.row(row, question.dest) for row in needed.rows] + [lines.link(link) for link in needed.links]
     colour = lines.colour(question.colour)
     return tuple(sorted([*result, *([colour] if colour is not None else [])], key=_order))
-
-
-def _order(line: Line) -> tuple[str, Position, str, str]:
-    return line.order
 
 
 def _checked_dependencies(question: Question, engine: Engine, seconds: float) -> Dependencies:

@@ -18,6 +18,7 @@ from momlint.analysers.routed.overlay.tables import NEVER, count_hops, next_hops
 from momlint.analysers.routed.recovery.implied import implied_failures
 from momlint.analysers.routed.why.lines import Line, Lines
 from momlint.analysers.routed.why.question import Question, basis, live_links, overlay_without, reaches
+from momlint.base.columns import aligned
 from momlint.base.records import dataclass
 from momlint.findings import Section
 
@@ -192,20 +193,13 @@ def _table(lines: Iterable[tuple[Line, bool]]) -> Iterator[tuple[str, dict[str, 
 
 
 def _report_lines(table: Iterable[tuple[str, dict[str, list[int]]]], idle: list[Line]) -> Iterator[str]:
-    cells = [("file", "routes", "links", "scenarios")]
-    for file, counts in table:
-        cells.append((file, *(_share(*counts[kind]) for kind in _KINDS)))  # type: ignore[arg-type]
-    widths = [max(len(cell[column]) for cell in cells) for column in range(4)]
-    for cell in cells:
-        yield "  ".join(f"{word:<{width}}" for word, width in zip(cell, widths, strict=True)).rstrip()
+    shares = ((file, *(_share(*counts[kind]) for kind in _KINDS)) for file, counts in table)
+    yield from aligned([("file", "routes", "links", "scenarios"), *shares])
     if not idle:
         yield "every line is used by a proof"
         return
     yield "no proof depends on:"
-    places = [f"{line.file}:{line.span.start.line}:{line.span.start.column}" for line in idle[:_MOST]]
-    width, other = max(map(len, places)), max(len(line.name) for line in idle[:_MOST])
-    for place, line in zip(places, idle, strict=False):
-        yield f"  {place:{width}}  {line.name:{other}}  {line.text}".rstrip()
+    yield from (f"  {row}" for row in aligned([(line.location, line.name, line.text) for line in idle[:_MOST]]))
     if len(idle) > _MOST:
         yield f"  and {len(idle) - _MOST:,} more; --format json has them all"
 

@@ -6,6 +6,7 @@ from typing import TYPE_CHECKING, Any, Literal, TypeAlias
 
 from momlint.base.records import dataclass
 from momlint.findings import Place, Position, Span
+from momlint.report.json import span_object
 from momlint.report.masking import mask_lines
 
 if TYPE_CHECKING:
@@ -33,18 +34,19 @@ class Line:
 
     def plain(self) -> dict[str, Any]:
         """Return the line as a JSON-compatible dictionary."""
-        start, end = self.span
         return {
             "kind": self.kind,
             "name": self.name,
             "file": self.file,
-            "span": {
-                "start": {"line": start.line, "column": start.column},
-                "end": {"line": end.line, "column": end.column},
-            },
+            "span": span_object(self.span),
             "text": self.text,
             **({"change": self.change} if self.change else {}),
         }
+
+    @property
+    def location(self) -> str:
+        """Return ``file:line:column``."""
+        return f"{self.file}:{self.span.start.line}:{self.span.start.column}"
 
     @property
     def order(self) -> tuple[str, Position, str, str]:
