@@ -8,7 +8,8 @@ from __future__ import annotations
 
 import functools
 import re
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
+from itertools import chain
 from typing import TYPE_CHECKING, Any, Literal, NamedTuple
 
 from momlint.fixing.refactor.names import BROKER_ROUTES, COLOUR_ROUTES, FAILING_ROUTES, TOPIC_ROUTES, Route, scalars
@@ -24,6 +25,10 @@ _MARK = "momlint-cursor-7f3a"
 _WORD = re.compile(r"[^\s,\[\]{}\"'#&*!|>%@`]*\Z")
 #: The start of a comment, in which nothing is completed.
 _COMMENT = re.compile(r"(?:^|\s)#")
+
+
+#: Where each field of `Names` is declared.
+_DECLARATIONS = (("brokers", "@"), ("topics", "@"), ("links", "*", "id"), ("failures", "colours", "@"), ("groups", "@"))
 
 
 class Offer(NamedTuple):
@@ -45,21 +50,15 @@ class Names(NamedTuple):
     colours: Sequence[str] = ()
     groups: Sequence[str] = ()
 
-    def and_those_of(self, root: Node) -> Names:
-        """Return these names plus those declared under `root`. Only links with an explicit id are added."""
-        routes = (
-            ("brokers", "@"),
-            ("topics", "@"),
-            ("links", "*", "id"),
-            ("failures", "colours", "@"),
-            ("groups", "@"),
-        )
-        return Names(
-            *(
-                [one for one in dict.fromkeys([*known, *(node.text for node in scalars(root, route))]) if one != _MARK]
-                for known, route in zip(self, routes, strict=True)
-            )
-        )
+    @classmethod
+    def under(cls, root: Node) -> Names:
+        """Return the names declared under `root`. Only links with an explicit id count."""
+        return cls(*([node.text for node in scalars(root, route) if node.text != _MARK] for route in _DECLARATIONS))
+
+    @classmethod
+    def union(cls, several: Iterable[Names]) -> Names:
+        """Return each name once, in order of first occurrence."""
+        return cls(*([*dict.fromkeys(chain(*lists))] for lists in zip(*several, strict=True)))
 
 
 class Cursor(NamedTuple):
@@ -83,7 +82,7 @@ def offers(before: str, names: Names) -> list[Offer]:
     word = word_before(before)
     found: dict[str, Offer] = {}
     for cursor, root in cursors(before[: len(before) - len(word)]):
-        known = names.and_those_of(root)
+        known = Names.union([names, Names.under(root)])
         for offer in (*_keys(cursor), *_values(cursor, known)):
             found.setdefault(offer.label, offer)
     return list(found.values())
@@ -111,15 +110,8 @@ def cursors(before: str) -> Iterator[tuple[Cursor, Node]]:
 
 def names_in(loaded: LoadedTopology) -> Names:
     """Return the names declared in the readable parts of a topology."""
-    roots = [document.root for _, document in loaded.documents if document.root is not None]
-
-    def all_of(*route: str) -> list[str]:
-        return list(dict.fromkeys(node.text for root in roots for node in scalars(root, route)))
-
-    links = [one.id for one in loaded.topology.links] if loaded.topology is not None else []
-    return Names(
-        all_of("brokers", "@"), all_of("topics", "@"), links, all_of("failures", "colours", "@"), all_of("groups", "@")
-    )
+    names = Names.union(Names.under(document.root) for _, document in loaded.documents if document.root is not None)
+    return names._replace(links=[link.id for link in loaded.topology.links] if loaded.topology is not None else [])
 
 
 # Cursor position

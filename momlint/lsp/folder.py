@@ -112,14 +112,10 @@ class Folder:
 
     def text(self, file: str, encoding: str = "utf-16") -> Text | None:
         """Return the current text of a file, or None if it is unreadable."""
-        found = self.texts.get(file)
-        if found is not None:
-            return found
         try:
-            data = self.options(file).access(file).read(file)
+            return self.texts.get(file) or Text(self.read(file).decode("utf-8", "replace"), encoding)
         except (OSError, ValueError):
             return None
-        return Text(data.decode("utf-8", "replace"), encoding)
 
     def given(self) -> dict[str, bytes]:
         """Return the contents of all open documents by file name."""

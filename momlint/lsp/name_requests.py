@@ -126,37 +126,28 @@ class NameRequests:
         here = text.spot(text.place(spot))
         word = Text(word_before(before), self._editor.encoding)
         start = Spot(here.line, here.unit - word.spot_of_end().unit)
-        items = []
-        for offer in offers(before, self._names_for(file)):
-            items.append(
-                lsp.CompletionItem(
-                    offer.label,
-                    kind=_OFFERED[offer.kind],
-                    detail=offer.detail or None,
-                    documentation=offer.documentation or None,
-                    text_edit=lsp.TextEdit(range_of(Stretch(start, here)), offer.insert),
-                )
+        items = [
+            lsp.CompletionItem(
+                offer.label,
+                kind=_OFFERED[offer.kind],
+                detail=offer.detail or None,
+                documentation=offer.documentation or None,
+                text_edit=lsp.TextEdit(range_of(Stretch(start, here)), offer.insert),
             )
+            for offer in offers(before, self._names_for(file))
+        ]
         return lsp.CompletionList(False, items)
 
     def _names_for(self, file: str) -> Names:
         """Return the names declared in a file's topologies. Use the last known names while the text is invalid."""
-        merged: list[dict[str, None]] = [{} for _ in Names._fields]
-        for unit in self._folder.units(file) or [unit for unit in self.known if unit == file]:
+        units = self._folder.units(file) or [unit for unit in self.known if unit == file]
+        for unit in units:
             self.learn_names(unit)
-            for into, names in zip(merged, self.known.get(unit, Names()), strict=True):
-                into.update(dict.fromkeys(names))
-        return Names(*map(list, merged))
+        return Names.union(self.known[unit] for unit in units)
 
     def learn_names(self, unit: Unit) -> None:
         """Remember the names that an input declares, unless its text is too broken to show any broker."""
-        found = [names_in(loaded) for loaded in self._topologies(unit)]
-        names = Names(
-            *(
-                list(dict.fromkeys(name for declared in found for name in declared[i]))
-                for i in range(len(Names._fields))
-            )
-        )
+        names = Names.union(map(names_in, self._topologies(unit)))
         if names.brokers or unit not in self.known:
             self.known[unit] = names
 

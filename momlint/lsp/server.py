@@ -96,9 +96,9 @@ class Server:
         feature(lsp.SHUTDOWN)(self._shutting_down)
         feature(lsp.TEXT_DOCUMENT_DID_OPEN)(self._did_open)
         feature(lsp.TEXT_DOCUMENT_DID_CHANGE)(self._did_change)
-        feature(lsp.TEXT_DOCUMENT_DID_SAVE)(self._did_save)
+        feature(lsp.TEXT_DOCUMENT_DID_SAVE)(self._reread)
         feature(lsp.TEXT_DOCUMENT_DID_CLOSE)(self._did_close)
-        feature(lsp.WORKSPACE_DID_CHANGE_WATCHED_FILES)(self._did_change_files)
+        feature(lsp.WORKSPACE_DID_CHANGE_WATCHED_FILES)(self._reread)
         feature(lsp.TEXT_DOCUMENT_HOVER)(self._hover)
         feature(lsp.TEXT_DOCUMENT_DEFINITION)(self._names.definition)
         feature(lsp.TEXT_DOCUMENT_REFERENCES)(self._names.references)
@@ -152,13 +152,7 @@ class Server:
         self._dirty.add(file)
         self._check_soon(PAUSE)
 
-    def _did_save(self, _: lsp.DidSaveTextDocumentParams) -> None:
-        self._reread()
-
-    def _did_change_files(self, _: lsp.DidChangeWatchedFilesParams) -> None:
-        self._reread()
-
-    def _reread(self) -> None:
+    def _reread(self, _: object) -> None:
         self._folder.forget()
         self._sent = {}
         self._dirty.update(self._folder.texts)
@@ -367,10 +361,7 @@ class Server:
     ) -> list[lsp.CodeAction]:
         if not fix.contents:
             return []
-        by_file = {}
-        for name, data in fix.contents.items():
-            text = self._editor.text(name)
-            by_file[name] = text.edits(data.decode("utf-8"))
+        by_file = {name: self._editor.text(name).edits(data.decode("utf-8")) for name, data in fix.contents.items()}
         edit = self._editor.edit(by_file)
         actions = []
         gone = [one for one in here if one in fix.gone]

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import difflib
 from collections.abc import Sequence
+from itertools import pairwise
 from typing import NamedTuple
 
 from momlint.findings import Position, Span
@@ -113,10 +114,5 @@ class Text:
 
 
 def _with_ends(text: str) -> Sequence[str]:
-    lines, start = [], 0
-    for match in LINE_BREAK.finditer(text):
-        lines.append(text[start : match.end()])
-        start = match.end()
-    if start < len(text):
-        lines.append(text[start:])
-    return lines
+    starts = [0, *(match.end() for match in LINE_BREAK.finditer(text)), len(text)]
+    return [text[start:end] for start, end in pairwise(starts) if start < end]

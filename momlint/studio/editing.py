@@ -15,7 +15,7 @@ from momlint.findings import Place
 from momlint.source.editing import with_section
 from momlint.source.nodes import MappingEntry, MappingNode, Node, ScalarNode, SequenceNode
 from momlint.source.patching import Patches, Unpatchable, has_comment
-from momlint.studio.attributes import filter_attributes, flow, list_of
+from momlint.studio.attributes import filter_attributes, flow, list_of, names_of
 from momlint.studio.removing import Naming, Removal, has_id
 from momlint.topology.rewriting import route_of
 
@@ -34,6 +34,11 @@ class Editing:
         self.loaded = loaded
         self.topology: Topology = loaded.topology
         self._read = read
+        self._names = {
+            "broker": [broker.id for broker in self.topology.brokers],
+            "link": [link.id for link in self.topology.links],
+            "topic": [topic.name for topic in self.topology.topics],
+        }
         self._files: dict[str, Patches] = {}
         self._sections: list[tuple[int, str, str]] = []
         # Items and entries to remove or add, by the key path of their list or mapping.
@@ -76,18 +81,13 @@ class Editing:
 
     def add_broker(self, name: str, attributes: Mapping[str, str | None]) -> None:
         """Add a broker. Attribute values are YAML text, and None omits an attribute."""
-        self._is_new(name, [one.id for one in self.topology.brokers], "broker")
+        self._is_new(name, "broker")
         self._append("brokers", name, flow(attributes))
 
     def add_link(self, tail: str, head: str, name: str, attributes: Mapping[str, str | None], *, one_way: bool) -> None:
         """Add a link between two brokers. An empty `name` omits its id."""
-        for one in (tail, head):
-            self._is_known(one)
-        if tail == head:
-            raise Unpatchable("a link must connect two different brokers")
-        called = name or f"{tail}{'->' if one_way else '--'}{head}"
-        self._is_new(called, [one.id for one in self.topology.links], "link")
-        ends = {"from": yaml_name(tail), "to": yaml_name(head)} if one_way else {"between": _both(tail, head)}
+        self._is_new(self._link_name(name, tail, head, one_way=one_way), "link")
+        ends = _ends(tail, head, one_way=one_way)
         self._append("links", None, flow({"id": yaml_name(name) if name else None, **ends, **attributes}))
 
     def add_topic(
@@ -98,34 +98,32 @@ class Editing:
         attributes: Mapping[str, str | None] | None = None,
     ) -> None:
         """Add a topic. Attribute values are YAML text, and None omits an attribute."""
-        self._is_new(name, [one.name for one in self.topology.topics], "topic")
+        self._is_new(name, "topic")
         for one in (*publishers, *subscribers):
-            self._is_known(one)
-        ends = {"publishers": f"[{_names(publishers)}]", "subscribers": f"[{_names(subscribers)}]"}
+            self._number(one, "broker")
+        ends = {"publishers": names_of(publishers), "subscribers": names_of(subscribers)}
         self._append("topics", name, flow({**ends, **(attributes or {})}))
 
     def add_interest(self, section: str, broker: str, pattern: str) -> None:
         """Add an entry to the ``subscriptions`` or ``publications`` of a bridged topology."""
-        self._is_known(broker)
-        if not pattern:
-            raise Unpatchable("a filter cannot be empty")
+        self._check_interest(broker, pattern)
         self._append(section, None, f"{{at: {yaml_name(broker)}, filter: {yaml_name(pattern)}}}")
 
     # -- changes -------------------------------------------------------------------------------------------------------
 
     def change_broker(self, name: str, attributes: Mapping[str, str | None]) -> None:
         """Set the attributes of a broker. Values are YAML text, and None removes an attribute."""
-        broker = self.topology.brokers[self._broker(name)]
+        broker = self.topology.brokers[self._number(name, "broker")]
         self._set(broker.place, attributes)
 
     def change_topic(
         self, name: str, publishers: Sequence[str], subscribers: Sequence[str], attributes: Mapping[str, str | None]
     ) -> None:
         """Set the publishers, subscribers and attributes of a topic."""
-        topic = self.topology.topics[self._topic(name)]
+        topic = self.topology.topics[self._number(name, "topic")]
         for one in (*publishers, *subscribers):
-            self._is_known(one)
-        names = [broker.id for broker in self.topology.brokers]
+            self._number(one, "broker")
+        names = self._names["broker"]
         values = dict(attributes)
         for key, wanted, known in (
             ("publishers", publishers, topic.publishers),
@@ -133,23 +131,19 @@ class Editing:
         ):
             before = [names[one] for one in known]
             if list(wanted) != before and not self._change_names(topic.place, key, before, wanted):
-                values[key] = f"[{_names(wanted)}]" if wanted else None
+                values[key] = names_of(wanted) if wanted else None
         self._set(topic.place, values)
 
     def change_link(
         self, name: str, new: str, tail: str, head: str, attributes: Mapping[str, str | None], *, one_way: bool
     ) -> None:
         """Set the ends, id and attributes of a link, and update references to it. An empty `new` removes the id."""
-        number = self._link(name)
+        number = self._number(name, "link")
         link = self.topology.links[number]
-        names = [broker.id for broker in self.topology.brokers]
-        for one in (tail, head):
-            self._is_known(one)
-        if tail == head:
-            raise Unpatchable("a link must connect two different brokers")
-        called = new or f"{tail}{'->' if one_way else '--'}{head}"
+        names = self._names["broker"]
+        called = self._link_name(new, tail, head, one_way=one_way)
         if called != name:
-            self._is_new(called, [one.id for one in self.topology.links], "link")
+            self._is_new(called, "link")
         values = dict(attributes)
         if new != (name if has_id(self.loaded, link) else ""):
             values["id"] = yaml_name(new) if new else None
@@ -167,7 +161,7 @@ class Editing:
 
         Only the attributes that differ are rewritten.
         """
-        link = self.topology.links[self._link(name)]
+        link = self.topology.links[self._number(name, "link")]
         document, path = route_of(link.place)
         route = (*path, "topics")
         node = self.loaded.documents[document][1].find(route)
@@ -199,9 +193,7 @@ class Editing:
 
     def change_interest(self, section: str, number: int, broker: str, pattern: str) -> None:
         """Set the broker and filter of a subscription or publication."""
-        self._is_known(broker)
-        if not pattern:
-            raise Unpatchable("a filter cannot be empty")
+        self._check_interest(broker, pattern)
         interest = self._interests(section, number)
         attributes: dict[str, str | None] = {}
         if self.topology.brokers[interest.broker].id != broker:
@@ -214,15 +206,15 @@ class Editing:
 
     def remove_link(self, name: str) -> list[str]:
         """Remove a link and all references to it. Return descriptions of what else was removed."""
-        return self._remove(lambda removal: removal.link(self._link(name)))
+        return self._remove(lambda removal: removal.link(self._number(name, "link")))
 
     def remove_topic(self, name: str) -> list[str]:
         """Remove a topic and all references to it. Return descriptions of what else was removed."""
-        return self._remove(lambda removal: removal.topic(self._topic(name)))
+        return self._remove(lambda removal: removal.topic(self._number(name, "topic")))
 
     def remove_broker(self, name: str) -> list[str]:
         """Remove a broker, its links and all references to them. Return descriptions of what else was removed."""
-        return self._remove(lambda removal: removal.broker(self._broker(name)))
+        return self._remove(lambda removal: removal.broker(self._number(name, "broker")))
 
     def remove_interest(self, section: str, number: int) -> list[str]:
         """Remove a subscription or publication."""
@@ -232,11 +224,7 @@ class Editing:
     def remove_specifications(self, numbers: Sequence[int]) -> list[str]:
         """Remove the specifications with these indices, and return a description of the removal."""
 
-        def take(removal: Removal) -> None:
-            for number in numbers:
-                removal.specification(number)
-
-        return self._remove(take)
+        return self._remove(lambda removal: removal.specifications(numbers))
 
     # -- helpers -------------------------------------------------------------------------------------------------------
 
@@ -249,22 +237,6 @@ class Editing:
         self._emptied |= removal.emptied
         return removal.words()
 
-    def _broker(self, name: str) -> int:
-        self._is_known(name)
-        return [one.id for one in self.topology.brokers].index(name)
-
-    def _link(self, name: str) -> int:
-        names = [one.id for one in self.topology.links]
-        if name not in names:
-            raise Unpatchable(f"there is no link `{name}`")
-        return names.index(name)
-
-    def _topic(self, name: str) -> int:
-        names = [one.name for one in self.topology.topics]
-        if name not in names:
-            raise Unpatchable(f"there is no topic `{name}`")
-        return names.index(name)
-
     def _interests(self, section: str, number: int) -> Interest:
         known = {"subscriptions": self.topology.subscriptions, "publications": self.topology.publications}
         interests = known.get(section) or ()
@@ -272,14 +244,27 @@ class Editing:
             raise Unpatchable("there is no such subscription or publication")
         return interests[number]
 
-    def _is_known(self, broker: str) -> None:
-        if broker not in [one.id for one in self.topology.brokers]:
-            raise Unpatchable(f"there is no broker `{broker}`")
+    def _number(self, name: str, noun: str) -> int:
+        """Return the index of a broker, link or topic. Raise `Unpatchable` if there is none."""
+        if name not in self._names[noun]:
+            raise Unpatchable(f"there is no {noun} `{name}`")
+        return self._names[noun].index(name)
 
-    def _is_new(self, name: str, names: Sequence[str], noun: str) -> None:
+    def _link_name(self, name: str, tail: str, head: str, *, one_way: bool) -> str:
+        """Check the ends of a link, and return `name` or else its default name."""
+        if self._number(tail, "broker") == self._number(head, "broker"):
+            raise Unpatchable("a link must connect two different brokers")
+        return name or f"{tail}{'->' if one_way else '--'}{head}"
+
+    def _check_interest(self, broker: str, pattern: str) -> None:
+        self._number(broker, "broker")
+        if not pattern:
+            raise Unpatchable("a filter cannot be empty")
+
+    def _is_new(self, name: str, noun: str) -> None:
         if not name.strip():
             raise Unpatchable(f"a {noun} needs a name")
-        if name in names:
+        if name in self._names[noun]:
             raise Unpatchable(f"{noun} `{name}` already exists")
 
     def _append(self, section: str, key: str | None, value: str) -> None:
@@ -306,9 +291,8 @@ class Editing:
     def _set_at(self, document: int, path: tuple[str | int, ...], attributes: Mapping[str, str | None]) -> None:
         node = self._find(document, path)
         if not isinstance(node, MappingNode):
-            new = [f"{key}: {value}" for key, value in attributes.items() if value is not None]
-            if new:
-                self._values.append((document, node, f"{{{', '.join(new)}}}"))
+            if new := flow(attributes):
+                self._values.append((document, node, new))
             return
         for key, value in attributes.items():
             entry = node.get(key)
@@ -350,12 +334,11 @@ class Editing:
         if any(entry.via or entry.alias is not None for entry in ends):
             raise Unpatchable("the link's ends come from an anchor or a merge key")
         if one_way == link.one_way:
-            attributes = {"from": yaml_name(tail), "to": yaml_name(head)} if one_way else {"between": _both(tail, head)}
-            self._set(link.place, attributes)
+            self._set(link.place, _ends(tail, head, one_way=one_way))
             return
         first, *others = ends
         between = ", " if self._is_flow(document, node) else f"\n{' ' * first.key.start_column}"
-        text = f"from: {yaml_name(tail)}{between}to: {yaml_name(head)}" if one_way else f"between: {_both(tail, head)}"
+        text = between.join(f"{key}: {value}" for key, value in _ends(tail, head, one_way=one_way).items())
         self._entries.append((document, first, text))
         for other in others:
             self._gone[document, path].add(_index(node, other.key.text))
@@ -462,9 +445,5 @@ def _index(node: Node, key: str | int) -> int:
     raise Unpatchable("the entry comes from an anchor or a merge key")
 
 
-def _both(tail: str, head: str) -> str:
-    return f"[{_names((tail, head))}]"
-
-
-def _names(names: Sequence[str]) -> str:
-    return ", ".join(map(yaml_name, names))
+def _ends(tail: str, head: str, *, one_way: bool) -> dict[str, str]:
+    return {"from": yaml_name(tail), "to": yaml_name(head)} if one_way else {"between": names_of((tail, head))}

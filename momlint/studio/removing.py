@@ -5,7 +5,8 @@ A leftover reference would cause a misleading error (MOM104 or MOM108).
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections import Counter
+from collections.abc import Sequence
 from typing import TYPE_CHECKING, TypeAlias
 
 from momlint.base.phrasing import counted
@@ -20,19 +21,19 @@ if TYPE_CHECKING:
 #: A document index and a path of keys and list indices in that document.
 Route: TypeAlias = tuple[int, tuple[str | int, ...]]
 
-#: The kinds of removed entries, singular and plural, in the order of the status message.
+#: The kinds of removed entries, in the order of the status message.
 _NOUNS = (
-    ("link", "links"),
-    ("topic reference", "topic references"),
-    ("subscription", "subscriptions"),
-    ("publication", "publications"),
-    ("group", "groups"),
-    ("failure scenario", "failure scenarios"),
-    ("recovery route", "recovery routes"),
-    ("route", "routes"),
-    ("failover rule", "failover rules"),
-    ("specification", "specifications"),
-    ("other reference", "other references"),
+    "link",
+    "topic reference",
+    "subscription",
+    "publication",
+    "group",
+    "failure scenario",
+    "recovery route",
+    "route",
+    "failover rule",
+    "specification",
+    "other reference",
 )
 
 
@@ -50,13 +51,14 @@ class Removal:
         self.hollow: set[Route] = set()
         #: Lists that must be written as `[]` when empty, because omitting them has a different meaning.
         self.emptied: set[Route] = set()
-        self._counts: dict[str, int] = {}
+        self._documents = [(number, document) for number, (_, document) in enumerate(loaded.documents)]
+        self._counts: Counter[str] = Counter()
         self._groups: set[str] = set()
         self._colours: set[str] = set()
 
     def words(self) -> list[str]:
         """Return a count for each kind of dependent entry that is removed, such as ``2 links``."""
-        return [counted(self._counts[one], one, several) for one, several in _NOUNS if self._counts.get(one)]
+        return [counted(self._counts[noun], noun) for noun in _NOUNS if self._counts[noun]]
 
     def broker(self, number: int) -> None:
         """Remove the broker with this index, its links and all references to them."""
@@ -78,26 +80,27 @@ class Removal:
             for one in interests or ():
                 if one.broker == number:
                     self._take(route_of(one.place), section)
-        for at, document in self._documents():
+        for at, document in self._documents:
             self._tables(at, document, name)
             self._takeover(at, document, name)
-            self._alternatives(at, document, name)
+            for index, link in _items(document.find(("links",))):
+                self._from_lists(at, ("links", index, "alternatives"), _value(link, "alternatives"), name, None)
         self._failing(set(links), {number})
-        for at, document in self._documents():
+        for at, document in self._documents:
             self._rows(at, document, name)
 
     def link(self, number: int) -> None:
         """Remove the link with this index and the references to it in colours and groups."""
         self._take(route_of(self.topology.links[number].place))
         self._failing({number}, set())
-        for at, document in self._documents():
+        for at, document in self._documents:
             self._rows(at, document, None)
 
     def topic(self, number: int) -> None:
         """Remove the topic with this index and the references to it in simulated traffic and clients."""
         topic = self.topology.topics[number]
         self._take(route_of(topic.place))
-        for at, document in self._documents():
+        for at, document in self._documents:
             for index, node in _items(document.find(("simulation", "traffic"))):
                 if _text(node, "topic") == topic.name:
                     self._take((at, ("simulation", "traffic", index)), "other reference")
@@ -108,9 +111,10 @@ class Removal:
                         if isinstance(node, ScalarNode) and node.text == topic.name:
                             self._take((at, ("clients", client, key, index)), "other reference")
 
-    def specification(self, number: int) -> None:
-        """Remove the specification with this index."""
-        self._take(route_of(self.topology.specs[number].place), "specification")
+    def specifications(self, numbers: Sequence[int]) -> None:
+        """Remove the specifications with these indices."""
+        for number in numbers:
+            self._take(route_of(self.topology.specs[number].place), "specification")
 
     def interest(self, section: str, number: int) -> None:
         """Remove an entry of ``subscriptions`` or ``publications`` by its index."""
@@ -121,27 +125,12 @@ class Removal:
 
     def _tables(self, at: int, document: Document, name: str) -> None:
         """Remove the broker `name` from ``routing.tables``, which maps broker to next hop to destinations."""
-        base = ("routing", "tables")
-        for location, table in _entries(document.find(base)):
-            hops = _entries(table)
+        for location, table in _entries(document.find(("routing", "tables"))):
+            route = ("routing", "tables", location)
             if location == name:
-                self._take((at, (*base, location)), "route", max(1, len(hops)))
-                continue
-            gone = []
-            for hop, node in hops:
-                route = (*base, location, hop)
-                destinations = [one.text for _, one in _items(node) if isinstance(one, ScalarNode)]
-                if hop == name or (destinations and set(destinations) == {name}):
-                    gone.append(route)
-                    continue
-                for index, one in enumerate(destinations):
-                    if one == name:
-                        self._take((at, (*route, index)))
-            if gone and len(gone) == len(hops):
-                self._take((at, (*base, location)), "route", len(gone))
+                self._take((at, route), "route", max(1, len(_entries(table))))
             else:
-                for route in gone:
-                    self._take((at, route), "route")
+                self._from_lists(at, route, table, name, "route")
 
     def _rows(self, at: int, document: Document, name: str | None) -> None:
         """Remove references to the broker `name` and to removed colours from ``failures.recovery``."""
@@ -172,42 +161,34 @@ class Removal:
     def _is_gone(self, row: Node, name: str | None) -> bool:
         if name is not None and name in (_text(row, "to"), _text(row, "via")):
             return True
-        names = [one.text for _, one in _items(_value(row, "colours")) if isinstance(one, ScalarNode)]
+        names = _texts(_value(row, "colours"))
         return bool(names) and set(names) <= self._colours
 
     def _takeover(self, at: int, document: Document, name: str) -> None:
         base = ("failures", "takeover")
         for failed, node in _entries(document.find(base)):
-            adopters = [one.text for _, one in _items(node) if isinstance(one, ScalarNode)]
-            if isinstance(node, ScalarNode):
-                adopters = [node.text]
-            if failed == name or set(adopters) == {name}:
+            adopters = [node.text] if isinstance(node, ScalarNode) else _texts(node)
+            if self._is_emptied(at, (*base, failed), adopters, name):
                 self._take((at, (*base, failed)), "failover rule")
-                continue
-            for index, one in enumerate(adopters):
-                if one == name:
-                    self._take((at, (*base, failed, index)))
 
-    # -- bridged topologies --------------------------------------------------------------------------------------------
+    def _from_lists(self, at: int, base: tuple[str | int, ...], node: Node | None, name: str, noun: str | None) -> None:
+        """Remove a broker from a mapping of brokers to lists of brokers, and remove what that leaves empty."""
+        entries = _entries(node)
+        gone = [key for key, value in entries if self._is_emptied(at, (*base, key), _texts(value), name)]
+        if gone and len(gone) == len(entries):
+            self._take((at, base), noun, len(gone))
+        else:
+            for key in gone:
+                self._take((at, (*base, key)), noun)
 
-    def _alternatives(self, at: int, document: Document, name: str) -> None:
-        for index, link in _items(document.find(("links",))):
-            base = ("links", index, "alternatives")
-            ends = _entries(_value(link, "alternatives"))
-            gone = []
-            for end, node in ends:
-                others = [one.text for _, one in _items(node) if isinstance(one, ScalarNode)]
-                if end == name or (others and set(others) == {name}):
-                    gone.append(end)
-                    continue
-                for number, one in enumerate(others):
-                    if one == name:
-                        self._take((at, (*base, end, number)))
-            if gone and len(gone) == len(ends):
-                self._take((at, base))
-            else:
-                for end in gone:
-                    self._take((at, (*base, end)))
+    def _is_emptied(self, at: int, route: tuple[str | int, ...], brokers: Sequence[str], name: str) -> bool:
+        """Return whether an entry goes with the broker `name`. If not, remove the broker from its list."""
+        if route[-1] == name or set(brokers) == {name}:
+            return True
+        for index, broker in enumerate(brokers):
+            if broker == name:
+                self._take((at, (*route, index)))
+        return False
 
     # -- failure scenarios ---------------------------------------------------------------------------------------------
 
@@ -217,11 +198,11 @@ class Removal:
         Also remove any group or colour that becomes empty, and any colour that becomes a duplicate of another.
         """
         naming = Naming(self.loaded)
-        for at, document in self._documents():
+        for at, document in self._documents:
             for group, node in _entries(document.find(("groups",))):
                 self._list(at, ("groups", group), node, naming, links, brokers)
         touched: list[tuple[int, str, Node]] = []
-        for at, document in self._documents():
+        for at, document in self._documents:
             for colour, node in _entries(document.find(("failures", "colours"))):
                 if any(self._names_gone(one, naming, links, brokers) for _, one in _items(node)):
                     touched.append((at, colour, node))
@@ -267,15 +248,11 @@ class Removal:
 
     # -- helpers -------------------------------------------------------------------------------------------------------
 
-    def _documents(self) -> Iterator[tuple[int, Document]]:
-        for number, (_, document) in enumerate(self.loaded.documents):
-            yield number, document
-
     def _take(self, route: Route, noun: str | None = None, count: int = 1) -> None:
         if route not in self.routes:
             self.routes[route] = None
             if noun is not None:
-                self._counts[noun] = self._counts.get(noun, 0) + count
+                self._counts[noun] += count
 
 
 class Naming:
@@ -317,6 +294,10 @@ def _entries(node: Node | None) -> list[tuple[str, Node]]:
 
 def _items(node: Node | None) -> list[tuple[int, Node]]:
     return list(enumerate(node.items)) if isinstance(node, SequenceNode) else []
+
+
+def _texts(node: Node | None) -> list[str]:
+    return [item.text for _, item in _items(node) if isinstance(item, ScalarNode)]
 
 
 def _value(node: Node, key: str) -> Node | None:

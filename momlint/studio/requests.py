@@ -6,7 +6,8 @@ A form field that the user did not change leaves its YAML untouched.
 from __future__ import annotations
 
 import math
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from functools import partial
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from momlint.base.errors import MomlintError
@@ -22,10 +23,10 @@ from momlint.studio.attributes import (
     quoted,
     topic_attributes,
 )
+from momlint.studio.editing import Editing
 from momlint.studio.removing import has_id
 
 if TYPE_CHECKING:
-    from momlint.studio.editing import Editing
     from momlint.topology.load import LoadedTopology
     from momlint.topology.resolved import Link, Topology
 
@@ -83,8 +84,8 @@ def _change_broker(request: Mapping[str, Any]) -> EditRequest:
     old, name, attributes = word(request, "old"), word(request, "name"), _broker_from_request(request)
 
     def do(editing: Editing) -> None:
-        brokers = [one for one in editing.topology.brokers if one.id == name]
-        editing.change_broker(name, _new(attributes, brokers[0] if brokers else None, broker_attributes))
+        known = (broker_attributes(broker) for broker in editing.topology.brokers if broker.id == name)
+        editing.change_broker(name, _new(attributes, known))
 
     return EditRequest(f"Broker {name} changed", do, Renamed("broker", old, name))
 
@@ -121,9 +122,8 @@ def _change_link(request: Mapping[str, Any]) -> EditRequest:
     attributes = _link_from_request(request, tail, head)
 
     def do(editing: Editing) -> None:
-        links = [one for one in editing.topology.links if one.id == old]
-        brokers = [one.id for one in editing.topology.brokers]
-        new = _new(attributes, links[0] if links else None, lambda link: link_attributes(link, brokers))
+        brokers = [broker.id for broker in editing.topology.brokers]
+        new = _new(attributes, (link_attributes(link, brokers) for link in editing.topology.links if link.id == old))
         if new.pop("topics", "") != "":
             editing.change_filters(old, _filters(request))
         editing.change_link(old, name, tail, head, new, one_way=one_way)
@@ -197,9 +197,8 @@ def _change_topic(request: Mapping[str, Any]) -> EditRequest:
     )
 
     def do(editing: Editing) -> None:
-        topics = [one for one in editing.topology.topics if one.name == name]
-        new = _new(attributes, topics[0] if topics else None, topic_attributes)
-        editing.change_topic(name, publishers, subscribers, new)
+        known = (topic_attributes(topic) for topic in editing.topology.topics if topic.name == name)
+        editing.change_topic(name, publishers, subscribers, _new(attributes, known))
 
     return EditRequest(f"Topic {name} changed", do, Renamed("topic", old, name))
 
@@ -246,19 +245,9 @@ def _describe_interest(section: str, broker: str, pattern: str) -> str:
 # -- removals ----------------------------------------------------------------------------------------------------------
 
 
-def _remove_broker(request: Mapping[str, Any]) -> EditRequest:
+def _remove(noun: str, remove: Callable[[Editing, str], list[str]], request: Mapping[str, Any]) -> EditRequest:
     name = word(request, "name")
-    return EditRequest(f"Broker {name} removed", lambda one: one.remove_broker(name), removes=True)
-
-
-def _remove_link(request: Mapping[str, Any]) -> EditRequest:
-    name = word(request, "name")
-    return EditRequest(f"Link {name} removed", lambda one: one.remove_link(name), removes=True)
-
-
-def _remove_topic(request: Mapping[str, Any]) -> EditRequest:
-    name = word(request, "name")
-    return EditRequest(f"Topic {name} removed", lambda one: one.remove_topic(name), removes=True)
+    return EditRequest(f"{noun} {name} removed", lambda editing: remove(editing, name), removes=True)
 
 
 #: The request parsers, by action name.
@@ -271,9 +260,9 @@ PARSERS: dict[str, Callable[[Mapping[str, Any]], EditRequest]] = {
     "change-link": _change_link,
     "change-topic": _change_topic,
     "change-interest": _change_interest,
-    "remove-broker": _remove_broker,
-    "remove-link": _remove_link,
-    "remove-topic": _remove_topic,
+    "remove-broker": partial(_remove, "Broker", Editing.remove_broker),
+    "remove-link": partial(_remove, "Link", Editing.remove_link),
+    "remove-topic": partial(_remove, "Topic", Editing.remove_topic),
     "remove-interest": _remove_interest,
 }
 
@@ -354,9 +343,9 @@ def _link_form(loaded: LoadedTopology, link: Link) -> dict[str, Any]:
 # -- values ----------------------------------------------------------------------------------------------------------
 
 
-def _new(attributes: Attributes, known: Any, as_attributes: Callable[[Any], Attributes]) -> Attributes:
-    """Return the attributes that differ from those of the existing element `known`."""
-    before = {} if known is None else as_attributes(known)
+def _new(attributes: Attributes, known: Iterator[Attributes]) -> Attributes:
+    """Return the attributes that differ from those of the first `known` element, if there is one."""
+    before = next(known, {})
     return {key: value for key, value in attributes.items() if value != before.get(key)}
 
 

@@ -16,9 +16,9 @@ from momlint.base.phrasing import joined
 from momlint.base.writing import write_file
 from momlint.fixing.refactor.names import uses
 from momlint.fixing.refactor.renaming import Refused as NotRenamed
-from momlint.fixing.refactor.renaming import rename
+from momlint.fixing.refactor.renaming import applied, rename
 from momlint.inputs.units import units_of
-from momlint.source.patching import Patches, Unpatchable
+from momlint.source.patching import Unpatchable
 from momlint.studio.editing import Editing
 from momlint.studio.requests import EditRequest, Refused, Renamed, forms, lost_specifications, names, whole, wish, word
 from momlint.view.gathering import PageContent, PageOptions, SimulatedFailure, gather, open_unit, redraw
@@ -155,13 +155,7 @@ class Session:
         if use is None:
             raise Unpatchable(f"there is no {asked.kind} `{asked.name}`")
         reopen = partial(self._opened, loaded.source.file)
-        changes = rename(reopen({}), use, asked.new, self.read, reopen)
-        patched: dict[str, Patches] = {}
-        for change in changes:
-            if change.file not in patched:
-                patched[change.file] = Patches(self.read(change.file))
-            patched[change.file].replace(change.span, change.text)
-        return {file: patches.made() for file, patches in patched.items()}
+        return applied(rename(reopen({}), use, asked.new, self.read, reopen), self.read)
 
     def _opened(self, file: str, made: Mapping[str, bytes]) -> Opened:
         """Open the topology with `made` in place of the current contents."""

@@ -38,6 +38,13 @@ _WORDS = frozenset(
     ("src", "dest", "loc", "colour", "topic", "TRUE", "FALSE", "xor", "xnor", "in", "union", "EX", "EF", "EG", "AX")
 ).union(("AF", "AG"), "AEXFGYZOHUVST")
 _SECTIONS_WITH_NAMES = frozenset(("simulation", "clients"))
+#: The fields that hold names or source locations.
+_NAMING_FIELDS: dict[type, tuple[str, ...]] = {
+    Topology: ("section_places", "takeover_places", "specs"),
+    Broker: ("id",),
+    Topic: ("name",),
+    Link: ("id", "connection"),
+}
 
 
 class Refused(MomlintError):
@@ -85,6 +92,16 @@ def rename(
     changes = _changes({(one.file, one.span): one for one in found if _same(use, one)}.values(), new)
     _verify(opened, use, new, changes, read, again)
     return changes
+
+
+def applied(changes: Iterable[Change], read: Callable[[str], bytes]) -> dict[str, bytes]:
+    """Return the new content of each changed file, or raise `Unpatchable`."""
+    patched: dict[str, Patches] = {}
+    for change in changes:
+        if change.file not in patched:
+            patched[change.file] = Patches(read(change.file))
+        patched[change.file].replace(change.span, change.text)
+    return {file: patches.made() for file, patches in patched.items()}
 
 
 def _same(use: Use, other: Use) -> bool:
@@ -163,12 +180,8 @@ def _verify(
     read: Callable[[str], bytes],
     again: Callable[[dict[str, bytes]], Opened],
 ) -> None:
-    patched: dict[str, Patches] = {}
     try:
-        for change in changes:
-            patches = patched.setdefault(change.file, Patches(read(change.file)))
-            patches.replace(change.span, change.text)
-        made = {file: patches.made() for file, patches in patched.items()}
+        made = applied(changes, read)
     except Unpatchable as why:
         raise Refused(str(why)) from why
     after = again(made)
@@ -194,7 +207,7 @@ def _says_the_same(old: LoadedTopology, now: LoadedTopology, use: Use, new: str)
         return False
     if renamed((one.name for one in before.topics), "topic") != [one.name for one in after.topics]:
         return False
-    return _plain(before) == _plain(after) and _formulas(before) == _formulas(after) and _others(old, now, use, new)
+    return _plain(before) == _plain(after) and _formulas(before) == _formulas(after) and _others(old, now, use)
 
 
 def _plain(value: Any) -> Any:
@@ -206,15 +219,9 @@ def _plain(value: Any) -> Any:
             return sorted((repr(_plain(key)), repr(_plain(one))) for key, one in value.items())
         case list() | tuple() | range():
             return [_plain(one) for one in value]
-        case Topology():
-            left_out = {"section_places", "takeover_places", "specs"}
-            return [_plain(getattr(value, one.name)) for one in fields(value) if one.name not in left_out]
-        case Broker() | Topic():
-            return [_plain(getattr(value, one.name)) for one in fields(value) if one.name not in ("id", "name")]
-        case Link():
-            return [_plain(getattr(value, one.name)) for one in fields(value) if one.name not in ("id", "connection")]
         case _ if is_dataclass(value):
-            return [_plain(getattr(value, one.name)) for one in fields(value)]
+            left_out = _NAMING_FIELDS.get(type(value), ())
+            return [_plain(getattr(value, field.name)) for field in fields(value) if field.name not in left_out]
     return value
 
 
@@ -239,7 +246,7 @@ def _formulas(topology: Topology) -> list[Any]:
     return found
 
 
-def _others(old: LoadedTopology, now: LoadedTopology, use: Use, new: str) -> bool:
+def _others(old: LoadedTopology, now: LoadedTopology, use: Use) -> bool:
     """Return whether the client, site and simulation sections are unchanged, except those naming a renamed topic."""
     for before, after in zip(old.checked, now.checked, strict=True):
         if (before.model is None) != (after.model is None):
