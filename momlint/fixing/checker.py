@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from momlint.analysers.registry import complete
 from momlint.findings import Finding
-from momlint.fixing.deliveries import loses
+from momlint.fixing.deliveries import input_loses
 from momlint.fixing.verification import is_advisory, is_no_worse
 from momlint.inputs.model import first_file
 from momlint.inputs.opened import Opened
@@ -74,15 +74,8 @@ class Checker:
         """Return another input in which the change adds or worsens a finding, or loses a bridged delivery."""
         for other, _ in self.sharing(unit, {name for name, data in after.items() if before.get(name) != data}):
             old, new = self.check(other, before), self.check(other, after)
-            if not is_no_worse(old.findings, new.findings) or len(old.opened.topologies) != len(new.opened.topologies):
+            if not is_no_worse(old.findings, new.findings) or input_loses(old.opened, new.opened):
                 return other
-            for was, now in zip(old.opened.topologies, new.opened.topologies, strict=True):
-                if (
-                    was.topology
-                    and was.topology.protocol == "relay"
-                    and (not now.topology or loses(was.topology, now.topology))
-                ):
-                    return other
         return None
 
     def read(self, file: str, unit: Unit, contents: Mapping[str, bytes]) -> bytes:

@@ -5,10 +5,9 @@ from __future__ import annotations
 from momlint.base.spelling import WORD
 from momlint.findings import Finding
 from momlint.fixing.checker import Snapshot
-from momlint.fixing.deliveries import loses
+from momlint.fixing.deliveries import input_loses
 from momlint.fixing.trials import Trials
 from momlint.fixing.verification import UNUSED_SUPPRESSIONS, identity, is_better
-from momlint.inputs.opened import Opened
 from momlint.inputs.overview import gaps, real_location
 from momlint.lint.corrections import UNDELIVERED, Answer, Corrector
 from momlint.lint.near_misses import NearMiss
@@ -82,21 +81,12 @@ def _corrected(trials: Trials, state: Snapshot, answer: Answer, *, names_topic: 
     for variant in filter(None, (edit, edit.wider) if names_topic else (edit.wider or edit,)):
         contents = {**state.contents, edit.file: _patched(trials, state, variant)}
         opened = trials.checker.open(trials.unit, contents)
-        if is_unused or not _loses(state.opened, opened):
+        if is_unused or not input_loses(state.opened, opened):
             after = trials.checker.check(trials.unit, contents, opened=opened)
             if not is_better(state.findings, after.findings, UNUSED_SUPPRESSIONS):
                 raise Unpatchable(f"the candidate fix would leave or add other findings: {choices}")
             return after._replace(changes=(*state.changes, (edit.file, f"{variant.text} on line {edit.line[1]}")))
     raise Unpatchable(f"the candidate fix would stop messages that are delivered now: {choices}")
-
-
-def _loses(before: Opened, after: Opened) -> bool:
-    """Return whether a bridged topology of an input loses a delivery."""
-    return len(before.topologies) != len(after.topologies) or any(
-        new.topology is None or loses(old.topology, new.topology)
-        for old, new in zip(before.topologies, after.topologies, strict=True)
-        if old.topology is not None and old.topology.protocol == "relay"
-    )
 
 
 def _patched(trials: Trials, state: Snapshot, edit: NearMiss) -> bytes:

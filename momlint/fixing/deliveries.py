@@ -7,11 +7,11 @@ finding. This module therefore compares the deliveries of every affected topic b
 from __future__ import annotations
 
 import sys
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable
 from dataclasses import replace
 from typing import TYPE_CHECKING, NamedTuple
 
-from momlint.analysers.bridged.classes import Classes, Passed, Rewritten, TopicClass
+from momlint.analysers.bridged.classes import Classes, Rewritten, TopicClass
 from momlint.analysers.bridged.form import Arc, Need, Relay, relay_of
 from momlint.analysers.bridged.graph import compute_outcome
 from momlint.analysers.bridged.outcomes import Outcomes
@@ -22,6 +22,7 @@ from momlint.flow.network import Network, comparable_relays
 from momlint.flow.spread import classes_with
 
 if TYPE_CHECKING:
+    from momlint.inputs.opened import Opened
     from momlint.topology.resolved import Topology
 
 
@@ -32,6 +33,15 @@ def loses(before: Topology, after: Topology) -> bool:
     old, new = comparable_relays(before, after)
     colours = zip(colours_of(old), colours_of(new), strict=False)
     return _relay_loses(old, new) or any(_relay_loses(was.working, now.working) for was, now in colours if was.failed)
+
+
+def input_loses(before: Opened, after: Opened) -> bool:
+    """Return whether the number of an input's topologies changes, or a bridged one loses a delivery."""
+    return len(before.topologies) != len(after.topologies) or any(
+        new.topology is None or loses(old.topology, new.topology)
+        for old, new in zip(before.topologies, after.topologies, strict=True)
+        if old.topology is not None and old.topology.protocol == "relay"
+    )
 
 
 def _relay_loses(old: Relay, later: Relay) -> bool:
@@ -145,7 +155,8 @@ def _forwarding(arcs: tuple[Arc, ...], found: TopicClass, among: range) -> set[o
     return {
         (place, arcs[one.arc].head, arcs[one.arc].max_hops, one.topic)
         for place, several in found.steps.items()
-        for one in _within(several, among)
+        for one in several
+        if one.arc in among
     }
 
 
@@ -155,12 +166,8 @@ def _at(outs: tuple[tuple[int, ...], ...], broker: int) -> tuple[int, ...]:
 
 def _of(found: TopicClass, arcs: range) -> TopicClass:
     """Restrict a topic class to the given directed links."""
-    steps = {place: tuple(_within(several, arcs)) for place, several in found.steps.items()}
+    steps = {place: tuple(step for step in several if step.arc in arcs) for place, several in found.steps.items()}
     return replace(found, steps=steps)
-
-
-def _within(several: tuple[Passed, ...], arcs: range) -> Iterator[Passed]:
-    return (passed for passed in several if passed.arc in arcs)
 
 
 def _is_needed(classes: Classes, old: Relay, found: TopicClass, broker: int, topic: Rewritten) -> bool:

@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Sequence
-from typing import TYPE_CHECKING, TypeAlias
+from collections.abc import Iterator, Sequence
+from typing import TYPE_CHECKING
 
 from momlint.analysers.routed.recovery.colours import planned_colours
+from momlint.analysers.routed.recovery.quoting import yaml_name
 from momlint.base.errors import UsageError
 from momlint.findings import Finding
 from momlint.source.nodes import MappingNode, Node, ScalarNode, SequenceNode
@@ -15,8 +16,6 @@ if TYPE_CHECKING:
     from momlint.topology.resolved import Topology
     from momlint.topology.rewriting import Rewriting
 
-#: Formats a name as a YAML scalar.
-Quote: TypeAlias = Callable[[str], str]
 #: The maximum number of colours to add. Beyond that, use `momlint plan` to regenerate the tables.
 _MAX_COLOURS = 200
 #: The maximum number of failover targets to try per broker.
@@ -40,10 +39,10 @@ def lacking_colours(topology: Topology) -> list[tuple[str, list[str]]]:
     ]
 
 
-def add_colours(rewriting: Rewriting, colours: Sequence[tuple[str, list[str]]], quote: Quote) -> None:
+def add_colours(rewriting: Rewriting, colours: Sequence[tuple[str, list[str]]]) -> None:
     """Append colours in the style of the existing ones, or raise `Unpatchable`."""
     file, node = _section(rewriting, "colours")
-    texts = [f"{quote(name)}: [{', '.join(map(quote, failed))}]" for name, failed in colours]
+    texts = [f"{yaml_name(name)}: [{', '.join(map(yaml_name, failed))}]" for name, failed in colours]
     rewriting.patches(file).change_items(node, (), {len(node.children) // 2 - 1: texts})
 
 
@@ -83,16 +82,16 @@ def _near(topology: Topology, broker: int) -> list[str]:
     return [topology.brokers[one].id for one in order]
 
 
-def write_takeovers(rewriting: Rewriting, targets: dict[str, list[str]], quote: Quote) -> None:
+def write_takeovers(rewriting: Rewriting, targets: dict[str, list[str]]) -> None:
     """Replace the failover targets of the given brokers, or raise `Unpatchable`."""
     file, node = _section(rewriting, "takeover")
     patches = rewriting.patches(file)
     new = []
     for broker, others in targets.items():
-        text = quote(others[0]) if len(others) == 1 else f"[{', '.join(map(quote, others))}]"
+        text = yaml_name(others[0]) if len(others) == 1 else f"[{', '.join(map(yaml_name, others))}]"
         entry = node.get(broker)
         if entry is None:
-            new.append(f"{quote(broker)}: {text}")
+            new.append(f"{yaml_name(broker)}: {text}")
         elif entry.via or entry.alias is not None:
             raise Unpatchable("the entry comes from a YAML anchor or merge key")
         else:

@@ -18,13 +18,11 @@ def write_routes(rewriting: Rewriting, fix: RouteFix) -> None:
     """Add the patches for the route changes to one destination."""
     topology = rewriting.loaded.topology
     assert topology is not None
-    changes = fix.changes
     if topology.recovery_rows is None:
-        changes = _renamed(rewriting, topology, fix)
-    for change in changes:
-        if topology.recovery_rows is None:
+        for change in _renamed(rewriting, topology, fix):
             _rewrite_given(rewriting, topology, fix.dest, change)
-        else:
+    else:
+        for change in fix.changes:
             _rewrite_recovery(rewriting, topology, fix.dest, change)
 
 

@@ -6,7 +6,6 @@ from collections.abc import Callable, Mapping, Sequence
 from typing import TYPE_CHECKING
 
 from momlint.analysers.routed.query_runner import QUESTION_SECONDS
-from momlint.analysers.routed.recovery.quoting import yaml_name
 from momlint.findings import Finding
 from momlint.fixing.checker import Snapshot
 from momlint.fixing.failures import add_colours, lacking_colours, takeovers, write_takeovers
@@ -70,7 +69,7 @@ def _add_colours(trials: Trials, state: Snapshot) -> Snapshot:
             continue
         lacking = lacking_colours(loaded.topology)
         rows, notes, refusals = trials.rows, list(trials.notes), dict(trials.rejections)
-        after = trials.apply(state, loaded, lambda one, new=lacking: add_colours(one, new, yaml_name))  # type: ignore[misc]
+        after = trials.apply(state, loaded, [lacking], add_colours)
         if after is None or not lacking:
             continue
         after = _fix_routes(trials, after)
@@ -101,11 +100,7 @@ def _fix_failover(trials: Trials, state: Snapshot) -> Snapshot:
             if finding.code != "MOM409" or finding.file not in files or loaded.topology is None:
                 continue
             for targets in takeovers(loaded.topology, finding):
-                after = trials.apply(
-                    state,
-                    loaded,
-                    lambda one, new=targets: write_takeovers(one, new, yaml_name),  # type: ignore[misc]
-                )
+                after = trials.apply(state, loaded, [targets], write_takeovers)
                 if after is not None and is_better(state.findings, after.findings, UNUSED_SUPPRESSIONS):
                     return after
     return state

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from typing import TYPE_CHECKING, TypeVar
 
 from momlint.analysers.routed.recovery.quoting import yaml_name
@@ -48,13 +48,17 @@ class Trials:
         """Start a set of edits to a topology of the snapshot."""
         return Rewriting(loaded, lambda file: self.checker.read(file, self.unit, state.contents), yaml_name)
 
-    def apply(self, state: Snapshot, loaded: LoadedTopology, edit: Callable[[Rewriting], None]) -> Snapshot | None:
-        """Apply an edit and check the result. Return None if the edit cannot be written or changes nothing."""
-        rewriting = self.rewriting(state, loaded)
+    def apply(
+        self, state: Snapshot, loaded: LoadedTopology, items: Iterable[T], edit: Callable[[Rewriting, T], None]
+    ) -> Snapshot | None:
+        """Edit for each item and check the result. Return None if that cannot be written or changes nothing."""
+        rewriting, self._rejection = self.rewriting(state, loaded), None
         try:
-            edit(rewriting)
+            for item in items:
+                edit(rewriting, item)
             made = self._patched(rewriting)
-        except Unpatchable:
+        except Unpatchable as why:
+            self._rejection = f"{self.file}: cannot write a fix: {why}"
             return None
         return self.checker.check(self.unit, {**state.contents, **made}) if made else None
 
@@ -117,23 +121,10 @@ class Trials:
         edit: Callable[[Rewriting, T], None],
         ignored: Sequence[str],
     ) -> Snapshot | None:
-        rewriting = self.rewriting(state, loaded)
-        try:
-            for item in items:
-                edit(rewriting, item)
-            made = self._patched(rewriting)
-        except Unpatchable as why:
-            self._rejection = f"{self.file}: cannot write a fix: {why}"
-            return None
-        if not made:
-            self._rejection = None
-            return None
-        after = self.checker.check(self.unit, {**state.contents, **made})
-        if is_better(state.findings, after.findings, ignored):
+        after = self.apply(state, loaded, items, edit)
+        if after is None or is_better(state.findings, after.findings, ignored):
             return after
-        worse = first_regression(state.findings, after.findings, ignored)
-        self._rejection = None
-        if worse is not None:
+        if (worse := first_regression(state.findings, after.findings, ignored)) is not None:
             if worse.code in ROW_CODES:
                 self.revealed.append(worse)
             self._rejection = f"{self.file}: a fix was rejected because it would cause {worse.code}: {worse.message}"

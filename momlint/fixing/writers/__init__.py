@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from momlint.analysers.routed.recovery.quoting import yaml_name
 from momlint.base.loading import load
 from momlint.fixing.writers.topology import TopologyWriter
 from momlint.products.registry import PRODUCTS
@@ -15,7 +14,7 @@ def writer_for(rewriting: Rewriting, file: str) -> Writer:
     """Return the writer for a file, or raise `Unpatchable` if its format has none."""
     kind = kind_in(rewriting, file)
     if kind is None:
-        return TopologyWriter(rewriting.patches(file), lambda number: rewriting.loaded.documents[number][1], yaml_name)
+        return TopologyWriter(rewriting.patches(file), lambda number: rewriting.loaded.documents[number][1])
     reference = PRODUCTS[kind].writer if kind in PRODUCTS else None  # An embedded text has the kind of its packaging.
     if reference is None:
         raise Unpatchable(f"momlint cannot edit {kind} files")

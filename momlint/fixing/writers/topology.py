@@ -4,18 +4,18 @@ from __future__ import annotations
 
 from collections.abc import Callable
 
+from momlint.analysers.routed.recovery.quoting import yaml_name
 from momlint.source.nodes import Document, MappingNode, Node, ScalarNode, SequenceNode
 from momlint.source.patching import Patches, Unpatchable, has_comment
 from momlint.source.writer import Site, Writer
 
 
 class TopologyWriter(Writer):
-    """Edits a topology file. `document` returns a parsed document by index, and `quote` formats a YAML scalar."""
+    """Edits a topology file. `document` returns a parsed document by index."""
 
-    def __init__(self, patches: Patches, document: Callable[[int], Document], quote: Callable[[str], str]) -> None:
+    def __init__(self, patches: Patches, document: Callable[[int], Document]) -> None:
         super().__init__(patches)
         self.document = document
-        self.quote = quote
 
     def remove_forwarding(self, site: Site) -> None:
         """Remove one direction or filter of a link, or the link if nothing else remains."""
@@ -33,7 +33,7 @@ class TopologyWriter(Writer):
                 assert isinstance(index, int)
                 self.patches.change_items(filters.value, [index])
                 return
-        self.remove(site, [self.index(site)])
+        self.patches.change_items(self.links(site), [self.index(site)])
 
     def disconnect(self, site: Site) -> None:
         """Remove all links of the connection from this document."""
@@ -44,7 +44,7 @@ class TopologyWriter(Writer):
             for index, item in enumerate(links.items)
             if name is not None and isinstance(item, MappingNode) and _scalar_text(item, "connection") == name
         ]
-        self.remove(site, gone or [self.index(site)])
+        self.patches.change_items(links, gone or [self.index(site)])
 
     def limit(self, site: Site, hops: int) -> None:
         """Set `max_hops` on a link."""
@@ -71,7 +71,7 @@ class TopologyWriter(Writer):
         if filters is None or not isinstance(filters.value, SequenceNode):
             raise self.unsupported(site)
         last = len(filters.value.children) - 1
-        self.patches.change_items(filters.value, (), {last: [f"{{filter: {self.quote(filter_)}}}"]})
+        self.patches.change_items(filters.value, (), {last: [f"{{filter: {yaml_name(filter_)}}}"]})
 
     def both_ways(self, site: Site) -> None:
         """Replace the `from` and `to` keys of a link with `between`."""
@@ -85,10 +85,7 @@ class TopologyWriter(Writer):
         order = sorted((entry for entry in ends if entry is not None), key=lambda entry: keys.index(entry.key.text))
         first, last = order
         names = [self.source(entry.value) for entry in ends if entry is not None]
-        start, end = self.patches.place_of(first.key)[0], self.patches.place_of(last.value)[1]
-        if has_comment(self.patches.text.text[start:end]):
-            raise Unpatchable("a comment would be lost")
-        self.patches.put(start, end, f"between: [{', '.join(names)}]")
+        self._replace(first.key, last.value, f"between: [{', '.join(names)}]")
 
     def move_before(self, site: Site, other: Site) -> None:
         """Move a single-line filter above another filter of the same link."""
@@ -113,7 +110,7 @@ class TopologyWriter(Writer):
         for key in ("strip", "add"):
             held = entry.get(key)
             if held is not None and isinstance(held.value, ScalarNode) and not held.value.text.endswith(separator):
-                self.patches.replace_scalar(held.value, self.quote(f"{held.value.text}{separator}"))
+                self.patches.replace_scalar(held.value, yaml_name(f"{held.value.text}{separator}"))
 
     def turn(self, link: MappingNode, *, outward: bool) -> None:
         """Make a two-way link one-way: from its first broker if `outward`, otherwise from its second."""
@@ -122,17 +119,16 @@ class TopologyWriter(Writer):
             raise Unpatchable("the link comes from an anchor")
         ends = [self.source(item) for item in entry.value.items]
         tail, head = ends if outward else reversed(ends)
-        start, end = self.patches.place_of(entry.key)[0], self.patches.place_of(entry.value)[1]
-        if has_comment(self.patches.text.text[start:end]):
-            raise Unpatchable("a comment would be lost")
         at = self.patches.place_of(link)[0]
         margin = entry.key.start_column
         gap = ", " if self.patches.text.text[at : at + 1] == "{" else f"{self.patches.line_break}{' ' * margin}"
-        self.patches.put(start, end, f"from: {tail}{gap}to: {head}")
+        self._replace(entry.key, entry.value, f"from: {tail}{gap}to: {head}")
 
-    def remove(self, site: Site, gone: list[int]) -> None:
-        """Remove the links with the given indices."""
-        self.patches.change_items(self.links(site), gone)
+    def _replace(self, first: Node, last: Node, text: str) -> None:
+        start, end = self.patches.place_of(first)[0], self.patches.place_of(last)[1]
+        if has_comment(self.patches.text.text[start:end]):
+            raise Unpatchable("a comment would be lost")
+        self.patches.put(start, end, text)
 
     # Look-ups
 
