@@ -5,7 +5,6 @@ from __future__ import annotations
 import os
 import re
 from collections.abc import Callable
-from typing import TYPE_CHECKING
 
 from momlint.base.access import reason
 from momlint.base.errors import InternalError, UsageError
@@ -20,10 +19,6 @@ from momlint.findings import (
 from momlint.inputs.model import ReadTimeout
 from momlint.lint.options import Options
 from momlint.lint.results import FileResult, make_finding
-
-if TYPE_CHECKING:
-    pass
-
 
 _REPORT_IT = (
     "this is a bug in momlint: please report it with this file and this message; "

@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 import os
+from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
-from typing import TYPE_CHECKING
 
 from momlint.base.credentials import credentials_of
 from momlint.findings import (
@@ -22,9 +22,6 @@ from momlint.lint.selection import Selection, apply_suppressions
 from momlint.lint.supplements import with_supplements_reduced
 from momlint.report.baseline import NEVER
 from momlint.report.masking import mask_lines, mask_report
-
-if TYPE_CHECKING:
-    pass
 
 
 def merge(results: Iterable[FileResult], options: Options) -> Report:
@@ -69,15 +66,11 @@ def merge(results: Iterable[FileResult], options: Options) -> Report:
     apply_baseline(report, kept, options.baseline, names)
     mask_report(report)
     report.proof.gaps = tuple(dict.fromkeys(report.proof.gaps))
-    for finding in report.findings:
-        if finding.code == "MOM901":
-            continue  # already counted as undecided
-        if finding.severity is Severity.ERROR:
-            report.summary.errors += 1
-        elif finding.severity is Severity.WARNING:
-            report.summary.warnings += 1
-        else:
-            report.summary.notes += 1
+    # MOM901 is already counted as undecided.
+    counts = Counter(finding.severity for finding in report.findings if finding.code != "MOM901")
+    report.summary.errors += counts[Severity.ERROR]
+    report.summary.warnings += counts[Severity.WARNING]
+    report.summary.notes += counts[Severity.NOTE]
     return report
 
 
@@ -105,13 +98,9 @@ def _without_included(results: Iterable[FileResult]) -> Iterator[FileResult]:
     Files that only include each other keep their results.
     """
     held = list(results)
-    included: set[str] = set()
-    for result in held:
-        included.update(_included_files(result))
-    parts: set[str] = set()
-    for result in held:
-        if result.file is not None and os.path.normpath(result.file) not in included:
-            parts.update(_included_files(result))
+    included = {file for result in held for file in _included_files(result)}
+    outermost = (result for result in held if result.file is not None and os.path.normpath(result.file) not in included)
+    parts = {file for result in outermost for file in _included_files(result)}
     for result in held:
         if result.file is not None and os.path.normpath(result.file) in parts:
             yield FileResult(summary=Summary(files=1), sources=result.sources)

@@ -7,6 +7,7 @@ finding supersedes others, so suppressing it reveals the next one.
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Mapping
+from functools import partial
 
 from momlint.base.errors import InternalError, ReplayError
 from momlint.base.records import dataclass
@@ -39,9 +40,9 @@ def settle(candidates: Iterable[Candidate], yields: Yields, failed: Callable[[st
     reported: dict[str, set[Subject]] = {}
     kept: list[Draft] = []
     for one in found:
-        is_superseded = _Superseded(yields(one.draft.code), reported)
+        by = [(kinds, reported[code]) for code, kinds in yields(one.draft.code).items() if code in reported]
         try:
-            draft = _remainder(one.draft, is_superseded) if is_superseded.possible else one.draft
+            draft = _remainder(one.draft, partial(_is_superseded, by)) if by else one.draft
         except ReplayError as error:
             failed(one.draft.code, error)
             continue
@@ -53,19 +54,9 @@ def settle(candidates: Iterable[Candidate], yields: Yields, failed: Callable[[st
     return kept
 
 
-class _Superseded:
-    """Tests whether a rule with higher precedence has already reported the same route, hop or other subject."""
-
-    def __init__(self, yields: Mapping[str, frozenset[str]], reported: Mapping[str, set[Subject]]) -> None:
-        self.by = [(kinds, reported[code]) for code, kinds in yields.items() if code in reported]
-
-    @property
-    def possible(self) -> bool:
-        """Return whether any superseding rule has reported a finding."""
-        return bool(self.by)
-
-    def __call__(self, subject: Subject) -> bool:
-        return any(subject[0] in kinds and subject in subjects for kinds, subjects in self.by)
+def _is_superseded(by: Iterable[tuple[frozenset[str], set[Subject]]], subject: Subject) -> bool:
+    """Return whether a rule with higher precedence has already reported the same route, hop or other subject."""
+    return any(subject[0] in kinds and subject in subjects for kinds, subjects in by)
 
 
 def _remainder(draft: Draft, is_superseded: Callable[[Subject], bool]) -> Draft | None:

@@ -175,28 +175,14 @@ def _picture(
     places: Places,
 ) -> Picture:
     """Build a diagram, mark its faults and lay it out."""
-    picture = _content(loaded, findings, seconds, wanted, sight, places)
-    mark_faults(picture, findings)
-    arrange(picture)
-    return picture
-
-
-def _content(
-    loaded: LoadedTopology,
-    findings: Sequence[Finding],
-    seconds: float,
-    wanted: Collection[tuple[str, str]],
-    sight: DrawOptions,
-    places: Places,
-) -> Picture:
-    topology = loaded.topology
+    topology, picture = loaded.topology, None
     assert topology is not None
     names = [analyser.name for analyser in analysers_of(loaded)]
     if "relayed" in names or "content" in names:
         from momlint.view import bridged
 
-        return bridged.draw(loaded, findings, seconds, places, sight)
-    if "routed" in names:
+        picture = bridged.draw(loaded, findings, seconds, places, sight)
+    elif "routed" in names:
         from momlint.view import routed
 
         witnesses = [finding.witness for finding in findings if finding.witness is not None]
@@ -205,14 +191,15 @@ def _content(
             for one in witnesses
             if one.destination is not None and (one.source is not None or one.walk)
         }
-        return routed.draw(loaded, {*pairs, *wanted}, places, sight)
-    if "delivery" in names:
+        picture = routed.draw(loaded, {*pairs, *wanted}, places, sight)
+    elif "delivery" in names:
         from momlint.view import sites
 
         picture = sites.draw(loaded, places)
-        if picture is not None:
-            return picture
-    return Picture(topology.name, loaded.source.file, "none")
+    picture = picture or Picture(topology.name, loaded.source.file, "none")
+    mark_faults(picture, findings)
+    arrange(picture)
+    return picture
 
 
 def _failure(

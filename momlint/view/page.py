@@ -9,7 +9,7 @@ from __future__ import annotations
 import base64
 import hashlib
 import json
-from collections.abc import Iterator, Sequence
+from collections.abc import Sequence
 from dataclasses import fields, is_dataclass, replace
 from functools import cache
 from itertools import pairwise
@@ -24,7 +24,7 @@ from momlint.version import __version__
 from momlint.view.showing import Index, shown
 
 if TYPE_CHECKING:
-    from momlint.findings import Finding, Report
+    from momlint.findings import Finding, Related, Report
     from momlint.view.form import Delivery, Picture, State, Way
     from momlint.view.gathering import PageContent
 
@@ -122,7 +122,7 @@ def data_of(gathered: PageContent, title: str) -> dict[str, Any]:
     return {
         "title": title,
         "version": __version__,
-        "summary": _summary(gathered.report),
+        "summary": {key: getattr(gathered.report.summary, key) for key in ("errors", "warnings", "notes", "undecided")},
         "verdict": verdict_lines(gathered.report),
         "failures": gathered.report.failures,
         "findings": findings,
@@ -144,16 +144,6 @@ def _masked(picture: Picture) -> Picture:
         states=[one._replace(name=clean(one.name)) for one in picture.states],
         ways=[one._replace(says=clean(one.says)) for one in picture.ways],
     )
-
-
-def _summary(report: Report) -> dict[str, int]:
-    summary = report.summary
-    return {
-        "errors": summary.errors,
-        "warnings": summary.warnings,
-        "notes": summary.notes,
-        "undecided": summary.undecided,
-    }
 
 
 def _topology(picture: Picture) -> dict[str, Any]:
@@ -254,22 +244,17 @@ def _finding(
 def _lines(report: Report, spots: Sequence[tuple[str, int]]) -> dict[str, dict[int, str]]:
     """Return the lines of brokers, links and findings, by file and number. Other lines could hold secrets."""
     wanted: dict[str, set[int]] = {}
+    for finding in report.findings:
+        cited: list[Finding | Related] = [finding, *finding.steps, *finding.related]
+        for location in cited:
+            wanted.setdefault(location.file, set()).add(location.span.start.line)
     for file, line in spots:
         wanted.setdefault(file, set()).add(line)
-    for finding in report.findings:
-        for file, line in _shown_lines(finding):
-            wanted.setdefault(file, set()).add(line)
     found: dict[str, dict[int, str]] = {}
     for file in sorted(wanted):
         text = mask_lines(report.sources.get(file, ()))
         found[file] = {line: text[line - 1][:_LONGEST] for line in sorted(wanted[file]) if 0 < line <= len(text)}
     return found
-
-
-def _shown_lines(finding: Finding) -> Iterator[tuple[str, int]]:
-    yield finding.file, finding.span.start.line
-    for one in (*finding.steps, *finding.related):
-        yield one.file, one.span.start.line
 
 
 def _hash(text: str) -> str:
