@@ -68,6 +68,8 @@ TopologyName = Annotated[
     str | None,
     typer.Option("--topology", "--deployment", metavar="NAME", help="Select one of several topologies or deployments."),
 ]
+#: The former name of `TopologyName`.
+EstateName = TopologyName
 Source = Annotated[str, typer.Option("--from", metavar="BROKER", help="The broker where the message is published.")]
 Destination = Annotated[str, typer.Option("--to", metavar="BROKER", help="The destination broker.")]
 Colour = Annotated[
