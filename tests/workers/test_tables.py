@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import gc
 import random
 from collections.abc import Iterator, Sequence
 from pathlib import Path
@@ -12,8 +13,10 @@ import pyarrow.parquet as pq
 import pytest
 
 from momlint.analysers.routed.overlay.excerpt import Piece
+from momlint.analysers.routed.overlay.form import Overlay
 from momlint.analysers.routed.recovery import attach
 from momlint.lint import Options, lint_files
+from momlint.source.collector import collector_paused
 from momlint.workers import check_files, tables
 from momlint.workers.columns import batch, rows
 from momlint.workers.tables import CheckBlocks, Layout, blocks_of
@@ -165,3 +168,14 @@ def test_blocks_follow_the_row_groups_and_then_split_the_colours() -> None:
     halves = [range(3), range(3, 6)]
     assert blocks_of(layout, 30, 1) == [(dests, range(4)) for dests in halves]
     assert blocks_of(layout, 30, 2) == [(dests, colours) for dests in halves for colours in (range(2), range(2, 4))]
+
+
+def test_a_worker_frees_each_block_without_a_garbage_collection() -> None:
+    def overlays() -> set[int]:
+        return {id(value) for value in gc.get_objects() if type(value) is Overlay}
+
+    write_planned(Path(FILE), RING)
+    with collector_paused():
+        before = overlays()
+        assert tables.check_tables([FILE], Options(), ThroughColumns(), 0.0)[FILE]
+        assert overlays() <= before

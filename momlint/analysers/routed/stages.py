@@ -13,7 +13,7 @@ from momlint.analysers.routed.checks.find_mixed_scenario_loop import transient_l
 from momlint.analysers.routed.diagnosis.context import Context
 from momlint.analysers.routed.overlay.build import build
 from momlint.analysers.routed.overlay.excerpt import BlockReport, Deliveries, LoopSummary, Piece
-from momlint.analysers.routed.overlay.super_tables import FileRows
+from momlint.analysers.routed.overlay.super_tables import FileRows, RecoveryTable
 from momlint.analysers.routed.query_runner import QueryRunner
 from momlint.analysers.routed.recovery.read import read_destinations
 from momlint.base.errors import ReplayError
@@ -36,6 +36,15 @@ def check_block(
         return BlockReport.empty(readable=False)
     table = read.table
     context = _context(replace(topology, recovery_rows=FileRows(table, 0, held)), dests, colours)
+    try:
+        return _report(context, table, request)
+    finally:
+        # The analyses refer back to their context, so its arrays would stay until a garbage collection.
+        vars(context).clear()
+
+
+def _report(context: Context, table: RecoveryTable, request: Request) -> BlockReport:
+    topology = context.topology
     required = _deliveries(context, request, required=True)
     asks_unused = bool(topology.topics) and request.selects("MOM306")
     unused = _deliveries(context, request, required=False) if asks_unused else Deliveries(required.failing[:0])
