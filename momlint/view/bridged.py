@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import time
+from functools import cache, reduce
+from operator import or_
 from typing import TYPE_CHECKING
 
 from momlint.analysers.bridged.arrivals import members_of
@@ -96,6 +98,8 @@ class _Copies:
         #: For each pair, the topic pattern and its rewritten name at the receiving broker.
         self.analysed: list[tuple[AnalysedClass, Rewritten]] = []
         self._searches = 0
+        #: Broadcasts from different origins reach the same brokers.
+        self._members = cache(lambda brokers: tuple(members_of(brokers)))
 
     def run(self, footprints: Sequence[Footprint], findings: Sequence[Finding]) -> None:
         """Add each topic pattern and its deliveries to the diagram, then the missing deliveries from `findings`."""
@@ -128,6 +132,11 @@ class _Copies:
         picture, outcomes, origin, one = self.picture, self.outcomes, footprint.origin, footprint.searched
         number = len(picture.topics)
         name = outcomes.name(one.found)
+        if len(picture.pairs) > MAX_PAIRS and not outcomes.relay.wanted:
+            brokers = self._members(reduce(or_, footprint.receivers.values(), 1 << origin))
+            own = brokers.index(origin)
+            picture.topics.append(DrawnTopic(name, (origin,), brokers[:own] + brokers[own + 1 :], -1))
+            return
         reached = []
         places = [(broker, topic) for topic, brokers in footprint.receivers.items() for broker in members_of(brokers)]
         for broker, topic in sorted(places):

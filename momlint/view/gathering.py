@@ -13,6 +13,7 @@ from momlint.inputs.model import first_file
 from momlint.inputs.opened import without_included
 from momlint.inputs.units import units_of
 from momlint.lint import FileResult, Options, Unit, lint_opened, merge
+from momlint.source.collector import collector_paused
 from momlint.view.arranging import arrange
 from momlint.view.form import DrawOptions, Picture, Places
 from momlint.view.showing import mark_faults
@@ -64,6 +65,7 @@ class PageContent(NamedTuple):
     topologies: list[LoadedTopology]
 
 
+@collector_paused()
 def gather(
     files: Sequence[str],
     options: Options,

@@ -6,7 +6,7 @@ import random
 import pytest
 
 from momlint.lint import Options
-from momlint.view import footprints
+from momlint.view import bridged, footprints
 from momlint.view.gathering import PageOptions, SimulatedFailure, gather
 from tests.budget import one_in
 
@@ -79,3 +79,14 @@ def test_the_leaves_of_a_hub_share_one_search(tmp_path, monkeypatch):
     (picture,) = gather(sorted(map(str, tmp_path.iterdir())), Options(engine="graph")).pictures
     assert [len(topic.subscribers) for topic in picture.topics if topic.subscribers] == [80] * 81
     assert sum(map(bool, searches)) == 2
+
+
+@pytest.mark.parametrize("seed", range(5))
+def test_topics_keep_their_receivers_beyond_the_limit_of_paths(seed, tmp_path, monkeypatch):
+    file = tmp_path / "fleet.mom.yaml"
+    file.write_text(json.dumps(random_fleet(random.Random(seed))))
+    (whole,) = gather([str(file)], Options(engine="graph")).pictures
+    monkeypatch.setattr(bridged, "MAX_PAIRS", 0)
+    (cut,) = gather([str(file)], Options(engine="graph")).pictures
+    assert len(cut.pairs) < len(whole.pairs)
+    assert cut.topics == whole.topics
