@@ -8,8 +8,8 @@ import numpy as np
 from numpy.typing import NDArray
 
 from momlint.analysers.routed.overlay.form import Overlay
-from momlint.analysers.routed.overlay.keys import Packing
-from momlint.analysers.routed.overlay.ragged import Groups, distinct, marked, segment_starts
+from momlint.analysers.routed.overlay.keys import Packing, marked
+from momlint.analysers.routed.overlay.ragged import Groups, distinct, segment_starts
 from momlint.base.records import dataclass
 
 #: The maximum number of elements in a temporary array.

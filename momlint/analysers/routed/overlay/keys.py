@@ -62,6 +62,11 @@ class Packing:
         return packed % (self.width or 1)
 
 
+def marked(mask: NDArray[np.bool_]) -> tuple[NDArray[np.int64], NDArray[np.int64]]:
+    """Return the rows and columns of the true cells of a matrix. This is a faster ``np.nonzero`` if they are few."""
+    return Packing(mask.shape[1]).split(np.flatnonzero(mask))
+
+
 @dataclass(frozen=True, slots=True)
 class Keys:
     """Packs colour, destination and broker ids into integer keys, and unpacks them. Accepts integers or arrays."""

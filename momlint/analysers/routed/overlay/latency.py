@@ -25,8 +25,8 @@ from momlint.analysers.routed.overlay.columns import Network
 from momlint.analysers.routed.overlay.costs import in_common_unit
 from momlint.analysers.routed.overlay.following import path_steps
 from momlint.analysers.routed.overlay.form import NO_HOP, Overlay
-from momlint.analysers.routed.overlay.keys import Packing
-from momlint.analysers.routed.overlay.ragged import Groups, distinct, marked, ramp
+from momlint.analysers.routed.overlay.keys import Packing, marked
+from momlint.analysers.routed.overlay.ragged import Groups, distinct, ramp
 from momlint.analysers.routed.overlay.tables import NEVER
 from momlint.base.decimals import decimal_of
 from momlint.base.records import dataclass

@@ -7,8 +7,6 @@ from typing import TypeVar
 import numpy as np
 from numpy.typing import NDArray
 
-from momlint.analysers.routed.overlay.keys import Packing
-
 T = TypeVar("T", np.int32, np.int64, np.intp)
 
 
@@ -51,11 +49,6 @@ class Groups:
         times = self._start[wanted + 1] - first
         which = np.arange(wanted.size).repeat(times)
         return which, self._order[(first + times - times.cumsum())[which] + np.arange(which.size)]
-
-
-def marked(mask: NDArray[np.bool_]) -> tuple[NDArray[np.int64], NDArray[np.int64]]:
-    """Return the rows and columns of the true cells of a matrix. This is a faster ``np.nonzero`` if they are few."""
-    return Packing(mask.shape[1]).split(np.flatnonzero(mask))
 
 
 def without(values: NDArray[np.int64], gone: NDArray[np.int64]) -> NDArray[np.int64]:

@@ -16,8 +16,8 @@ from typing import TYPE_CHECKING
 import numpy as np
 
 from momlint.analysers.routed.overlay.form import NO_HOP
-from momlint.analysers.routed.overlay.keys import Packing
-from momlint.analysers.routed.overlay.ragged import Groups, among, distinct, marked, segment_starts
+from momlint.analysers.routed.overlay.keys import Packing, marked
+from momlint.analysers.routed.overlay.ragged import Groups, among, distinct, segment_starts
 from momlint.analysers.routed.smt.script_data import (
     Cuts,
     Hop,
