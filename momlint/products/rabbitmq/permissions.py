@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterable, Iterator
-from functools import partial
+from functools import cache, partial
 from typing import Final, NamedTuple
 
 from momlint.base.phrasing import phrase
@@ -54,6 +54,8 @@ class _Permissions:
         self.wiring = wiring
         self.unread = {broker.id for broker in wiring.brokers if has_unread_packaging(broker)}
         self.rights: dict[tuple[VhostId, str], _Rights] = {}
+        #: The links of a mesh need the same permissions from each upstream.
+        self.need = cache(_need)
         #: The patterns that may block a link.
         self.doubts: dict[tuple[BrokerBuilder, At], None] = {}
         #: The links that use each exchange or queue. Any of them may declare it.
@@ -92,18 +94,18 @@ class _Permissions:
 
     def _pull_needs(self, pull: Pull, local: str, remote: str) -> Iterator[Need]:
         spot, what, here = pull.source, pull.federation.what, self.wiring.vhost(pull.target)
-        needs = [_need("read", what, remote), *self._declaration_needs(spot, what, remote)]
+        needs = [self.need("read", what, remote), *self._declaration_needs(spot, what, remote)]
         if what == "exchange":
             cluster = rabbit(pull.broker).definitions.cluster
             suffix = "" if local == remote else f":{local}"
             suffix = suffix if spot.vhost == pull.target.vhost else f":{pull.target.vhost}:{local}"
             queue = f"federation: {remote} -> {cluster.text if cluster else _UNKNOWN}{suffix}"
             for kind, name in (("queue", queue), ("exchange", f"{queue} A"), ("exchange", f"{queue} B")):
-                needs += (_need(action, kind, name, f"federation: {remote} -> ") for action in ACTIONS)
+                needs += (self.need(action, kind, name, f"federation: {remote} -> ") for action in ACTIONS)
             needs += self._key_needs(spot, "read", remote, None)
         # The other names only stand for those that applications may declare.
         exists = here is not None and local in (here.exchanges if what == "exchange" else here.queues)
-        return (need._replace(is_certain=need.is_certain and exists) for need in needs)
+        return (need if exists else need._replace(is_certain=False) for need in needs)
 
     def _source_needs(self, spot: VhostId, end: Terminus) -> Iterator[Need]:
         yield _need("read", end.what, end.name.text)
@@ -134,7 +136,7 @@ class _Permissions:
 
     def _declaration_needs(self, spot: VhostId, what: str, name: str) -> Iterator[Need]:
         """Yield the needs of a link that first declares an object passively, and then creates it if it is missing."""
-        definitions, configure = self.wiring.definitions(spot), _need("configure", what, name)
+        definitions, configure = self.wiring.definitions(spot), self.need("configure", what, name)
         assert definitions is not None
         vhost = definitions.vhosts[spot.vhost]
         if name not in (vhost.exchanges if what == "exchange" else vhost.queues):
