@@ -36,5 +36,5 @@ def is_package_copy(path: str) -> bool:
 
 
 def is_vendor(path: str) -> bool:
-    """Return whether a path is a folder named ``vendor``, whoever fills it."""
+    """Return whether a path is a folder named ``vendor``. Unlike `is_package_copy`, this needs no marker file."""
     return os.path.basename(path) == "vendor" and os.path.isdir(path)

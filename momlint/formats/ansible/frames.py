@@ -19,7 +19,7 @@ from momlint.formats.ansible.task_syntax import Call, module_name
 from momlint.formats.ansible.variables import Evaluation, Fixed, HostVariables, Layer, Variables, fixed
 from momlint.source.jinja.limits import MAX_DEPTH, TooLarge
 from momlint.source.jinja.unknown import Undecided, Unknown
-from momlint.source.values import Scalar, Table, Value, walk
+from momlint.source.values import Scalar, Table, Value, overlaid, walk
 
 
 class Frame(NamedTuple):
@@ -164,7 +164,7 @@ class State:
         if defaults := [
             table.table(key) for table in frame.module_defaults for key in table if module_name(key) == call.module
         ]:
-            arguments = Table((table.at[key], table[key]) for table in (defaults[-1], arguments) for key in table)
+            arguments = overlaid(defaults[-1], arguments)
         return Task(
             call.module, call.at, arguments, self.variables(frame), self._repository, frame.folders, frame.doubt
         )

@@ -17,7 +17,7 @@ from momlint.formats.kubernetes.objects import tables
 from momlint.formats.kubernetes.relevance import has_broker_resource, mentions_broker
 from momlint.formats.kubernetes.screening import may_concern_broker
 from momlint.source.value_parsing import parse
-from momlint.source.values import Invalid, Scalar, Table, folder_of, join
+from momlint.source.values import Invalid, Scalar, Table, folder_of, join, overlaid
 
 MAX_FILES = 5_000
 MAX_BYTES = 50_000_000
@@ -156,7 +156,7 @@ class Chart:
     def _add(self, folder: str, prefix: str) -> None:
         self._list(folder, prefix)
         bodies = [body for name in (CHART, "requirements.yaml") for body in self._documents(join(folder, name))]
-        metadata = Table((body.at[key], body[key]) for body in bodies for key in body)
+        metadata = overlaid(*bodies)
         if not prefix:
             self.name, self.is_library = metadata.scalar("name") or self.name, metadata.string("type") == "library"
         for dependency in tables(metadata, "dependencies"):
