@@ -207,3 +207,10 @@ def test_a_start_script_overwrites_a_config_with_unknown_content(image, start, p
     proved = script() | {"compose.yaml": f"services: {{broker: {service}}}\n"}
     known, unknown = (f"#!/bin/sh\n{command} > {path}\nexec {start}\n" for command in ("echo", content))
     assert_decides(proved | {"start.sh": known}, {"start.sh": unknown})
+
+
+@pytest.mark.parametrize(("pattern", "expected"), [(".env*", "Failed"), ("*env*", "Proved"), ("?env.site", "Proved")])
+def test_only_a_pattern_with_a_leading_dot_matches_a_hidden_file(pattern, expected):
+    """POSIX requires this in "Patterns Used for Filename Expansion"."""
+    load = f'for file in {pattern}; do if [ "$file" = .env.site ]; then . "./$file"; fi; done'
+    assert verdict_of(script("K=none", load, KEYED) | {".env.site": "K='orders.#'\n"}) == expected

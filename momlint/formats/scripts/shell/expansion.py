@@ -155,18 +155,19 @@ def _split(shell: Shell, chunks: Iterable[_Chunk]) -> Iterator[list[_Chunk]]:
 
 
 def _glob(shell: Shell, pattern: str) -> list[str]:
-    """Return the paths that match a file name pattern. From the first wildcard on, hidden names never match."""
+    """Return the paths that match a file name pattern. Only a literal dot matches the dot of a hidden name."""
     paths, is_fixed = ["/" if pattern.startswith("/") else ""], True
     for part in filter(None, pattern.split("/")):
         is_fixed = is_fixed and re.search(r"[*?\[]", part) is None
         if is_fixed:
             paths = [posixpath.join(folder, part) for folder in paths]
         else:
+            includes_hidden = part.startswith(".")
             paths = [
                 posixpath.join(folder, name)
                 for folder in paths
                 for name in shell.names(folder)
-                if not name.startswith(".") and matches(name, part)
+                if (includes_hidden or not name.startswith(".")) and matches(name, part)
             ]
     return paths
 
