@@ -112,6 +112,22 @@ def test_unknown_or_malformed_values_are_incomplete(text):
     assert set(codes(check())) == {"MOM816 note"}
 
 
+@pytest.mark.parametrize(
+    ("settings", "expected"),
+    [
+        ("valueFiles: ['https://u:hunter2@git.example/leaf.yaml']", ["MOM816 note"]),
+        ("valueFiles: ['https://git.example/leaf.yaml']\nignoreMissingValueFiles: true", ["MOM816 note"]),
+        ("valueFiles: [leaf.yaml]", ["MOM816 note"]),
+        ("valueFiles: [leaf.yaml]\nignoreMissingValueFiles: true", []),
+        ("valueFiles: [values.yaml]", []),
+    ],
+)
+def test_an_argo_values_file_outside_the_repository_is_a_gap(settings, expected):
+    write({"r.yaml": ARGO + indent(settings, " " * 6) + "\n"})
+    assert codes(check()) == expected
+    assert "hunter2" not in run("check", ".")[1]
+
+
 def test_a_disabled_dependency_starts_nothing():
     write({"values.yaml": "bus:\n  enabled: false\n" + indent(LEAF, "  "), "Chart.yaml": CHART})
     report = check()

@@ -60,8 +60,7 @@ def _flux(cluster: KubernetesCluster, resource: KubernetesObject) -> Iterator[Na
 def _argo(cluster: KubernetesCluster, resource: KubernetesObject) -> Iterator[NatsRelease]:
     """Yield a release for each source of an Application that installs the NATS chart, unless the chart is Bitnami's.
 
-    Inline values override the values files, and ``parameters`` override both. Only the values files from another
-    source, such as ``$values/nats.yaml``, are read.
+    Inline values override the values files, and ``parameters`` override both.
     """
     spec = resource.spec
     for source in tables(spec, "sources") or tables(spec, "source"):
@@ -73,7 +72,7 @@ def _argo(cluster: KubernetesCluster, resource: KubernetesObject) -> Iterator[Na
         ):
             continue
         helm = source.table("helm")
-        files = [_values_file(cluster, path, helm) for path in helm.scalars("valueFiles") if path.value[:1] == "$"]
+        files = [_values_file(cluster, path, helm) for path in helm.scalars("valueFiles")]
         inline = helm.table("valuesObject") or _inline(cluster, helm.scalar("values"))
         values = merged(*files, inline)
         for parameter in tables(helm, "parameters"):
@@ -96,14 +95,20 @@ def _inline(cluster: KubernetesCluster, content: Scalar | None) -> Table:
 
 
 def _values_file(cluster: KubernetesCluster, path: Scalar, helm: Table) -> Table:
-    """Read ``$REF/PATH``, where the path starts at the root of the repository."""
-    for folder in PurePath(path.source.file).parents:
+    """Read an entry of ``valueFiles``. Only ``$REF/PATH`` names a file of the repository, starting at its root.
+
+    Any other entry is a URL, or a path inside the chart, whose ``values.yaml`` has the defaults.
+    """
+    if join(".", path.value) == "values.yaml":
+        return Table()
+    folders = PurePath(path.source.file).parents if path.value.startswith("$") else ()
+    for folder in folders:
         file = join(str(folder), re.sub(r"^[^/]*/+", "", path.value))
         if file.isprintable() and exists(cluster.access, file):
             source = open_source(file, cluster.access)
             cluster.project.texts[file] = source.text
             cluster.project.covers.add(file)
             return merged(*parse(source, unique_keys=False))
-    if not is_on(helm, "ignoreMissingValueFiles"):
+    if "://" in path.value or not is_on(helm, "ignoreMissingValueFiles"):
         raise Invalid(path, phrase("values-file-missing"))
     return Table()
