@@ -128,6 +128,15 @@ def test_an_argo_values_file_outside_the_repository_is_a_gap(settings, expected)
     assert "hunter2" not in run("check", ".")[1]
 
 
+def test_an_argo_file_parameter_makes_its_setting_unknown():
+    values = ARGO + "      valuesObject:\n" + indent(VALID, " " * 8)
+    write({"r.yaml": values})
+    assert verdict(check()).startswith("Proved")
+    parameter = "{name: 'config.leafnodes.merge.remotes[0].url', path: $values/url.txt}"
+    write({"r.yaml": f"{values}      fileParameters: [{parameter}]\n"})
+    assert verdict(check()).startswith("Incomplete")
+
+
 def test_a_disabled_dependency_starts_nothing():
     write({"values.yaml": "bus:\n  enabled: false\n" + indent(LEAF, "  "), "Chart.yaml": CHART})
     report = check()

@@ -60,7 +60,7 @@ def _flux(cluster: KubernetesCluster, resource: KubernetesObject) -> Iterator[Na
 def _argo(cluster: KubernetesCluster, resource: KubernetesObject) -> Iterator[NatsRelease]:
     """Yield a release for each source of an Application that installs the NATS chart, unless the chart is Bitnami's.
 
-    Inline values override the values files, and ``parameters`` override both.
+    Inline values override the values files, and ``parameters`` override both. ``fileParameters`` set unknown values.
     """
     spec = resource.spec
     for source in tables(spec, "sources") or tables(spec, "source"):
@@ -78,6 +78,9 @@ def _argo(cluster: KubernetesCluster, resource: KubernetesObject) -> Iterator[Na
         for parameter in tables(helm, "parameters"):
             if (path := parameter.scalar("name")) and (value := parameter.scalar("value")):
                 values = with_setting(values, path, value._replace(plain=True))
+        for parameter in tables(helm, "fileParameters"):
+            if path := parameter.scalar("name"):
+                values = with_setting(values, path, unknown(path, "fileParameters"))
         name = helm.string("releaseName") or resource.name.value
         namespace = spec.table("destination").string("namespace") or resource.namespace
         yield NatsRelease(name, namespace, values, version=source.string("targetRevision"))
