@@ -9,7 +9,8 @@ from collections import Counter
 from contextlib import contextmanager
 from pathlib import Path
 
-from tests.brokers.processes import free_ports, program
+from tests.brokers.processes import program
+from tests.ports import free_ports
 
 _LIBRARIES = "/usr/share/activemq/lib/*:/usr/share/activemq/lib/optional/*"
 _SECONDS = 120

@@ -2,11 +2,9 @@
 
 from __future__ import annotations
 
-import socket
 import subprocess
 from collections import Counter
-from collections.abc import Callable, Iterator
-from contextlib import contextmanager
+from collections.abc import Callable
 from pathlib import Path
 
 from momlint.source.clients import ClientHop, Filters
@@ -22,14 +20,6 @@ def make_certificate(folder: Path) -> None:
     """Write the files ``cert`` and ``key``."""
     arguments = "req -x509 -newkey ed25519 -nodes -subj /CN=127.0.0.1 -keyout key -out cert"
     subprocess.run([program("openssl"), *arguments.split()], cwd=folder, check=True, capture_output=True)
-
-
-@contextmanager
-def closed_port() -> Iterator[int]:
-    """Reserve a port on loopback at which nothing listens."""
-    with socket.socket() as reserved:
-        reserved.bind(("127.0.0.1", 0))
-        yield reserved.getsockname()[1]
 
 
 def connects(login: Login) -> bool:

@@ -12,7 +12,8 @@ from http.client import HTTPConnection
 import boto3
 from botocore.config import Config
 
-from tests.brokers.processes import free_ports, program
+from tests.brokers.processes import program
+from tests.ports import free_ports
 from tests.products.aws.deployments import KINDS, Document, Ref
 from tests.timing import HANG_SECONDS
 

@@ -11,7 +11,8 @@ from pathlib import Path
 import nats
 
 from tests.brokers.mosquitto import Seen
-from tests.brokers.processes import free_ports, program, running
+from tests.brokers.processes import program, running
+from tests.ports import free_ports
 from tests.timing import stretched
 
 #: The purpose of each port in the test files.

@@ -31,20 +31,6 @@ def program(name: str) -> str:
     return found
 
 
-def free_ports(count: int) -> list[int]:
-    """Return `count` unused ports on 127.0.0.1."""
-    held = []
-    try:
-        for _ in range(count):
-            listener = socket.socket()
-            held.append(listener)
-            listener.bind(("127.0.0.1", 0))
-        return [listener.getsockname()[1] for listener in held]
-    finally:
-        for listener in held:
-            listener.close()
-
-
 @contextmanager
 def running(
     command: list[str], files: Mapping[str, str], ports: Mapping[str, int], folder: Path, seconds: float = 10.0

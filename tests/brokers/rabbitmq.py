@@ -19,7 +19,7 @@ from typing import Any
 
 import pytest
 
-from tests.brokers.processes import free_ports
+from tests.ports import free_ports
 from tests.timing import HANG_SECONDS, stretched
 
 #: The program in Debian's /usr/sbin switches to the `rabbitmq` user. This one does not.

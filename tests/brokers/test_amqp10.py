@@ -22,9 +22,10 @@ from momlint.analysers.bridged.model.form import Relay, relay_of
 from momlint.base.access import Access
 from momlint.inputs.opening import open_bytes
 from tests.brokers import activemq
-from tests.brokers.processes import free_ports, program, running
+from tests.brokers.processes import program, running
 from tests.brokers.rabbitmq import Rabbit, server
 from tests.flow.traced import traced
+from tests.ports import free_ports
 from tests.products.test_rabbitmq import binding, exchange, queue, shovel
 from tests.timing import stretched
 

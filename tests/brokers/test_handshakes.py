@@ -12,9 +12,10 @@ import pytest
 from momlint.base.versions import parse_version
 from momlint.products.nats.size_limits import checks_leaf_messages
 from tests.brokers.activemq import driver
-from tests.brokers.processes import free_ports, program, running
+from tests.brokers.processes import program, running
 from tests.brokers.rabbitmq import server
 from tests.budget import ALL
+from tests.ports import free_ports
 from tests.products.test_handshakes import (
     HASHED,
     LOGIN,

@@ -10,7 +10,8 @@ import nats
 import nats.errors
 import pytest
 
-from tests.brokers.processes import free_ports, program, running
+from tests.brokers.processes import program, running
+from tests.ports import free_ports
 from tests.products.test_jetstream_refusals import CASES, login_for
 
 pytestmark = pytest.mark.slow

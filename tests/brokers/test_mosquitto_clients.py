@@ -11,11 +11,12 @@ from typing import NamedTuple
 import pytest
 from paho.mqtt.client import topic_matches_sub
 
-from tests.brokers.comparing_clients import Tally, closed_port, connects, make_certificate
+from tests.brokers.comparing_clients import Tally, connects, make_certificate
 from tests.brokers.mosquitto import installed_version
-from tests.brokers.processes import free_ports, program, running
+from tests.brokers.processes import program, running
 from tests.brokers.wire import Login, delivered
 from tests.budget import ALL
+from tests.ports import closed_port, free_ports
 from tests.products.compose_clients import check_compose
 
 pytestmark = pytest.mark.slow

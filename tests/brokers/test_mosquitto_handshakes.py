@@ -8,7 +8,8 @@ import pytest
 import yaml
 
 from tests.brokers.mosquitto import installed_version
-from tests.brokers.processes import free_ports, program, running
+from tests.brokers.processes import program, running
+from tests.ports import free_ports
 from tests.products.test_reported_faults import REFUSED, compose, found
 from tests.timing import stretched
 

@@ -19,8 +19,9 @@ import pytest
 import momlint
 from tests.brokers.mosquitto import installed_version
 from tests.brokers.outages import flush, proxy_to
-from tests.brokers.processes import free_ports, program
+from tests.brokers.processes import program
 from tests.brokers.test_mosquitto_outages import path_of
+from tests.ports import free_ports
 from tests.timing import HANG_SECONDS, slowness
 
 pytestmark = pytest.mark.slow

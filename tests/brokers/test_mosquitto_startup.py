@@ -13,7 +13,8 @@ from momlint.products.context import ReaderContext
 from momlint.products.reading import read_config
 from momlint.source.files import File
 from tests.brokers.mosquitto import installed_version
-from tests.brokers.processes import free_ports, program
+from tests.brokers.processes import program
+from tests.ports import free_ports
 from tests.products.memory_files import MemoryFiles
 
 CONFIGS = 500

@@ -7,7 +7,8 @@ from contextlib import ExitStack
 
 import pytest
 
-from tests.brokers.processes import free_ports, program, running
+from tests.brokers.processes import program, running
+from tests.ports import free_ports
 from tests.timing import HANG_SECONDS
 
 pytestmark = pytest.mark.slow

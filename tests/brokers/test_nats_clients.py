@@ -12,10 +12,11 @@ from typing import NamedTuple
 
 import pytest
 
-from tests.brokers.comparing_clients import Tally, closed_port, connects, make_certificate
-from tests.brokers.processes import free_ports, program, running
+from tests.brokers.comparing_clients import Tally, connects, make_certificate
+from tests.brokers.processes import program, running
 from tests.brokers.wire import Login, delivered
 from tests.budget import ALL
+from tests.ports import closed_port, free_ports
 from tests.products.compose_clients import check_compose
 
 pytestmark = pytest.mark.slow

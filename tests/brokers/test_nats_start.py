@@ -5,8 +5,9 @@ import subprocess
 
 import pytest
 
-from tests.brokers.processes import free_ports, program
+from tests.brokers.processes import program
 from tests.brokers.test_handshakes import nats_version
+from tests.ports import free_ports
 from tests.products.test_handshakes import nats_project
 from tests.products.test_reported_faults import found
 

@@ -17,8 +17,9 @@ from momlint.analysers.bridged.model.form import relay_of
 from momlint.cli.topologies import open_all
 from momlint.flow.topology import topologies_of
 from momlint.run.reading import ReadingOptions
-from tests.brokers.processes import free_ports, running
+from tests.brokers.processes import running
 from tests.flow.traced import traced
+from tests.ports import free_ports
 from tests.products.test_qpid import section
 from tests.products.test_qpid_broker_links import auto, container, link_route, pull, push, rabbitmq
 

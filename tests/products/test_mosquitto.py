@@ -11,7 +11,8 @@ from momlint.network.model import Filter
 from momlint.products.context import ReaderContext
 from momlint.products.reading import read_config
 from momlint.source.files import File
-from tests.brokers.processes import free_ports, program, refusal
+from tests.brokers.processes import program, refusal
+from tests.ports import free_ports
 from tests.products.memory_files import MemoryFiles, read_bytes
 
 

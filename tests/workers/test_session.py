@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import importlib.metadata
-import socket
 import sys
 from pathlib import Path
 
@@ -12,6 +11,7 @@ import pytest
 from momlint.base.errors import UsageError
 from momlint.workers import session
 from momlint.workers.session import check_requirements, master_url
+from tests.ports import closed_port
 
 
 @pytest.mark.parametrize(
@@ -117,10 +117,8 @@ def test_java_versions(says: str, complaint: str | None, tmp_path: Path, monkeyp
 
 def test_a_master_that_does_not_answer(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(session, "check_requirements", lambda: None)
-    with socket.socket() as free:
-        free.bind(("127.0.0.1", 0))
-        port = free.getsockname()[1]
     with (
+        closed_port() as port,
         pytest.raises(UsageError, match=rf"cannot connect to spark://127\.0\.0\.1:{port}"),
         session.SparkDriver(f"spark://127.0.0.1:{port}"),
     ):

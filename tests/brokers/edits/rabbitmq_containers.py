@@ -21,8 +21,9 @@ from typing import Any
 
 import yaml
 
-from tests.brokers.processes import free_ports, program
+from tests.brokers.processes import program
 from tests.brokers.rabbitmq import programs
+from tests.ports import free_ports
 from tests.timing import HANG_SECONDS
 
 #: The text of each file in a container by its absolute path. None stands for an empty folder.
