@@ -151,6 +151,29 @@ def test_queue_reaches_a_third_broker(declared, a, b, expected):
     assert faults(declared, a=ANYCAST + a, b=ANYCAST + b, c=pulls("b")) == expected
 
 
+def test_a_queue_search_that_reaches_its_limit_is_a_gap():
+    """A copy of the queue's messages doubles its addresses at each hop. The consumer is at the end of a long chain."""
+    push = '<bridge><bridge-to-queue name="p"><include queue-match="news.q"/></bridge-to-queue></bridge>'
+    prefixing = "".join(
+        f'<bridge-to-address name="{prefix}" remote-address-prefix="{prefix}.">'
+        '<include address-match="#"/></bridge-to-address>'
+        for prefix in "xy"
+    )
+    chain = {f"c{number}": connections(push, f"c{number + 1}") for number in range(22)} | {"c22": ""}
+    declared = "queues: {news.q: {producers: [a], consumers: [c22]}}"
+
+    def faults_with(more):
+        bodies = {
+            "a": connections(push, "b", "c0"),
+            "b": divert("news.q", "copy") + connections(more, "d"),
+            "d": connections(more, "b"),
+        }
+        return faults(declared, **{name: ANYCAST + body for name, body in (bodies | chain).items()})
+
+    assert faults_with("") == []
+    assert sorted(faults_with(f"<bridge>{prefixing}</bridge>")) == ["MOM807", "MOM816"]
+
+
 def test_queues_that_are_pushed_both_ways_loop():
     push = '<bridge><bridge-to-queue name="p"><include queue-match="q"/></bridge-to-queue></bridge>'
     assert codes(report(a=connections(push, "b"), b=connections(push, "a"))) == ["MOM801 error"]

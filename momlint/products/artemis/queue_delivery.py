@@ -6,6 +6,7 @@ from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 
+from momlint.base.phrasing import phrase
 from momlint.network.model import NodeId, Route
 from momlint.network.queues import QueueRoute
 from momlint.products.artemis.ends import ArtemisBrokers, filter_for
@@ -41,7 +42,12 @@ def route_queues(brokers: ArtemisBrokers) -> None:
         """Yield a route for each pair of connected brokers. A route is a whole path, so its hop limit is 1."""
         address = _address(brokers, queue)
         for broker, _ in brokers:
-            for target in _reached(NodeId(broker.id), address, leaving):
+            targets = _reached(NodeId(broker.id), address, leaving)
+            if targets is None:
+                message = phrase("queue-search-limit", queue=queue, limit=_MAX_STATES)
+                broker.incomplete(broker.nodes[0].at, message, "remove the loops of bridges that add a prefix")
+                return
+            for target in targets:
                 # An exclusive divert takes the message away before it reaches the queue.
                 diverts = brokers.server(target.broker).diverts
                 if not any(divert.exclusive and divert.source.text == address for divert in diverts):
@@ -59,14 +65,19 @@ def _address(brokers: ArtemisBrokers, queue: str) -> str:
     return min(declared, default=queue.partition("::")[0])
 
 
-def _reached(start: NodeId, address: str, leaving: Mapping[NodeId, Sequence[tuple[Route, NodeId]]]) -> list[NodeId]:
-    """Return the brokers where a message can arrive under the address that it was sent to."""
+def _reached(
+    start: NodeId, address: str, leaving: Mapping[NodeId, Sequence[tuple[Route, NodeId]]]
+) -> list[NodeId] | None:
+    """Return the brokers where a message can arrive under the address that it was sent to.
+
+    Return None if the search reaches its limit of states.
+    """
     # A state is a broker, the message's address there, and the connection by which the message arrived.
     states: list[tuple[NodeId, str, str | None]] = [(start, address, None)]
     seen = set(states)
     for node, name, arrived_by in states:
         if len(seen) >= _MAX_STATES:
-            break
+            return None
         for route, target in leaving.get(node, ()):
             if arrived_by is not None and route.connection == arrived_by:
                 continue  # Split horizon: a message does not leave by the connection by which it arrived.
