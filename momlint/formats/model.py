@@ -153,6 +153,8 @@ class Project:
     scalers: Sequence[Scaler] = ()
     #: Set if other projects may hold the other ends of its links.
     joinable: Joinable | None = None
+    #: The `problems` of files with a malformed resource of a broker. They also matter where no link can be hidden.
+    malformed: list[Problem] = field(default_factory=list)
 
     @property
     def configures_links(self) -> bool:

@@ -312,8 +312,9 @@ def _packaging(deployment: Deployment, read: _Read, workspace: Workspace, index:
     problems: list[Problem] = []
     for project in read.projects:
         texts.update(project.texts or {project.file: Text("")})
-        if project.file not in deployment.server_files:  # Unread input can hide no link there.
-            problems += [replace(problem, file=problem.file or project.file) for problem in project.problems]
+        # In a project that has only the servers of a cluster, unread input can hide no link.
+        reported = project.malformed if project.file in deployment.server_files else project.problems
+        problems += [replace(problem, file=problem.file or project.file) for problem in reported]
     for problem in deployment.unloaded:
         problems.append(problem)
         if problem.file and problem.file not in texts:

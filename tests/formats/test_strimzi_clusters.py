@@ -163,11 +163,43 @@ def test_rendering_applies_patches_and_charts():
 
 
 @pytest.mark.parametrize(
-    "text", [topic("t").replace("partitions: 1", "partitions: [1"), topic("t") + topic("t", replicas=3)]
+    "text",
+    [
+        topic("t").replace("partitions: 1", "partitions: {{ count }} x"),
+        topic("t").replace("partitions: 1", "partitions: [${COUNT}"),
+        topic("t") + topic("t", replicas=3),
+    ],
+    ids=["template", "variable", "repeated"],
 )
-def test_a_faulty_topic_is_no_gap(text):
+def test_a_topic_with_unknown_values_is_no_gap(text):
     write({"kafka.yaml": BUS + text, "mirror.yaml": mirror_maker("a", "b")})
     assert codes(check()) == []
+
+
+@pytest.mark.parametrize(
+    "others",
+    [
+        {},
+        {"kafka.yaml": BUS},
+        {"kafka.yaml": BUS, "mirror.yaml": mirror_maker("a", "b")},
+        {"kafka.yaml": BUS, "kustomization.yaml": "resources: [kafka.yaml, topic.yaml]\n"},
+    ],
+    ids=["alone", "cluster", "mirror", "kustomization"],
+)
+def test_a_topic_with_a_syntax_error_is_a_gap_at_its_line(others):
+    text = topic("t").rstrip("\n") + "\n\tstatus: {}\n"
+    write({"topic.yaml": text, **others})
+    (finding,) = check().findings
+    assert (finding.code, finding.file, finding.span.start.line) == ("MOM816", "topic.yaml", text.count("\n"))
+    assert "not valid YAML" in finding.message
+
+
+@pytest.mark.parametrize("cluster_file", ["kafka.yaml", "topics.yaml"])
+def test_a_syntax_error_hides_no_fault_of_another_topic(cluster_file):
+    files = {"topics.yaml": topic("t") + "\tstatus: {}\n" + topic("u", replicas=9)}
+    files[cluster_file] = files.get(cluster_file, "") + BUS
+    write(files)
+    assert sorted(finding.code for finding in check().findings) == ["MOM816", "MOM838"]
 
 
 @pytest.mark.slow

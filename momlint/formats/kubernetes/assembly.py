@@ -53,6 +53,8 @@ def assemble(
         project.texts[manifest.file] = manifest.source.text
         project.covers.add(manifest.file)
         project.problems += [*manifest.problems, *coverage.gaps(manifest)]
+        if manifest.is_broken:
+            project.malformed += manifest.problems
     project.problems += [*coverage.file_gaps(), *coverage.patch_gaps()]
     project.claims += (
         claim for resource in resources if resource.is_patched for claim in claims_of(resource, products)

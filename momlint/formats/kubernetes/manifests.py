@@ -47,6 +47,8 @@ from momlint.source.value_parsing import MAX_VALUES, parse
 from momlint.source.values import Invalid, PackagingFile, Scalar, Table, rewritten
 
 _VARIABLE = r"\$\{(\w+)\}|\$\{\{(\w+)\}\}"
+#: The start of a tag of Go, Jinja or ERB, or of a shell substitution.
+_TEMPLATE_SYNTAX = r"\{[{%]|<%|\$[{(\w]"
 #: The fields in which ``--var`` replaces ``${NAME}``, as ``envsubst`` would. The product readers fill in configs.
 _FILLED = (
     "name",
@@ -132,6 +134,9 @@ def read_manifest(
         except Invalid as error:
             is_broker = kind[1] in (*BUILT_IN, *RELEASES) and mentions_broker(document, products)
             is_broker = is_broker or has_broker_resource(document, products)
+            # A template of a topic or user hides no link. Without template syntax, the document is a user's mistake.
+            if not re.search(_TEMPLATE_SYNTAX, document):
+                is_broker = is_broker or has_broker_resource(document, products, has_links=False)
             manifest.is_broken |= is_broker
             if is_broker or kind[1] == "Service":
                 manifest.problems.append(
