@@ -32,10 +32,12 @@ def graph():
     return draw_modules.import_graph(ROOT / "momlint")
 
 
+@pytest.mark.slow
 def test_no_circle_between_modules(graph) -> None:
     assert list(draw_modules.circles(graph)) == []
 
 
+@pytest.mark.slow
 def test_no_circle_between_folders(graph) -> None:
     folders = draw_modules.folders(graph)
     assert {"momlint", "momlint.analysers.routed", "momlint.analysers.routed.checks"} <= set(folders)
@@ -49,6 +51,7 @@ def test_no_module_has_more_than_600_lines() -> None:
     assert {path: length for path, length in lengths.items() if length > 600} == {}
 
 
+@pytest.mark.slow
 def test_the_drawing_is_of_these_modules(graph) -> None:
     """If this fails: ``python scripts/draw_modules.py``."""
     drawn = (ROOT / "MODULES.md").read_text(encoding="utf-8")

@@ -268,6 +268,7 @@ VALUES = ["1", "-1", "1e400", "nan", '"MOM3"', '""', "[]", '["*"]', '["[z-a]", "
           "true", "1979-05-27", "9" * 5000, "[" * 3000, "'''", "\x00", '"graph"', '"\\u001b"', "["]  # fmt: skip
 
 
+@pytest.mark.slow
 @FUZZ
 @given(
     lines=st.lists(st.tuples(st.sampled_from(KEYS), st.sampled_from(VALUES)), max_size=4), tail=st.binary(max_size=5)

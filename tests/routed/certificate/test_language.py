@@ -228,6 +228,7 @@ def test_too_many_tolerated_failures(folder: Path, run: Run, monkeypatch: pytest
     deadline=None,
     suppress_health_check=[HealthCheck.function_scoped_fixture, HealthCheck.too_slow],
 )
+@pytest.mark.slow
 @given(st.integers(0, 2**32 - 1))
 def test_a_passing_topology_is_certified_and_accepted(folder: Path, run: Run, seed: int) -> None:
     """Every topology without errors gets a certificate. A topology that loses messages gets none."""

@@ -191,6 +191,7 @@ def test_colour_sets_use_the_shorter_form() -> None:
 NAMES = st.text(st.characters(codec="utf-8"), min_size=1, max_size=6)
 
 
+@pytest.mark.slow
 @given(st.lists(NAMES, max_size=4))
 def test_any_names_survive_a_csv_cell(names: list[str]) -> None:
     assert split_names(" ".join(cell_name(name) for name in names)) == names
