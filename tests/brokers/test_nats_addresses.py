@@ -8,7 +8,7 @@ from contextlib import ExitStack
 import pytest
 
 from tests.brokers.processes import program, running
-from tests.ports import free_ports
+from tests.ports import closed_port, free_ports
 from tests.timing import HANG_SECONDS
 
 pytestmark = pytest.mark.slow
@@ -37,11 +37,8 @@ def test_urls_are_shuffled(more, is_shuffled, tmp_path):
     """All twelve starts pick the first of twenty URLs with a chance of 20 to the power of -12."""
     firsts = set()
     with ExitStack() as stack:
-        # These ports stay bound and refuse each connection.
-        sockets = [stack.enter_context(socket.socket()) for _ in range(20)]
-        for bound in sockets:
-            bound.bind(("127.0.0.1", 0))
-        hubs, (port,) = [bound.getsockname()[1] for bound in sockets], free_ports(1)
+        hubs = [stack.enter_context(closed_port()) for _ in range(20)]
+        (port,) = free_ports(1)
         for _ in range(12 if is_shuffled else 3):
             with servers({"leaf": leaf_node(port, hubs, more)}, {"leaf": port}, tmp_path) as logs:
                 firsts.add(int(wait_for(logs["leaf"], r'as leafnode to remote server "127.0.0.1:(\d+)"')))

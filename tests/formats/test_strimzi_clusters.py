@@ -167,9 +167,10 @@ def test_rendering_applies_patches_and_charts():
     [
         topic("t").replace("partitions: 1", "partitions: {{ count }} x"),
         topic("t").replace("partitions: 1", "partitions: [${COUNT}"),
+        topic("t").replace("partitions: 1", "partitions: @COUNT@"),
         topic("t") + topic("t", replicas=3),
     ],
-    ids=["template", "variable", "repeated"],
+    ids=["template", "variable", "marker", "repeated"],
 )
 def test_a_topic_with_unknown_values_is_no_gap(text):
     write({"kafka.yaml": BUS + text, "mirror.yaml": mirror_maker("a", "b")})

@@ -43,12 +43,11 @@ from momlint.formats.kubernetes.relevance import (
 )
 from momlint.formats.kubernetes.workloads import pod_labels, selector
 from momlint.source.json_values import parse_json
+from momlint.source.template_variables import unknown_names
 from momlint.source.value_parsing import MAX_VALUES, parse
 from momlint.source.values import Invalid, PackagingFile, Scalar, Table, rewritten
 
 _VARIABLE = r"\$\{(\w+)\}|\$\{\{(\w+)\}\}"
-#: The start of a tag of Go, Jinja or ERB, or of a shell substitution.
-_TEMPLATE_SYNTAX = r"\{[{%]|<%|\$[{(\w]"
 #: The fields in which ``--var`` replaces ``${NAME}``, as ``envsubst`` would. The product readers fill in configs.
 _FILLED = (
     "name",
@@ -134,8 +133,9 @@ def read_manifest(
         except Invalid as error:
             is_broker = kind[1] in (*BUILT_IN, *RELEASES) and mentions_broker(document, products)
             is_broker = is_broker or has_broker_resource(document, products)
-            # A template of a topic or user hides no link. Without template syntax, the document is a user's mistake.
-            if not re.search(_TEMPLATE_SYNTAX, document):
+            # A template may be valid once it is rendered, so it is reported only if it can hide a link.
+            is_templated = unknown_names(document) or "{%" in document
+            if not is_templated:
                 is_broker = is_broker or has_broker_resource(document, products, has_links=False)
             manifest.is_broken |= is_broker
             if is_broker or kind[1] == "Service":
