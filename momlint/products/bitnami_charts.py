@@ -6,8 +6,8 @@ import re
 from typing import Final
 
 from momlint.formats.kubernetes.charts.values import ChartValues
-from momlint.formats.kubernetes.mappings import build
-from momlint.formats.kubernetes.objects import labels
+from momlint.formats.kubernetes.model.mappings import build
+from momlint.formats.kubernetes.model.objects import labels
 from momlint.source.credentials import mark_written
 from momlint.source.values import Scalar, Table, text_at
 

@@ -11,9 +11,9 @@ from momlint.base.phrasing import phrase
 from momlint.checks.certainty import graded
 from momlint.findings import Fix, Problem
 from momlint.formats.kubernetes import KUSTOMIZATIONS
-from momlint.formats.kubernetes.cluster import KubernetesCluster
-from momlint.formats.kubernetes.inventory import inventory_of, listed_elsewhere
-from momlint.formats.kubernetes.objects import KubernetesObject
+from momlint.formats.kubernetes.discovery.inventory import inventory_of, listed_elsewhere
+from momlint.formats.kubernetes.model.cluster import KubernetesCluster
+from momlint.formats.kubernetes.model.objects import KubernetesObject
 from momlint.source.template_variables import unknown_names
 from momlint.source.values import YAML_BOOLEANS, Scalar, Table, Value, text_at
 

@@ -7,7 +7,7 @@ from urllib.error import HTTPError
 
 import pytest
 
-from momlint.products.rabbitmq.required_keys import REQUIRED
+from momlint.products.rabbitmq.objects.required_keys import REQUIRED
 from tests.brokers.rabbitmq import server
 from tests.brokers.rabbitmq_clients import compare, compare_mqtt
 from tests.budget import ALL

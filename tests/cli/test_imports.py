@@ -62,7 +62,7 @@ def test_kafka_with_two_clients_loads_at_most_400_modules_and_no_other_reader(tm
     reader = writer._replace(name="ledger", environment={**address, "KAFKA_CONSUMER_TOPIC": "tickets"})
     write(compose(kafka.broker, writer, reader), tmp_path)
     own = {name for name in loaded_by_check(tmp_path) if name.partition(".")[0] == "momlint"}
-    assert {"momlint.products.kafka.server_reader", "momlint.checks.applications"} <= own
+    assert {"momlint.products.kafka.nodes.server_reader", "momlint.checks.applications"} <= own
     assert len(own) <= 400
     # Discovery needs the description of each product: its package, its `Packaging` and its link signatures.
     folders = (name.split(".", 3)[2:] for name in own if name.startswith("momlint.products.") and name.count(".") > 2)

@@ -2,7 +2,7 @@
 
 import pytest
 
-from momlint.formats.kubernetes.secret_templates import evaluated
+from momlint.formats.kubernetes.model.secret_templates import evaluated
 from momlint.report.masking.text import mask
 from momlint.source.decoding import Text
 from momlint.source.values import PackagingFile

@@ -8,7 +8,7 @@ from momlint.base.access import Access
 from momlint.formats.helm.charts import Chart
 from momlint.formats.helm.finders.catalogue import ReleaseCatalogue
 from momlint.formats.helm.links import values_text
-from momlint.formats.kubernetes.repository import ManifestRepository
+from momlint.formats.kubernetes.discovery.repository import ManifestRepository
 from momlint.inputs.packagings import known_products
 from tests.formats.manifests import dump, resource, workload
 from tests.inputs.support import check, codes, write

@@ -6,8 +6,8 @@ import pytest
 
 from momlint.formats.containers import ApiRequest
 from momlint.products.builder import BrokerBuilder
-from momlint.products.kafka import connectors
-from momlint.products.kafka.connect_api import apply_requests
+from momlint.products.kafka.mirrors import connectors
+from momlint.products.kafka.mirrors.connect_api import apply_requests
 from momlint.source.decoding import Text
 from momlint.source.json_values import parse_json
 from momlint.source.values import PackagingFile, Scalar

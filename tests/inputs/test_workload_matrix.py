@@ -4,7 +4,7 @@ import pytest
 
 from momlint.formats import ecs as ecs_format
 from momlint.formats.distributions import Distributions
-from momlint.formats.kubernetes import screening
+from momlint.formats.kubernetes.parsing import screening
 from momlint.formats.terraform import roots
 from momlint.products import identification
 from tests.inputs.packagings.workloads import (

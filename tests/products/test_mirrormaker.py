@@ -12,7 +12,7 @@ import pytest
 from momlint.base.regex.syntax import Malformed, Unsupported, parse
 from momlint.lint import Options, lint_files
 from momlint.products.builder import BrokerBuilder
-from momlint.products.kafka.globs import covers, globs_of
+from momlint.products.kafka.mirrors.globs import covers, globs_of
 from momlint.products.properties_syntax import read_properties
 from momlint.source.decoding import Text
 from tests.budget import examples

@@ -7,8 +7,8 @@ import re
 import pytest
 import yaml
 
-from momlint.products.rabbitmq.name_index import PermissionNameIndex
-from momlint.products.rabbitmq.patterns import safe_pattern
+from momlint.products.rabbitmq.syntax.name_index import PermissionNameIndex
+from momlint.products.rabbitmq.syntax.patterns import safe_pattern
 from tests.budget import examples
 from tests.inputs.support import check, verdict, write
 from tests.products.rabbit_applications import client_hops, compose_files

@@ -6,8 +6,8 @@ import re
 
 import pytest
 
-from momlint.products.rabbitmq import erlang_syntax
-from momlint.products.rabbitmq.patterns import example_names
+from momlint.products.rabbitmq.syntax import erlang_syntax
+from momlint.products.rabbitmq.syntax.patterns import example_names
 from tests.inputs.support import check, codes, run, verdict, write
 from tests.products.memory_files import read_bytes
 from tests.products.rabbit_scenarios import (

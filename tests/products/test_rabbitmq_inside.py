@@ -4,7 +4,7 @@ import json
 
 import pytest
 
-from momlint.products.rabbitmq.required_keys import REQUIRED
+from momlint.products.rabbitmq.objects.required_keys import REQUIRED
 from tests.inputs.support import check, codes, verdict, write
 from tests.products.rabbit_scenarios import (
     MIXED_POLICIES,

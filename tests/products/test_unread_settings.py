@@ -12,7 +12,7 @@ import pytest
 import momlint
 from momlint.products.builder import BrokerBuilder
 from momlint.products.context import ReaderContext
-from momlint.products.kafka.globs import enclosing_glob
+from momlint.products.kafka.mirrors.globs import enclosing_glob
 from momlint.products.reading import read_config
 from momlint.products.registry import kind_of
 from momlint.source.files import File

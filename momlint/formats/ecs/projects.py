@@ -12,8 +12,8 @@ from momlint.formats.ecs.resources import AwsResource, known, normalised, tables
 from momlint.formats.ecs.tasks import add_tasks, is_evaluated
 from momlint.formats.filesystem import open_source
 from momlint.formats.known_products import Products
-from momlint.formats.kubernetes.relevance import IMAGE, distribution_of
-from momlint.formats.kubernetes.unread_workloads import Cause, holds_address, invalid
+from momlint.formats.kubernetes.discovery.unread_workloads import Cause, holds_address, invalid
+from momlint.formats.kubernetes.parsing.relevance import IMAGE, distribution_of
 from momlint.formats.leftovers import leftovers
 from momlint.formats.model import Project, UnreadWorkload
 from momlint.formats.resources import REFERENCE

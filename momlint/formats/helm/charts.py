@@ -15,9 +15,9 @@ from momlint.formats.filesystem import exists, open_source
 from momlint.formats.helm import CHART
 from momlint.formats.known_products import Products
 from momlint.formats.kubernetes.charts.sources import ChartSource
-from momlint.formats.kubernetes.objects import tables
-from momlint.formats.kubernetes.relevance import has_broker_resource, mentions_broker, mentions_store
-from momlint.formats.kubernetes.screening import may_concern_broker
+from momlint.formats.kubernetes.model.objects import tables
+from momlint.formats.kubernetes.parsing.relevance import has_broker_resource, mentions_broker, mentions_store
+from momlint.formats.kubernetes.parsing.screening import may_concern_broker
 from momlint.source.value_parsing import parse
 from momlint.source.values import Invalid, Scalar, Table, folder_of, join, overlaid
 

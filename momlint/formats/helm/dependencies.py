@@ -13,10 +13,10 @@ from momlint.formats.helm.charts import Chart, Dependency
 from momlint.formats.helm.release_values import values_of
 from momlint.formats.helm.releases import HelmChartRelease
 from momlint.formats.kubernetes.charts.sources import release_object
-from momlint.formats.kubernetes.gitops import known
-from momlint.formats.kubernetes.mappings import build, merged
-from momlint.formats.kubernetes.objects import KubernetesObject
-from momlint.formats.kubernetes.repository import text_of
+from momlint.formats.kubernetes.discovery.gitops import known
+from momlint.formats.kubernetes.discovery.repository import text_of
+from momlint.formats.kubernetes.model.mappings import build, merged
+from momlint.formats.kubernetes.model.objects import KubernetesObject
 from momlint.source.values import YAML_BOOLEANS, Invalid, Table
 
 _MAX_RELEASE_NAME: Final = 53

@@ -12,8 +12,8 @@ from momlint.formats import unread
 from momlint.formats.helm.charts import Chart, without_comments
 from momlint.formats.helm.releases import HelmChartRelease
 from momlint.formats.known_products import Products
-from momlint.formats.kubernetes.relevance import mentions_broker
-from momlint.formats.kubernetes.screening import may_concern_broker
+from momlint.formats.kubernetes.parsing.relevance import mentions_broker
+from momlint.formats.kubernetes.parsing.screening import may_concern_broker
 from momlint.source.values import Scalar, Table
 
 #: An action that fills a whole line or value of a template with text of any length.

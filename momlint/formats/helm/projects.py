@@ -23,13 +23,13 @@ from momlint.formats.helm.rendering import render as render_release
 from momlint.formats.helm.unrendered import NOT_RENDERED, absent_brokers, unrendered_workloads
 from momlint.formats.helm.values import detect as has_values_reader
 from momlint.formats.known_products import Products
+from momlint.formats.kubernetes.building.installations import InstalledObjects, application_projects, projects_of
 from momlint.formats.kubernetes.charts.sources import ChartSource, release_object
-from momlint.formats.kubernetes.gitops import known
-from momlint.formats.kubernetes.installations import InstalledObjects, application_projects, projects_of
-from momlint.formats.kubernetes.remote_charts import RemoteCharts, naming_project
-from momlint.formats.kubernetes.repository import ManifestRepository
-from momlint.formats.kubernetes.screening import may_describe_workload
-from momlint.formats.kubernetes.unread_workloads import failed
+from momlint.formats.kubernetes.discovery.gitops import known
+from momlint.formats.kubernetes.discovery.remote_charts import RemoteCharts, naming_project
+from momlint.formats.kubernetes.discovery.repository import ManifestRepository
+from momlint.formats.kubernetes.discovery.unread_workloads import failed
+from momlint.formats.kubernetes.parsing.screening import may_describe_workload
 from momlint.formats.model import Project, UnreadWorkload
 from momlint.source.gaps import Effect, with_effect
 from momlint.source.values import Invalid, Scalar, Table, join

@@ -7,8 +7,8 @@ from collections.abc import Iterator
 from typing import Final
 
 from momlint.formats.helm.releases import HelmChartRelease
-from momlint.formats.kubernetes.mappings import merged
-from momlint.formats.kubernetes.value_patches import with_setting
+from momlint.formats.kubernetes.model.mappings import merged
+from momlint.formats.kubernetes.model.value_patches import with_setting
 from momlint.source.decoding import Text
 from momlint.source.json_values import parse_json
 from momlint.source.value_parsing import parse

@@ -11,8 +11,8 @@ from typing import NamedTuple
 from momlint.base.phrasing import phrase
 from momlint.findings import Problem
 from momlint.formats.filesystem import exists
-from momlint.formats.kubernetes.go_templates import filled, filled_text
-from momlint.formats.kubernetes.repository import ManifestRepository, words_of
+from momlint.formats.kubernetes.discovery.go_templates import filled, filled_text
+from momlint.formats.kubernetes.discovery.repository import ManifestRepository, words_of
 from momlint.source.decoding import Text
 from momlint.source.values import Scalar, Table, join, walk
 

@@ -16,12 +16,12 @@ from momlint.formats.helm.dependencies import dependency_release, derived_depend
 from momlint.formats.helm.links import has_links, starts_broker, values_text
 from momlint.formats.helm.release_values import value_layers
 from momlint.formats.helm.releases import PASS_VALUES, HelmChartRelease
-from momlint.formats.kubernetes.installations import InstalledObjects
-from momlint.formats.kubernetes.mappings import merged
-from momlint.formats.kubernetes.objects import KubernetesObject
+from momlint.formats.kubernetes.building.installations import InstalledObjects
+from momlint.formats.kubernetes.discovery.repository import text_of
+from momlint.formats.kubernetes.model.mappings import merged
+from momlint.formats.kubernetes.model.objects import KubernetesObject
 from momlint.formats.kubernetes.rendering.output import add_rendered
 from momlint.formats.kubernetes.rendering.programs import RenderError, run
-from momlint.formats.kubernetes.repository import text_of
 from momlint.source.decoding import decode
 from momlint.source.generated import TextBuilder
 from momlint.source.values import YAML_BOOLEANS, Invalid, Scalar, Table, rewritten

@@ -17,8 +17,7 @@ from momlint.formats.helm.release_values import values_of
 from momlint.formats.helm.releases import HelmChartRelease
 from momlint.formats.helm.values import detect as has_values_reader
 from momlint.formats.kubernetes import WORKLOADS, document_ranges
-from momlint.formats.kubernetes.mappings import merged
-from momlint.formats.kubernetes.unread_workloads import (
+from momlint.formats.kubernetes.discovery.unread_workloads import (
     Cause,
     UnparsedDocument,
     document_at,
@@ -26,6 +25,7 @@ from momlint.formats.kubernetes.unread_workloads import (
     name_in,
     unread_documents,
 )
+from momlint.formats.kubernetes.model.mappings import merged
 from momlint.formats.model import UnreadWorkload
 from momlint.source.values import Invalid, Scalar, Table, Value, walk
 

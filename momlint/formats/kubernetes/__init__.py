@@ -1,7 +1,12 @@
 """Reads Kubernetes manifests, kustomizations and GitOps objects.
 
-This module recognises manifests. Start with `projects`, which groups the files. `assembly` converts each group to a
-project, and `applications` adds its other workloads. `cluster` defines the records that operators use.
+This module recognises manifests. Start with `projects`, which groups the files. From the lowest layer up:
+
+- `model` defines the objects, and `discovery` searches the repository.
+- `charts` expands the releases of known charts, and `parsing` reads manifests.
+- `policies`, `addresses`, `pods` and `placement` each read one aspect of a workload.
+- `building` converts a set of objects to a project.
+- `commands`, `rendering`, `kustomize` and `groups` decide which objects are applied together.
 """
 
 from __future__ import annotations

@@ -13,18 +13,18 @@ from momlint.formats.compose.build_index import module_files
 from momlint.formats.filesystem import root_of
 from momlint.formats.known_products import Products
 from momlint.formats.kubernetes import KUSTOMIZATIONS, WORKLOADS
-from momlint.formats.kubernetes.assembly import assemble
-from momlint.formats.kubernetes.grouping import groups
+from momlint.formats.kubernetes.building.assembly import assemble
+from momlint.formats.kubernetes.discovery.remote_charts import RemoteCharts, naming_project, unaccounted
+from momlint.formats.kubernetes.discovery.repository import ManifestRepository
+from momlint.formats.kubernetes.groups.grouping import groups
+from momlint.formats.kubernetes.groups.scopes import plain_scope
 from momlint.formats.kubernetes.kustomize.overlays import read_overlays
 from momlint.formats.kubernetes.kustomize.plain import is_omitted, is_unlisted_patch, mark_omitted, synced
 from momlint.formats.kubernetes.kustomize.syncs import Syncs
 from momlint.formats.kubernetes.kustomize.tree import KustomizationTree
-from momlint.formats.kubernetes.manifests import Manifest, is_template
+from momlint.formats.kubernetes.parsing.manifests import Manifest, is_template
+from momlint.formats.kubernetes.parsing.screening import files_naming, may_describe_workload, read_candidates
 from momlint.formats.kubernetes.policies.neighbours import PolicyFiles
-from momlint.formats.kubernetes.remote_charts import RemoteCharts, naming_project, unaccounted
-from momlint.formats.kubernetes.repository import ManifestRepository
-from momlint.formats.kubernetes.scopes import plain_scope
-from momlint.formats.kubernetes.screening import files_naming, may_describe_workload, read_candidates
 from momlint.formats.model import Project, UnreadWorkload
 from momlint.source.decoding import Text
 from momlint.source.values import PackagingFile, Scalar, folder_of
@@ -91,7 +91,7 @@ def _plain_projects(
     if not (has_brokers or hinted):
         return []
     from momlint.formats.kubernetes.commands.evaluation import DeploymentScripts
-    from momlint.formats.kubernetes.plain_applications import PlainApplications, absorb
+    from momlint.formats.kubernetes.groups.plain_applications import PlainApplications, absorb
 
     scripts = DeploymentScripts(access, variables, products)
     grouped = [*_broker_projects(manifests, scripts, syncs)] if has_brokers else []

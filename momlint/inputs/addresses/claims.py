@@ -108,7 +108,7 @@ class Claims:
 
     def _search(self, word: str) -> None:
         """Add the claims of the files that mention `word`. Each word is searched once."""
-        from momlint.formats.kubernetes.claims import claims_in
+        from momlint.formats.kubernetes.addresses.claims import claims_in
 
         if word not in self._searched:
             self._searched.add(word)
@@ -148,7 +148,7 @@ class Claims:
 
 def _may_create(document: str, name: str) -> bool:
     """Return whether a YAML document contains `name` as a name, and may create Services that momlint cannot list."""
-    from momlint.formats.kubernetes.relevance import RELEASES
+    from momlint.formats.kubernetes.parsing.relevance import RELEASES
 
     kind = re.search(r"""(?m)^ {0,4}["']?kind["']? *: *["']?(\w+)""", document)
     if kind is None or (kind[1] in ("Namespace", "ServiceAccount", *BUILT_IN) and kind[1] != "Service"):

@@ -10,9 +10,9 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from momlint.base.phrasing import listed, phrase
+from momlint.formats.kubernetes.addresses.surroundings import Surroundings
 from momlint.formats.kubernetes.policies.advice import flow
 from momlint.formats.kubernetes.policies.selectors import is_automatic
-from momlint.formats.kubernetes.surroundings import Surroundings
 from momlint.formats.reachability import MissedPod, related
 from momlint.inputs.paths.ends import PackagedBroker, PackagedEnd, broken_connection
 from momlint.inputs.paths.network_policies import MAY_BE_CLOSED, NetworkPolicies

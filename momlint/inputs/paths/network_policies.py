@@ -17,11 +17,11 @@ from typing import NamedTuple
 from momlint.base.hosts import CLUSTER_NETWORK
 from momlint.base.phrasing import phrase
 from momlint.findings import Related
+from momlint.formats.kubernetes.addresses.surroundings import ANYWHERE, Surroundings
 from momlint.formats.kubernetes.policies.advice import allowing_dns, allowing_link
 from momlint.formats.kubernetes.policies.dns import allows_dns
 from momlint.formats.kubernetes.policies.evaluation import PolicySet, PolicyTraffic, Scoped, to_port
 from momlint.formats.kubernetes.policies.selectors import PodEndpoint, any_of, is_known
-from momlint.formats.kubernetes.surroundings import ANYWHERE, Surroundings
 from momlint.formats.model import Project
 from momlint.formats.reachability import Creator, DirectedPolicy, Direction, Namespace, related
 from momlint.inputs.addresses.endpoints import NetworkEnd

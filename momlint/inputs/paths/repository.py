@@ -18,7 +18,7 @@ from momlint.inputs.paths.ends import PackagedEnd
 from momlint.products.identification import broker_distribution
 
 if TYPE_CHECKING:
-    from momlint.formats.kubernetes.surroundings import Surroundings
+    from momlint.formats.kubernetes.addresses.surroundings import Surroundings
 
 
 class Repository:
@@ -95,8 +95,8 @@ class Repository:
 
     def around(self, end: PackagedEnd) -> Surroundings:
         """Return the files below the root of an end's project."""
-        from momlint.formats.kubernetes.repository import ManifestRepository
-        from momlint.formats.kubernetes.surroundings import Surroundings
+        from momlint.formats.kubernetes.addresses.surroundings import Surroundings
+        from momlint.formats.kubernetes.discovery.repository import ManifestRepository
 
         file, workspace = end.project.file, self._workspace
         root = workspace.root_of(file)

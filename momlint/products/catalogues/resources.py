@@ -13,8 +13,8 @@ from typing import Final
 
 from momlint.base.phrasing import phrase
 from momlint.findings import Fix, Problem
-from momlint.formats.kubernetes.cluster import KubernetesCluster
-from momlint.formats.kubernetes.objects import KubernetesObject
+from momlint.formats.kubernetes.model.cluster import KubernetesCluster
+from momlint.formats.kubernetes.model.objects import KubernetesObject
 from momlint.formats.unlisted import unlisted_key
 from momlint.products.catalogues import Definition, ValueType, catalogue_of
 from momlint.products.catalogues.checking import MAX_FAULTS, expectation, misspelt_name, misspelt_names, nearest_name

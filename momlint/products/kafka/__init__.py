@@ -1,7 +1,12 @@
 """Reads Kafka servers and the tools that replicate between clusters: MirrorMaker 1, MirrorMaker 2 and Kafka Connect.
 
-This module describes the products for the registry. For replication, start with `flows`. For servers, start with
-`servers`. `clusters` links both, and `packaging` reads Strimzi, Helm and Terraform.
+This module describes the products for the registry. Start with `clusters`, which links servers and mirrors. From the
+lowest layer up:
+
+- `model` defines the records, and `membership` groups servers into clusters.
+- `nodes` reads one server, and `mirrors` reads the replication tools.
+- `access` decides what users may do, and `clustering` checks the servers and topics of a cluster together.
+- `packaging` reads Strimzi, Helm and Terraform.
 """
 
 from momlint.network.protocols import Family, MemberHooks
@@ -50,11 +55,13 @@ _FAMILY = Family(
     accepts_mqtt=False,
     has_queues=True,
     link=f"{__name__}.clusters:link",
-    clusters=f"{__name__}.stores:clusters",
-    accounts=f"{__name__}.accounts:accounts",
+    clusters=f"{__name__}.clustering.stores:clusters",
+    accounts=f"{__name__}.access.accounts:accounts",
     facts=f"{__name__}.facts:facts",
     client_protocols=("kafka",),
-    members=MemberHooks(f"{__name__}.forming:member_addresses", f"{__name__}.forming:zookeeper_ports"),
+    members=MemberHooks(
+        f"{__name__}.clustering.forming:member_addresses", f"{__name__}.clustering.forming:zookeeper_ports"
+    ),
 )
 KAFKA = Product(
     kind="kafka",
@@ -63,8 +70,8 @@ KAFKA = Product(
     names=(),
     suffixes=(".properties",),
     detect=_is_server,
-    read=f"{__name__}.server_reader:read",
-    launch=f"{__name__}.server_launch:launch",
+    read=f"{__name__}.nodes.server_reader:read",
+    launch=f"{__name__}.nodes.server_launch:launch",
     is_cluster_server=True,
     managed_resources=f"{__name__}.packaging.strimzi_managed:describe",
 )
@@ -75,11 +82,11 @@ MIRRORMAKER = Product(
     names=("mm2.properties", "connect-mirror-maker.properties"),
     suffixes=(".properties", ".json"),
     detect=_detect,
-    read=f"{__name__}.reader:read",
-    launch=f"{__name__}.launch:launch",
+    read=f"{__name__}.mirrors.reader:read",
+    launch=f"{__name__}.mirrors.launch:launch",
     images=r"(?:apache|bitnami|bitnamilegacy)/kafka",
     packaging=f"{__name__}.packaging:PACKAGING",
-    writer=f"{__name__}.writer:MirrorMakerWriter",
+    writer=f"{__name__}.mirrors.writer:MirrorMakerWriter",
     switches=(
         SuggestedEdit(
             r"^[ \t]*(?P<a>[\w-]+)->(?P<b>[\w-]+)\..*(?:\n[ \t]*(?P=a)->(?P=b)\..*)*",

@@ -1,4 +1,4 @@
-"""Links Kafka servers and mirrors into one network. `momlint.products.kafka.mirror_links` handles the mirrors."""
+"""Links Kafka servers and mirrors into one network. `mirrors.mirror_links` handles the mirrors."""
 
 from __future__ import annotations
 
@@ -10,9 +10,9 @@ from momlint.network.broker import Broker
 from momlint.network.model import Destination, Filter, NodeId
 from momlint.network.peers import Attachment, AttachmentRequest, Linked, Peers, Unattached
 from momlint.products.builder import BrokerBuilder
-from momlint.products.kafka.forming import check_cluster
+from momlint.products.kafka.clustering.forming import check_cluster
 from momlint.products.kafka.membership import clusters_among, is_server, name_clusters
-from momlint.products.kafka.servers import KafkaServer
+from momlint.products.kafka.model.servers import KafkaServer
 from momlint.products.linker import Linker
 from momlint.source.durability import KEPT
 
@@ -26,7 +26,7 @@ def _report_idle_grants(linker: Linker, mirror_targets: set[str]) -> None:
     for name, brokers in clusters.items():
         servers = [broker.settings_as(KafkaServer) for broker in brokers]
         if any(server.requests for server in servers):
-            from momlint.products.kafka.idle_grants import idle_grants
+            from momlint.products.kafka.access.idle_grants import idle_grants
 
             brokers[0].problems += idle_grants(servers, name, is_mirror_target=name in mirror_targets)
 
@@ -39,8 +39,8 @@ def link(brokers: Sequence[Broker], peers: Peers) -> Linked:
     targets: set[str] = set()
     linker.guard = {"once": False}
     if mirrors:
-        from momlint.products.kafka.mirror_connections import check_advertised
-        from momlint.products.kafka.mirror_links import link_flows
+        from momlint.products.kafka.mirrors.mirror_connections import check_advertised
+        from momlint.products.kafka.mirrors.mirror_links import link_flows
 
         names, targets = link_flows(linker, mirrors)
         for mirror in mirrors:
@@ -69,7 +69,7 @@ def _attachment(
     request: AttachmentRequest, brokers: Sequence[Broker], names: Mapping[NodeId, str]
 ) -> Attachment | Unattached:
     """Attach a client to the cluster that has its bootstrap server."""
-    from momlint.products.kafka.hosts import canonical
+    from momlint.products.kafka.mirrors.hosts import canonical
 
     if request.protocol != "kafka" or request.address is None:
         return Unattached(phrase("cluster-refuses-protocol", protocol=request.protocol))

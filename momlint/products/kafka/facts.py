@@ -20,10 +20,10 @@ from momlint.network.facts import (
     literal_glob,
 )
 from momlint.network.network import Network
-from momlint.products.kafka.acls import READ, WILDCARD, WRITE, Acl, Authoriser, acls_in
-from momlint.products.kafka.declared import ACL_COMMANDS, ACLS, TOPICS, USERS, declared_topics
 from momlint.products.kafka.membership import is_server
-from momlint.products.kafka.servers import DEFAULT_FACTOR, MIN_IN_SYNC, KafkaServer, stated
+from momlint.products.kafka.model.acls import READ, WILDCARD, WRITE, Acl, Authoriser, acls_in
+from momlint.products.kafka.model.declared import ACL_COMMANDS, ACLS, TOPICS, USERS, declared_topics
+from momlint.products.kafka.model.servers import DEFAULT_FACTOR, MIN_IN_SYNC, KafkaServer, stated
 from momlint.source.stores import Location
 from momlint.source.values import Scalar, Table, text_at
 

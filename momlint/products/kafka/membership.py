@@ -15,7 +15,7 @@ from momlint.network.broker import Broker
 from momlint.network.locations import TOP
 from momlint.network.model import Node, NodeId
 from momlint.network.peers import EXTERNAL, PeerKey, Peers, Resolution
-from momlint.products.kafka.servers import ZOOKEEPER, KafkaServer
+from momlint.products.kafka.model.servers import ZOOKEEPER, KafkaServer
 from momlint.source.gaps import is_unread
 
 _WORD = lazy_pattern(r"[0-9]+|[A-Za-z][a-z]*|.")

@@ -17,7 +17,7 @@ from momlint.network.locations import At, Token
 from momlint.network.model import End
 from momlint.network.protocols import NAME_SYNTAX, Protocol, translated
 from momlint.products.builder import BrokerBuilder
-from momlint.products.kafka.topic_lists import read_topic_list
+from momlint.products.kafka.mirrors.topic_lists import read_topic_list
 from momlint.products.mqtt.filters import is_filter, overlap
 from momlint.products.pipelines.connections import connection_of
 from momlint.products.pipelines.model import DECLARE, Terminal, condition

@@ -1,8 +1,14 @@
 """Reads RabbitMQ brokers and links them by federation and shovels.
 
 This module registers the product. Start with `reader`, which builds one broker from its definitions, and then `links`,
-which connects the brokers. `model` and `declarations` hold the records that both use. `launch` reads a node that runs
-in a container, and `packaging` reads operators, charts, Terraform and scripts.
+which connects the brokers. `model` holds the records that both use. `launch` reads a node that runs in a container.
+From the lowest layer up:
+
+- `syntax` parses the files, `nodes` reads a node's settings, and `objects` describes what definitions declare.
+- `exchanges` follows messages inside a virtual host, and `access` decides what users may do.
+- `reading` reads definitions, federation links and shovels.
+- `clustering` joins the nodes of a cluster, and `linking` computes what travels between clusters.
+- `packaging` reads operators, charts, Terraform and scripts.
 """
 
 import re
@@ -44,11 +50,11 @@ _FAMILY = Family(
     has_queues=True,
     transfers=f"{__name__}.links:transfers",
     link=f"{__name__}.links:link",
-    clusters=f"{__name__}.cluster_facts:clusters",
-    accounts=f"{__name__}.accounts:accounts",
+    clusters=f"{__name__}.clustering.cluster_facts:clusters",
+    accounts=f"{__name__}.access.accounts:accounts",
     facts=f"{__name__}.facts:facts",
     client_protocols=("amqp", "mqtt"),
-    inner_parts=f"{__name__}.inner_parts:inner_parts",
+    inner_parts=f"{__name__}.exchanges.inner_parts:inner_parts",
 )
 RABBITMQ = Product(
     kind="rabbitmq",

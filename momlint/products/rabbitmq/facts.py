@@ -24,11 +24,11 @@ from momlint.network.facts import (
 from momlint.network.locations import At, Token
 from momlint.network.network import Network
 from momlint.network.topics import literal
-from momlint.products.rabbitmq.declarations import DeclaredExchange, RabbitPolicy, RabbitQueue, Vhost
+from momlint.products.rabbitmq.exchanges.routing import KeyFlow, VhostRouting, binding_words
+from momlint.products.rabbitmq.exchanges.topics import topic_filter
 from momlint.products.rabbitmq.model import rabbit
-from momlint.products.rabbitmq.routing import KeyFlow, VhostRouting, binding_words
-from momlint.products.rabbitmq.topics import topic_filter
-from momlint.products.rabbitmq.users import ACCESS
+from momlint.products.rabbitmq.objects.declarations import DeclaredExchange, RabbitPolicy, RabbitQueue, Vhost
+from momlint.products.rabbitmq.objects.users import ACCESS
 from momlint.source.template_variables import unknown_names
 
 #: The policy key of each field of `Limits`.

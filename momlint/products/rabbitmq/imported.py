@@ -22,10 +22,10 @@ from momlint.products.managed import (
     as_boolean,
     field_of,
 )
-from momlint.products.rabbitmq.definitions import replay
-from momlint.products.rabbitmq.json_objects import JsonObject
 from momlint.products.rabbitmq.model import Rabbit, has_unread_packaging, rabbit
-from momlint.products.rabbitmq.store import key_of
+from momlint.products.rabbitmq.objects.store import key_of
+from momlint.products.rabbitmq.reading.definitions import replay
+from momlint.products.rabbitmq.syntax.json_objects import JsonObject
 from momlint.source.gaps import Gap
 from momlint.source.template_variables import unknown_names
 from momlint.source.values import Scalar, Table, overlaid, rewritten, text_at

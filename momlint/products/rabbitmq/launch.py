@@ -18,20 +18,20 @@ from momlint.network.hop_facts import SizeLimit
 from momlint.products.builder import BrokerBuilder
 from momlint.products.context import ReaderContext
 from momlint.products.rabbitmq import RABBITMQ
-from momlint.products.rabbitmq.conf_syntax import ConfSetting, read_conf
-from momlint.products.rabbitmq.enabled_plugins import read_plugins
-from momlint.products.rabbitmq.listeners import add_listeners
-from momlint.products.rabbitmq.loading import EXPORT, Loading, find_definitions
-from momlint.products.rabbitmq.logins import default_administrator, mqtt_user_list, user_list
+from momlint.products.rabbitmq.access.listeners import add_listeners
+from momlint.products.rabbitmq.access.logins import default_administrator, mqtt_user_list, user_list
 from momlint.products.rabbitmq.model import NodeSettings, RabbitInputs, rabbit
-from momlint.products.rabbitmq.node_config import NodeConfig
-from momlint.products.rabbitmq.node_facts import read_facts
-from momlint.products.rabbitmq.node_identity import read_identity
-from momlint.products.rabbitmq.prerequisites import plugin_features, start_prerequisites, unloaded_definitions
+from momlint.products.rabbitmq.nodes.enabled_plugins import read_plugins
+from momlint.products.rabbitmq.nodes.loading import EXPORT, Loading, find_definitions
+from momlint.products.rabbitmq.nodes.node_config import NodeConfig
+from momlint.products.rabbitmq.nodes.node_facts import read_facts
+from momlint.products.rabbitmq.nodes.node_identity import read_identity
+from momlint.products.rabbitmq.nodes.setting_checks import refused_settings
+from momlint.products.rabbitmq.nodes.start_faults import start_faults
+from momlint.products.rabbitmq.objects.users import OTHER_RIGHTS
 from momlint.products.rabbitmq.reader import load_inputs
-from momlint.products.rabbitmq.setting_checks import refused_settings
-from momlint.products.rabbitmq.start_faults import start_faults
-from momlint.products.rabbitmq.users import OTHER_RIGHTS
+from momlint.products.rabbitmq.reading.prerequisites import plugin_features, start_prerequisites, unloaded_definitions
+from momlint.products.rabbitmq.syntax.conf_syntax import ConfSetting, read_conf
 from momlint.products.script_launch import LaunchSignature, ScriptLaunch
 from momlint.products.support import support_of
 from momlint.products.text import read_text

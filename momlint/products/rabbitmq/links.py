@@ -13,23 +13,23 @@ from momlint.network.broker import Broker
 from momlint.network.peers import Linked, Peers, Transfer
 from momlint.products.builder import BrokerBuilder
 from momlint.products.linker import Linker
-from momlint.products.rabbitmq.bindings import check_bindings
-from momlint.products.rabbitmq.clients import admit_clients, attach_clients, reserve_internal_exchanges
-from momlint.products.rabbitmq.cluster_names import check_cluster_names
-from momlint.products.rabbitmq.cluster_routes import ClusterRoutes
-from momlint.products.rabbitmq.connections import add_connections
-from momlint.products.rabbitmq.crossings import crossing_route, forget_crossing_addresses
-from momlint.products.rabbitmq.forwarding import Forwarding
-from momlint.products.rabbitmq.losses import find_losses
+from momlint.products.rabbitmq.exchanges.losses import find_losses
+from momlint.products.rabbitmq.exchanges.undeclared import check_binding_ends
+from momlint.products.rabbitmq.linking.clients import admit_clients, attach_clients, reserve_internal_exchanges
+from momlint.products.rabbitmq.linking.cluster_names import check_cluster_names
+from momlint.products.rabbitmq.linking.cluster_routes import ClusterRoutes
+from momlint.products.rabbitmq.linking.crossings import crossing_route, forget_crossing_addresses
+from momlint.products.rabbitmq.linking.forwarding import Forwarding
+from momlint.products.rabbitmq.linking.peers import ResolvedFederation, ResolvedShovel, TerminusUse, VhostId, Wiring
+from momlint.products.rabbitmq.linking.permissions import apply_permissions
+from momlint.products.rabbitmq.linking.queue_delivery import check_queue_delivery
+from momlint.products.rabbitmq.linking.queues import check_federated_queues, merge_competing_shovels
+from momlint.products.rabbitmq.linking.run_time import dead_letter_shovel_queues, federate_run_time_objects
 from momlint.products.rabbitmq.model import has_unread_packaging, rabbit
-from momlint.products.rabbitmq.peers import ResolvedFederation, ResolvedShovel, TerminusUse, VhostId, Wiring
-from momlint.products.rabbitmq.permissions import apply_permissions
-from momlint.products.rabbitmq.policies import check_policies
-from momlint.products.rabbitmq.prerequisites import add_link_prerequisites
-from momlint.products.rabbitmq.queue_delivery import check_queue_delivery
-from momlint.products.rabbitmq.queues import check_federated_queues, merge_competing_shovels
-from momlint.products.rabbitmq.run_time import dead_letter_shovel_queues, federate_run_time_objects
-from momlint.products.rabbitmq.undeclared import check_binding_ends
+from momlint.products.rabbitmq.objects.bindings import check_bindings
+from momlint.products.rabbitmq.reading.connections import add_connections
+from momlint.products.rabbitmq.reading.policies import check_policies
+from momlint.products.rabbitmq.reading.prerequisites import add_link_prerequisites
 
 
 def transfers(brokers: Sequence[Broker], peers: Peers) -> Iterator[Transfer]:

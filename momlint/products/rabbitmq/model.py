@@ -19,7 +19,10 @@ from momlint.network.protocols import Protocol
 from momlint.network.topics import Words
 from momlint.products.builder import BrokerBuilder
 from momlint.products.context import ReaderContext
-from momlint.products.rabbitmq.declarations import (
+from momlint.products.rabbitmq.nodes.enabled_plugins import Plugins
+from momlint.products.rabbitmq.nodes.node_facts import NodeFacts
+from momlint.products.rabbitmq.nodes.node_identity import NodeIdentity
+from momlint.products.rabbitmq.objects.declarations import (
     QueueReplication,
     RabbitDefinitions,
     RabbitPolicy,
@@ -27,9 +30,6 @@ from momlint.products.rabbitmq.declarations import (
     Upstream,
     Vhost,
 )
-from momlint.products.rabbitmq.enabled_plugins import Plugins
-from momlint.products.rabbitmq.node_facts import NodeFacts
-from momlint.products.rabbitmq.node_identity import NodeIdentity
 from momlint.source.clients import Filters
 from momlint.source.files import File
 from momlint.source.gaps import is_unread
@@ -60,7 +60,7 @@ class Federation(NamedTuple):
     address: Address | None
     route: Route
     pairs: tuple[tuple[str, str], ...] = ()
-    #: See `momlint.products.rabbitmq.uris.user_of`.
+    #: See `momlint.products.rabbitmq.reading.uris.user_of`.
     user: Token | None = None
     #: The first policy that selects the upstream for this type of object.
     policy: RabbitPolicy | None = None
@@ -89,7 +89,7 @@ class RabbitTerminus(NamedTuple):
     protocol: Protocol = "amqp091"
     #: The AMQP 1.0 address as written. A broker of another product interprets it in its own way.
     written: str = ""
-    #: See `momlint.products.rabbitmq.uris.user_of`.
+    #: See `momlint.products.rabbitmq.reading.uris.user_of`.
     user: Token | None = None
     #: Whether a dynamic shovel creates the queue if it is missing.
     declares_queue: bool = False

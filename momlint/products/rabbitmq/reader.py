@@ -10,13 +10,13 @@ from momlint.network.locations import TOP, Token
 from momlint.network.model import Listener, Node
 from momlint.products.builder import BrokerBuilder
 from momlint.products.context import ReaderContext
-from momlint.products.rabbitmq.declarations import Vhost
-from momlint.products.rabbitmq.definitions import read_definitions
-from momlint.products.rabbitmq.federation import federate
-from momlint.products.rabbitmq.loose_files import broker_files, has_other_rights
 from momlint.products.rabbitmq.model import AMQP, Rabbit, RabbitInputs
-from momlint.products.rabbitmq.shovels import read_shovel
-from momlint.products.rabbitmq.static_shovels import read_static_shovels
+from momlint.products.rabbitmq.objects.declarations import Vhost
+from momlint.products.rabbitmq.reading.definitions import read_definitions
+from momlint.products.rabbitmq.reading.federation import federate
+from momlint.products.rabbitmq.reading.loose_files import broker_files, has_other_rights
+from momlint.products.rabbitmq.reading.shovels import read_shovel
+from momlint.products.rabbitmq.reading.static_shovels import read_static_shovels
 from momlint.products.text import read_text
 from momlint.source.files import File
 from momlint.source.template_variables import unknown_names

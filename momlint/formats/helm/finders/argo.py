@@ -6,10 +6,10 @@ import re
 from collections.abc import Iterator
 
 from momlint.formats.helm.releases import HelmChartRelease, ValuesPath
-from momlint.formats.kubernetes.gitops import ArgoApplication, applications, unlisted
-from momlint.formats.kubernetes.mappings import is_on
-from momlint.formats.kubernetes.objects import tables
-from momlint.formats.kubernetes.repository import ManifestRepository, text_of
+from momlint.formats.kubernetes.discovery.gitops import ArgoApplication, applications, unlisted
+from momlint.formats.kubernetes.discovery.repository import ManifestRepository, text_of
+from momlint.formats.kubernetes.model.mappings import is_on
+from momlint.formats.kubernetes.model.objects import tables
 from momlint.source.values import Invalid, Scalar, join
 
 

@@ -15,7 +15,7 @@ from functools import cached_property
 from momlint.formats.helm.charts import Chart
 from momlint.formats.helm.finders import argo, commands, flux, helmfile, values_files
 from momlint.formats.helm.releases import HelmChartRelease, with_files
-from momlint.formats.kubernetes.repository import ManifestRepository, environment_of
+from momlint.formats.kubernetes.discovery.repository import ManifestRepository, environment_of
 from momlint.source.values import folder_of, join
 
 #: `unread_installers` comes last, because it reports the files that the others could not read.

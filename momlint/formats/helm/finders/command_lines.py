@@ -7,7 +7,7 @@ from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
 
 from momlint.formats.kubernetes.commands.evaluation import MAX_CHARACTERS, evaluate
-from momlint.formats.kubernetes.repository import ManifestRepository
+from momlint.formats.kubernetes.discovery.repository import ManifestRepository
 from momlint.formats.printed import without_printed
 from momlint.formats.scripts.shell.strings import Str
 from momlint.source.values import PackagingFile, Scalar

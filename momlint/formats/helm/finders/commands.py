@@ -12,8 +12,8 @@ from momlint.formats import unread
 from momlint.formats.allow_lists import allow_lists
 from momlint.formats.helm.finders.command_lines import OTHER_SCRIPTS, commands_in
 from momlint.formats.helm.releases import PASS_VALUES, HelmChartRelease, SetOption, ValuesPath
-from momlint.formats.kubernetes.gitops import known, save_output
-from momlint.formats.kubernetes.repository import YAML, ManifestRepository, words_of
+from momlint.formats.kubernetes.discovery.gitops import known, save_output
+from momlint.formats.kubernetes.discovery.repository import YAML, ManifestRepository, words_of
 from momlint.formats.scripts.runs import ROOT
 from momlint.formats.scripts.shell.options import CommandOptions
 from momlint.formats.scripts.shell.strings import Str

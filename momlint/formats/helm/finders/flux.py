@@ -13,12 +13,12 @@ from itertools import islice, product
 from momlint.base.phrasing import phrase
 from momlint.findings import Problem
 from momlint.formats.helm.releases import PASS_VALUES, HelmChartRelease, ValuesPath
-from momlint.formats.kubernetes.gitops import flux_objects, unlisted
+from momlint.formats.kubernetes.discovery.gitops import flux_objects, unlisted
+from momlint.formats.kubernetes.discovery.repository import ManifestRepository, text_of
 from momlint.formats.kubernetes.kustomize.stores import overlays_of, stores
 from momlint.formats.kubernetes.kustomize.syncs import MAX_ALTERNATIVES, Sync, Syncs
-from momlint.formats.kubernetes.mappings import is_on, merged, section
-from momlint.formats.kubernetes.objects import tables
-from momlint.formats.kubernetes.repository import ManifestRepository, text_of
+from momlint.formats.kubernetes.model.mappings import is_on, merged, section
+from momlint.formats.kubernetes.model.objects import tables
 from momlint.source.values import Invalid, Scalar, Table, folder_of, rewritten, walk
 
 _GROUP = "helm.toolkit.fluxcd.io"

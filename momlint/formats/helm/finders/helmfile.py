@@ -9,11 +9,11 @@ from momlint.base.phrasing import phrase
 from momlint.findings import Problem
 from momlint.formats.helm import is_helmfile
 from momlint.formats.helm.releases import HelmChartRelease, ValuesPath
-from momlint.formats.kubernetes.gitops import save_output, unlisted
-from momlint.formats.kubernetes.go_templates import directive_in, filled, filled_text
-from momlint.formats.kubernetes.mappings import merged
-from momlint.formats.kubernetes.objects import tables
-from momlint.formats.kubernetes.repository import ManifestRepository, words_of
+from momlint.formats.kubernetes.discovery.gitops import save_output, unlisted
+from momlint.formats.kubernetes.discovery.go_templates import directive_in, filled, filled_text
+from momlint.formats.kubernetes.discovery.repository import ManifestRepository, words_of
+from momlint.formats.kubernetes.model.mappings import merged
+from momlint.formats.kubernetes.model.objects import tables
 from momlint.source.values import Invalid, Scalar, Table, folder_of, join, text_at, walk
 
 _COMMAND = "helmfile template"

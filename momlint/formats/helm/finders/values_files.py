@@ -9,7 +9,7 @@ from collections.abc import Collection, Iterator, Sequence
 
 from momlint.formats.helm import CHART, is_helmfile
 from momlint.formats.helm.releases import HelmChartRelease
-from momlint.formats.kubernetes.repository import YAML, ManifestRepository, environment_of, words_of
+from momlint.formats.kubernetes.discovery.repository import YAML, ManifestRepository, environment_of, words_of
 from momlint.source.values import Scalar, folder_of, join, walk
 
 _HINTS = frozenset(("values", "env", "envs", "environments", "overrides"))

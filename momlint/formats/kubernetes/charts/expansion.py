@@ -11,13 +11,13 @@ from momlint.formats.kubernetes.charts.releases import ReleaseValues, release_of
 from momlint.formats.kubernetes.charts.sources import ChartSource, may_be_derived, sources_of
 from momlint.formats.kubernetes.charts.values import ChartValues
 from momlint.formats.kubernetes.charts.workloads import ChartOutput, ChartService, ChartWorkload
-from momlint.formats.kubernetes.cluster import KubernetesCluster, Pod
-from momlint.formats.kubernetes.gitops import flux_objects, known, unlisted
-from momlint.formats.kubernetes.mappings import build, merged, pick, section
-from momlint.formats.kubernetes.objects import KubernetesObject, store_of
-from momlint.formats.kubernetes.remote_charts import NOT_AVAILABLE
-from momlint.formats.kubernetes.repository import ManifestRepository, text_of
-from momlint.formats.kubernetes.workloads import pods_of
+from momlint.formats.kubernetes.discovery.gitops import flux_objects, known, unlisted
+from momlint.formats.kubernetes.discovery.remote_charts import NOT_AVAILABLE
+from momlint.formats.kubernetes.discovery.repository import ManifestRepository, text_of
+from momlint.formats.kubernetes.model.cluster import KubernetesCluster, Pod
+from momlint.formats.kubernetes.model.mappings import build, merged, pick, section
+from momlint.formats.kubernetes.model.objects import KubernetesObject, store_of
+from momlint.formats.kubernetes.model.workloads import pods_of
 from momlint.formats.model import Project
 from momlint.formats.packaging import DerivedChart
 from momlint.source.values import Invalid, Scalar, Table, walk

@@ -10,10 +10,10 @@ from typing import NamedTuple
 from momlint.base.phrasing import phrase
 from momlint.findings import Problem
 from momlint.formats.filesystem import exists, open_source
-from momlint.formats.kubernetes.cluster import KubernetesCluster
-from momlint.formats.kubernetes.mappings import is_on, merged
-from momlint.formats.kubernetes.objects import KubernetesObject, tables, unknown
-from momlint.formats.kubernetes.value_patches import with_setting
+from momlint.formats.kubernetes.model.cluster import KubernetesCluster
+from momlint.formats.kubernetes.model.mappings import is_on, merged
+from momlint.formats.kubernetes.model.objects import KubernetesObject, tables, unknown
+from momlint.formats.kubernetes.model.value_patches import with_setting
 from momlint.source.decoding import Text
 from momlint.source.generated import embedded
 from momlint.source.value_parsing import parse

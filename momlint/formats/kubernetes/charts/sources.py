@@ -9,8 +9,8 @@ from typing import Final, NamedTuple
 from momlint.base.hosts import DEFAULT_NAMESPACE
 from momlint.formats.known_products import Products
 from momlint.formats.kubernetes import operator_of
-from momlint.formats.kubernetes.mappings import build, section
-from momlint.formats.kubernetes.objects import KubernetesObject, tables
+from momlint.formats.kubernetes.model.mappings import build, section
+from momlint.formats.kubernetes.model.objects import KubernetesObject, tables
 from momlint.formats.packaging import DerivedChart
 from momlint.source.values import Invalid, Scalar, Table
 

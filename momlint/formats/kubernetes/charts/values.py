@@ -7,8 +7,8 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 
 from momlint.base.phrasing import phrase
-from momlint.formats.kubernetes.mappings import build, is_on, section
-from momlint.formats.kubernetes.objects import number, substituted
+from momlint.formats.kubernetes.model.mappings import build, is_on, section
+from momlint.formats.kubernetes.model.objects import number, substituted
 from momlint.source.values import Invalid, Scalar, Table, Value
 
 

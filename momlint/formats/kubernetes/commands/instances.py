@@ -16,9 +16,9 @@ from momlint.base.phrasing import phrase
 from momlint.formats.known_products import Products
 from momlint.formats.kubernetes import CONFIG_KINDS
 from momlint.formats.kubernetes.commands.kubectl import Commands, ManifestUse
-from momlint.formats.kubernetes.manifests import Manifest, SuppliedValues, read_manifest
-from momlint.formats.kubernetes.objects import KubernetesObject
-from momlint.formats.kubernetes.relevance import references
+from momlint.formats.kubernetes.model.objects import KubernetesObject
+from momlint.formats.kubernetes.parsing.manifests import Manifest, SuppliedValues, read_manifest
+from momlint.formats.kubernetes.parsing.relevance import references
 from momlint.formats.model import Project
 from momlint.source.template_variables import unknown_names
 from momlint.source.values import Scalar, folder_of, join

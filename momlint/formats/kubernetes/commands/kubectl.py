@@ -13,8 +13,8 @@ from momlint.formats.env_variables import parse_env
 from momlint.formats.kubernetes import CONFIG_KINDS, WORKLOADS
 from momlint.formats.kubernetes.commands.missed import edits_links, fills_placeholders, missed_manifests
 from momlint.formats.kubernetes.commands.replacements import replacements
-from momlint.formats.kubernetes.objects import ExposedAddress, KubernetesObject, store_of
-from momlint.formats.kubernetes.patched_fields import MERGED, fields_of, is_harmless
+from momlint.formats.kubernetes.model.objects import ExposedAddress, KubernetesObject, store_of
+from momlint.formats.kubernetes.model.patched_fields import MERGED, fields_of, is_harmless
 from momlint.formats.leftovers import leftovers
 from momlint.formats.scripts import SUFFIXES
 from momlint.formats.scripts.leftovers import copied_file, unread_files

@@ -9,7 +9,7 @@ from __future__ import annotations
 import re
 from collections.abc import Iterator
 
-from momlint.formats.kubernetes.objects import any_of
+from momlint.formats.kubernetes.model.objects import any_of
 from momlint.formats.scripts.shell.strings import Str, visible
 from momlint.source.template_variables import unknown_names
 from momlint.source.values import PackagingFile

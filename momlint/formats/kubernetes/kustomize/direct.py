@@ -12,16 +12,16 @@ from momlint.findings import Problem
 from momlint.formats.allow_lists import allow_lists
 from momlint.formats.filesystem import open_source
 from momlint.formats.kubernetes import WORKLOADS
-from momlint.formats.kubernetes.app_template import as_written, expanded
 from momlint.formats.kubernetes.kustomize.generators import generate
 from momlint.formats.kubernetes.kustomize.helm_charts import chart_releases
 from momlint.formats.kubernetes.kustomize.patching import Patcher
 from momlint.formats.kubernetes.kustomize.renaming import AFFIXES, reject_selection, renamed, with_affixes
 from momlint.formats.kubernetes.kustomize.strategic_merge import Inexact
 from momlint.formats.kubernetes.kustomize.tree import ADDING, GENERATORS, KustomizationTree
-from momlint.formats.kubernetes.manifests import Manifest, read_manifest
-from momlint.formats.kubernetes.mappings import build, merged
-from momlint.formats.kubernetes.objects import KubernetesObject, labels, tables
+from momlint.formats.kubernetes.model.mappings import build, merged
+from momlint.formats.kubernetes.model.objects import KubernetesObject, labels, tables
+from momlint.formats.kubernetes.parsing.app_template import as_written, expanded
+from momlint.formats.kubernetes.parsing.manifests import Manifest, read_manifest
 from momlint.source.values import Invalid, Scalar, Table, rewritten, walk
 
 MAX_OBJECTS = 20_000

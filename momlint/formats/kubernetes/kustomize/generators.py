@@ -10,7 +10,7 @@ from dataclasses import replace
 from momlint.base.phrasing import phrase
 from momlint.formats.filesystem import open_source
 from momlint.formats.kubernetes.kustomize.tree import KustomizationTree, file_of
-from momlint.formats.kubernetes.objects import KubernetesObject, store_of, unknown
+from momlint.formats.kubernetes.model.objects import KubernetesObject, store_of, unknown
 from momlint.source.values import InterpolationEdit, Invalid, Scalar, Table
 
 

@@ -11,8 +11,8 @@ from momlint.formats.filesystem import open_source
 from momlint.formats.kubernetes.charts.sources import release_object
 from momlint.formats.kubernetes.kustomize.patches import PATCHES
 from momlint.formats.kubernetes.kustomize.tree import KustomizationTree, derived_entries
-from momlint.formats.kubernetes.mappings import merged
-from momlint.formats.kubernetes.objects import KubernetesObject
+from momlint.formats.kubernetes.model.mappings import merged
+from momlint.formats.kubernetes.model.objects import KubernetesObject
 from momlint.source.value_parsing import parse
 from momlint.source.values import Table, walk
 

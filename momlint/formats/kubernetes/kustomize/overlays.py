@@ -16,22 +16,22 @@ from itertools import chain
 from momlint.base.phrasing import phrase
 from momlint.formats.filesystem import ContainerFiles, open_source
 from momlint.formats.kubernetes import KUSTOMIZATIONS
-from momlint.formats.kubernetes.app_template import as_written
-from momlint.formats.kubernetes.installations import InstalledObjects, application_projects, projects_of
+from momlint.formats.kubernetes.building.installations import InstalledObjects, application_projects, projects_of
+from momlint.formats.kubernetes.discovery.repository import ManifestRepository, environment_of, text_of
+from momlint.formats.kubernetes.discovery.unread_workloads import documents_in, failed, unread_documents
 from momlint.formats.kubernetes.kustomize.direct import KustomizeBuild, first_affix, first_unsupported, unsupported_in
 from momlint.formats.kubernetes.kustomize.patches import PATCHES, first_deciding, with_patched_stores
 from momlint.formats.kubernetes.kustomize.strategic_merge import Inexact
 from momlint.formats.kubernetes.kustomize.syncs import Sync, Syncs
 from momlint.formats.kubernetes.kustomize.tree import KustomizationTree
-from momlint.formats.kubernetes.manifests import read_manifest
-from momlint.formats.kubernetes.mappings import build, merged
-from momlint.formats.kubernetes.objects import tables
-from momlint.formats.kubernetes.relevance import mentions_broker, mentions_store
+from momlint.formats.kubernetes.model.mappings import build, merged
+from momlint.formats.kubernetes.model.objects import tables
+from momlint.formats.kubernetes.parsing.app_template import as_written
+from momlint.formats.kubernetes.parsing.manifests import read_manifest
+from momlint.formats.kubernetes.parsing.relevance import mentions_broker, mentions_store
+from momlint.formats.kubernetes.parsing.screening import may_concern_broker, may_describe_workload
 from momlint.formats.kubernetes.rendering.output import add_rendered
 from momlint.formats.kubernetes.rendering.programs import RenderError, run
-from momlint.formats.kubernetes.repository import ManifestRepository, environment_of, text_of
-from momlint.formats.kubernetes.screening import may_concern_broker, may_describe_workload
-from momlint.formats.kubernetes.unread_workloads import documents_in, failed, unread_documents
 from momlint.formats.leftovers import leftovers
 from momlint.formats.model import Project
 from momlint.source.decoding import decode

@@ -12,11 +12,17 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 
 from momlint.formats.known_products import Products
 from momlint.formats.kubernetes import CONFIG_KINDS, EXTERNAL_SECRET, ROUTES, WORKLOADS
-from momlint.formats.kubernetes.external_secrets import templated_secret
-from momlint.formats.kubernetes.objects import KubernetesObject
-from momlint.formats.kubernetes.patched_fields import MERGED, is_harmless
-from momlint.formats.kubernetes.relevance import is_relevant, may_link, mentions_broker, references, with_unknown_stores
-from momlint.formats.kubernetes.repository import text_of
+from momlint.formats.kubernetes.discovery.repository import text_of
+from momlint.formats.kubernetes.model.external_secrets import templated_secret
+from momlint.formats.kubernetes.model.objects import KubernetesObject
+from momlint.formats.kubernetes.model.patched_fields import MERGED, is_harmless
+from momlint.formats.kubernetes.parsing.relevance import (
+    is_relevant,
+    may_link,
+    mentions_broker,
+    references,
+    with_unknown_stores,
+)
 from momlint.source.decoding import Text
 from momlint.source.value_parsing import parse
 from momlint.source.values import Invalid, PackagingFile, Scalar, Table

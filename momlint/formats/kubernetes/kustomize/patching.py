@@ -10,16 +10,17 @@ from typing import Final
 
 from momlint.formats.filesystem import open_source
 from momlint.formats.known_products import Products
-from momlint.formats.kubernetes import WORKLOADS, app_template, known_kind
+from momlint.formats.kubernetes import WORKLOADS, known_kind
 from momlint.formats.kubernetes.charts.sources import may_be_derived
 from momlint.formats.kubernetes.kustomize.json_patch import operated
 from momlint.formats.kubernetes.kustomize.strategic_merge import Inexact, merged_object
 from momlint.formats.kubernetes.kustomize.targets import is_named_by, is_selected
 from momlint.formats.kubernetes.kustomize.tree import KustomizationTree
-from momlint.formats.kubernetes.manifests import with_variables
-from momlint.formats.kubernetes.mappings import pick, section
-from momlint.formats.kubernetes.objects import ExpansionBudget, KubernetesObject
-from momlint.formats.kubernetes.relevance import RELEASES
+from momlint.formats.kubernetes.model.mappings import pick, section
+from momlint.formats.kubernetes.model.objects import ExpansionBudget, KubernetesObject
+from momlint.formats.kubernetes.parsing import app_template
+from momlint.formats.kubernetes.parsing.manifests import with_variables
+from momlint.formats.kubernetes.parsing.relevance import RELEASES
 from momlint.source.decoding import Text
 from momlint.source.value_parsing import parse_values
 from momlint.source.values import Invalid, Scalar, Table, Value, overlaid, text_at

@@ -13,17 +13,17 @@ from dataclasses import replace
 
 from momlint.base.phrasing import phrase
 from momlint.formats.kubernetes import KUSTOMIZATIONS
-from momlint.formats.kubernetes.app_template import as_written
-from momlint.formats.kubernetes.gitops import save_output
+from momlint.formats.kubernetes.discovery.gitops import save_output
+from momlint.formats.kubernetes.discovery.repository import ManifestRepository, text_of
 from momlint.formats.kubernetes.kustomize.direct import after_sync, unsupported_in
 from momlint.formats.kubernetes.kustomize.patches import first_deciding, with_patched_stores
 from momlint.formats.kubernetes.kustomize.patching import Patcher
 from momlint.formats.kubernetes.kustomize.syncs import Sync, Syncs
 from momlint.formats.kubernetes.kustomize.tree import KustomizationTree
-from momlint.formats.kubernetes.manifests import Manifest
-from momlint.formats.kubernetes.objects import KubernetesObject
-from momlint.formats.kubernetes.relevance import is_relevant, may_link
-from momlint.formats.kubernetes.repository import ManifestRepository, text_of
+from momlint.formats.kubernetes.model.objects import KubernetesObject
+from momlint.formats.kubernetes.parsing.app_template import as_written
+from momlint.formats.kubernetes.parsing.manifests import Manifest
+from momlint.formats.kubernetes.parsing.relevance import is_relevant, may_link
 from momlint.formats.model import Project
 from momlint.source.gaps import gap
 from momlint.source.values import Invalid, PackagingFile, folder_of, join, walk

@@ -15,7 +15,7 @@ from momlint.formats.kubernetes import AUTOSCALER
 from momlint.formats.kubernetes.kustomize.patches import PATCHES
 from momlint.formats.kubernetes.kustomize.strategic_merge import Inexact
 from momlint.formats.kubernetes.kustomize.tree import GENERATORS
-from momlint.formats.kubernetes.objects import KubernetesObject
+from momlint.formats.kubernetes.model.objects import KubernetesObject
 from momlint.source.values import Scalar, Table, Value, text_at, walk
 
 AFFIXES: Final = ("namePrefix", "nameSuffix")

@@ -7,12 +7,12 @@ import os
 from collections.abc import Iterator
 
 from momlint.formats.kubernetes import KUSTOMIZATIONS
+from momlint.formats.kubernetes.discovery.repository import ManifestRepository
 from momlint.formats.kubernetes.kustomize.generators import generate
 from momlint.formats.kubernetes.kustomize.tree import GENERATORS, KustomizationTree
-from momlint.formats.kubernetes.manifests import read_manifest
-from momlint.formats.kubernetes.mappings import merged
-from momlint.formats.kubernetes.objects import KubernetesObject, tables
-from momlint.formats.kubernetes.repository import ManifestRepository
+from momlint.formats.kubernetes.model.mappings import merged
+from momlint.formats.kubernetes.model.objects import KubernetesObject, tables
+from momlint.formats.kubernetes.parsing.manifests import read_manifest
 from momlint.source.values import Invalid, Scalar, Table, folder_of, join, walk
 
 

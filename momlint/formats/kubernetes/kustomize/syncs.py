@@ -17,11 +17,18 @@ from momlint.base.phrasing import phrase
 from momlint.findings import Problem
 from momlint.formats.filesystem import exists
 from momlint.formats.kubernetes import KUSTOMIZATIONS
-from momlint.formats.kubernetes.gitops import ArgoApplication, applications, flux_objects, known, save_output, unlisted
+from momlint.formats.kubernetes.discovery.gitops import (
+    ArgoApplication,
+    applications,
+    flux_objects,
+    known,
+    save_output,
+    unlisted,
+)
+from momlint.formats.kubernetes.discovery.repository import ManifestRepository, text_of
 from momlint.formats.kubernetes.kustomize.stores import stores
-from momlint.formats.kubernetes.mappings import build, merged, pick
-from momlint.formats.kubernetes.objects import ExpansionBudget, KubernetesObject, strings, substituted, tables
-from momlint.formats.kubernetes.repository import ManifestRepository, text_of
+from momlint.formats.kubernetes.model.mappings import build, merged, pick
+from momlint.formats.kubernetes.model.objects import ExpansionBudget, KubernetesObject, strings, substituted, tables
 from momlint.source.decoding import Text
 from momlint.source.values import Invalid, Scalar, Table, Value, folder_of, join, rewritten, walk
 

@@ -8,7 +8,7 @@ from typing import Final
 
 from momlint.base.hosts import DEFAULT_NAMESPACE
 from momlint.formats.kubernetes.kustomize.strategic_merge import Inexact
-from momlint.formats.kubernetes.objects import KubernetesObject, labels
+from momlint.formats.kubernetes.model.objects import KubernetesObject, labels
 from momlint.source.values import Table, text_at
 
 _KEYS: Final = frozenset(("group", "version", "kind", "name", "namespace", "labelSelector", "annotationSelector"))

@@ -10,13 +10,13 @@ from math import ceil
 
 from momlint.base.phrasing import phrase
 from momlint.formats.kubernetes import BUDGET
-from momlint.formats.kubernetes.cluster import KubernetesCluster
-from momlint.formats.kubernetes.objects import KubernetesObject, number
+from momlint.formats.kubernetes.model.cluster import KubernetesCluster
+from momlint.formats.kubernetes.model.objects import KubernetesObject, number
+from momlint.formats.kubernetes.model.pod_sets import Budget, PodSet, doubt_about, located
 from momlint.formats.kubernetes.placement.matching import Matches, PodIndex, share_namespace, wanted_values
 from momlint.formats.kubernetes.placement.missed_members import missed_members, names_cluster, names_other_workload
 from momlint.formats.kubernetes.placement.neighbours import Relation
 from momlint.formats.kubernetes.placement.rules import PodRules, selector_text
-from momlint.formats.kubernetes.pod_sets import Budget, PodSet, doubt_about, located
 from momlint.formats.kubernetes.policies.reading import read_selector
 from momlint.formats.reachability import UNREADABLE, Selector
 from momlint.source.stores import DisruptionBudget, StoreSetting

@@ -10,11 +10,11 @@ from functools import cached_property
 from typing import NamedTuple, TypeAlias
 
 from momlint.formats.kubernetes import WORKLOADS
-from momlint.formats.kubernetes.cluster import KubernetesCluster
-from momlint.formats.kubernetes.objects import KubernetesObject
+from momlint.formats.kubernetes.model.cluster import KubernetesCluster
+from momlint.formats.kubernetes.model.objects import KubernetesObject
+from momlint.formats.kubernetes.model.pod_sets import PodSet
 from momlint.formats.kubernetes.placement.neighbours import Neighbours, Relation
 from momlint.formats.kubernetes.placement.workload_sets import workload_set
-from momlint.formats.kubernetes.pod_sets import PodSet
 from momlint.formats.kubernetes.policies.reading import is_dns_label
 from momlint.formats.kubernetes.policies.selectors import UNKNOWN, PodEndpoint, all_of
 from momlint.formats.reachability import OF_NAMESPACE, Creator, Namespace, PodIdentity, Selector

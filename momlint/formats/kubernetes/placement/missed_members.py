@@ -9,12 +9,12 @@ from typing import Final
 from momlint.base.phrasing import phrase
 from momlint.base.spelling import is_slip
 from momlint.findings import Problem
+from momlint.formats.kubernetes.discovery.repository import words_of
+from momlint.formats.kubernetes.model.pod_sets import PodSet
+from momlint.formats.kubernetes.parsing.relevance import RELEASES
 from momlint.formats.kubernetes.placement.matching import PodIndex, wanted_values
-from momlint.formats.kubernetes.pod_sets import PodSet
 from momlint.formats.kubernetes.policies.advice import flow
 from momlint.formats.kubernetes.policies.reading import is_label_value
-from momlint.formats.kubernetes.relevance import RELEASES
-from momlint.formats.kubernetes.repository import words_of
 from momlint.formats.reachability import Selector
 from momlint.source.values import Scalar, text_at
 

@@ -15,9 +15,9 @@ from pathlib import PurePath
 
 from momlint.base.hosts import DEFAULT_NAMESPACE
 from momlint.formats.kubernetes import KUSTOMIZATIONS
-from momlint.formats.kubernetes.cluster import KubernetesCluster
-from momlint.formats.kubernetes.objects import KubernetesObject
-from momlint.formats.kubernetes.repository import YAML, ManifestRepository, environment_of, words_of
+from momlint.formats.kubernetes.discovery.repository import YAML, ManifestRepository, environment_of, words_of
+from momlint.formats.kubernetes.model.cluster import KubernetesCluster
+from momlint.formats.kubernetes.model.objects import KubernetesObject
 from momlint.source.values import Scalar, folder_of, join, text_at
 
 

@@ -7,11 +7,11 @@ from collections import defaultdict
 from collections.abc import Iterator, Sequence
 from typing import Final, NamedTuple
 
-from momlint.formats.kubernetes.mappings import section
-from momlint.formats.kubernetes.objects import number, strings, tables
+from momlint.formats.kubernetes.model.mappings import section
+from momlint.formats.kubernetes.model.objects import number, strings, tables
+from momlint.formats.kubernetes.model.pod_sets import DOMAINS, HOSTNAME, REQUIRED, SCHEDULING, located
 from momlint.formats.kubernetes.placement.rules import PodRules
 from momlint.formats.kubernetes.placement.terms import reading_field
-from momlint.formats.kubernetes.pod_sets import DOMAINS, HOSTNAME, REQUIRED, SCHEDULING, located
 from momlint.formats.kubernetes.policies.reading import is_label_value
 from momlint.source.stores import AffinityRule, Pin
 from momlint.source.values import Scalar, Table

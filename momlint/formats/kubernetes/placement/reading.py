@@ -8,8 +8,10 @@ from collections.abc import Mapping, Sequence
 
 from momlint.formats.containers import MAX_REPLICAS
 from momlint.formats.kubernetes import WORKLOADS
-from momlint.formats.kubernetes.cluster import KubernetesCluster, Pod
-from momlint.formats.kubernetes.objects import KubernetesObject
+from momlint.formats.kubernetes.discovery.repository import ManifestRepository
+from momlint.formats.kubernetes.model.cluster import KubernetesCluster, Pod
+from momlint.formats.kubernetes.model.objects import KubernetesObject
+from momlint.formats.kubernetes.model.pod_sets import ALL_ASPECTS, SCHEDULING, PodSet
 from momlint.formats.kubernetes.placement.budgets import BudgetReader
 from momlint.formats.kubernetes.placement.matching import PodIndex
 from momlint.formats.kubernetes.placement.neighbours import Neighbours
@@ -17,8 +19,6 @@ from momlint.formats.kubernetes.placement.pins import add_host_ports, add_pins
 from momlint.formats.kubernetes.placement.rules import PodRules
 from momlint.formats.kubernetes.placement.terms import TermReader
 from momlint.formats.kubernetes.placement.workload_sets import workload_set
-from momlint.formats.kubernetes.pod_sets import ALL_ASPECTS, SCHEDULING, PodSet
-from momlint.formats.kubernetes.repository import ManifestRepository
 from momlint.formats.model import Service
 from momlint.source.stores import PlacedPods
 from momlint.source.values import Invalid, text_at

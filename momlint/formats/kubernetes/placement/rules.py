@@ -7,7 +7,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 
 from momlint.findings import Problem
-from momlint.formats.kubernetes.pod_sets import HOSTNAME, REQUIRED, ZONE, PodSet, located
+from momlint.formats.kubernetes.model.pod_sets import HOSTNAME, REQUIRED, ZONE, PodSet, located
 from momlint.formats.kubernetes.policies.advice import flow
 from momlint.source.stores import (
     AffinityRule,

@@ -9,7 +9,8 @@ from typing import Final
 
 from momlint.base.phrasing import phrase
 from momlint.formats.distributions import repository_of
-from momlint.formats.kubernetes.objects import KubernetesObject, number, tables
+from momlint.formats.kubernetes.model.objects import KubernetesObject, number, tables
+from momlint.formats.kubernetes.model.pod_sets import DOMAINS, HOSTNAME, REQUIRED, SCHEDULING, ZONE, located
 from momlint.formats.kubernetes.placement.matching import (
     Matches,
     PodIndex,
@@ -19,7 +20,6 @@ from momlint.formats.kubernetes.placement.matching import (
 )
 from momlint.formats.kubernetes.placement.missed_members import missed_members, names_cluster, names_other_workload
 from momlint.formats.kubernetes.placement.rules import PodRules, selector_text
-from momlint.formats.kubernetes.pod_sets import DOMAINS, HOSTNAME, REQUIRED, SCHEDULING, ZONE, located
 from momlint.formats.kubernetes.policies.reading import is_dns_label, read_selector
 from momlint.formats.kubernetes.policies.selectors import any_of, is_automatic
 from momlint.formats.reachability import Selector, SelectorTerm

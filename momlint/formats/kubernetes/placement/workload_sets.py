@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections.abc import Iterable, Sequence
 
 from momlint.formats.containers import MAX_NAMED_REPLICAS
-from momlint.formats.kubernetes.objects import KubernetesObject
-from momlint.formats.kubernetes.pod_sets import PodSet, doubt_about
-from momlint.formats.kubernetes.workloads import POD_INDEX, POD_NAME, pod_labels, pod_spec, replica_count
+from momlint.formats.kubernetes.model.objects import KubernetesObject
+from momlint.formats.kubernetes.model.pod_sets import PodSet, doubt_about
+from momlint.formats.kubernetes.model.workloads import POD_INDEX, POD_NAME, pod_labels, pod_spec, replica_count
 
 _NAMING_LABELS = ("app.kubernetes.io/name", "app")
 #: The kinds whose number of running pods no field states.

@@ -6,8 +6,8 @@ from collections import defaultdict
 from collections.abc import Collection, Iterator, Sequence
 from dataclasses import replace
 
-from momlint.formats.kubernetes.manifests import Manifest
-from momlint.formats.kubernetes.repository import environment_of, words_of
+from momlint.formats.kubernetes.discovery.repository import environment_of, words_of
+from momlint.formats.kubernetes.parsing.manifests import Manifest
 from momlint.source.values import folder_of
 
 

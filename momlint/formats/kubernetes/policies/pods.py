@@ -3,10 +3,10 @@
 from __future__ import annotations
 
 from momlint.formats.kubernetes import WORKLOADS
-from momlint.formats.kubernetes.cluster import Pod
-from momlint.formats.kubernetes.objects import number, tables
-from momlint.formats.kubernetes.relevance import RELEASES
-from momlint.formats.kubernetes.workloads import POD_INDEX, POD_NAME
+from momlint.formats.kubernetes.model.cluster import Pod
+from momlint.formats.kubernetes.model.objects import number, tables
+from momlint.formats.kubernetes.model.workloads import POD_INDEX, POD_NAME
+from momlint.formats.kubernetes.parsing.relevance import RELEASES
 from momlint.formats.reachability import Creator, Namespace, PodIdentity
 from momlint.source.values import Table
 

@@ -7,7 +7,7 @@ from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence
 
 from momlint.base.phrasing import phrase
-from momlint.formats.kubernetes.objects import KubernetesObject, number
+from momlint.formats.kubernetes.model.objects import KubernetesObject, number
 from momlint.formats.reachability import (
     OF_NAMESPACE,
     UNKNOWN_SELECTOR,

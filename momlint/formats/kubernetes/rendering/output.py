@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Mapping
 
 from momlint.formats.known_products import Products
-from momlint.formats.kubernetes.installations import InstalledObjects
-from momlint.formats.kubernetes.manifests import read_manifest
+from momlint.formats.kubernetes.building.installations import InstalledObjects
+from momlint.formats.kubernetes.parsing.manifests import read_manifest
 from momlint.formats.kubernetes.rendering.locations import Locator
 from momlint.source.decoding import decode
 from momlint.source.origin import Origin

@@ -7,9 +7,9 @@ from collections.abc import Iterator
 from typing import Final
 
 from momlint.base.phrasing import phrase
-from momlint.formats.kubernetes.cluster import KubernetesCluster, Pod
-from momlint.formats.kubernetes.objects import KubernetesObject, labels, tables
-from momlint.formats.kubernetes.outer_names import route_host
+from momlint.formats.kubernetes.addresses.outer_names import route_host
+from momlint.formats.kubernetes.model.cluster import KubernetesCluster, Pod
+from momlint.formats.kubernetes.model.objects import KubernetesObject, labels, tables
 from momlint.formats.storage import Volume
 from momlint.formats.strings import unknown_value
 from momlint.products.artemis.image import POD_HOME

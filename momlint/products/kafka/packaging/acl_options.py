@@ -7,9 +7,9 @@ from itertools import product
 from typing import Final, TypeAlias
 
 from momlint.formats.containers import ApiRequest
-from momlint.formats.kubernetes.mappings import build
-from momlint.products.kafka.acls import ALL, READ, WILDCARD, WRITE
-from momlint.products.kafka.declared import ACL_COMMANDS
+from momlint.formats.kubernetes.model.mappings import build
+from momlint.products.kafka.model.acls import ALL, READ, WILDCARD, WRITE
+from momlint.products.kafka.model.declared import ACL_COMMANDS
 from momlint.source.values import Scalar, Table, Value
 
 ACL_VALUED: Final = (

@@ -11,9 +11,9 @@ from typing import Final
 from momlint.formats.containers import MAX_NAMED_REPLICAS
 from momlint.formats.kubernetes.charts.values import ChartValues
 from momlint.formats.kubernetes.charts.workloads import ChartOutput, ChartService, ChartWorkload
-from momlint.formats.kubernetes.mappings import build
-from momlint.formats.kubernetes.objects import tables
-from momlint.formats.kubernetes.workloads import POD_NAME
+from momlint.formats.kubernetes.model.mappings import build
+from momlint.formats.kubernetes.model.objects import tables
+from momlint.formats.kubernetes.model.workloads import POD_NAME
 from momlint.products import bitnami_charts
 from momlint.products.kafka.packaging.chart_settings import PoolSettings, pool_names
 from momlint.products.kafka.packaging.topic_api import unknown_topic

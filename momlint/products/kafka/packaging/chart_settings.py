@@ -9,9 +9,9 @@ from typing import Final, NamedTuple
 
 from momlint.formats.containers import MAX_NAMED_REPLICAS
 from momlint.formats.kubernetes.charts.values import ChartValues
-from momlint.formats.kubernetes.objects import tables
+from momlint.formats.kubernetes.model.objects import tables
 from momlint.products import bitnami_charts
-from momlint.products.kafka.servers import (
+from momlint.products.kafka.model.servers import (
     ADVERTISED,
     CONTROLLER_NAMES,
     CONTROLLERS,

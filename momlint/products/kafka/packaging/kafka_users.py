@@ -9,8 +9,8 @@ import re
 from collections.abc import Iterator, Sequence
 from typing import Final
 
-from momlint.formats.kubernetes.cluster import KubernetesCluster
-from momlint.formats.kubernetes.objects import KubernetesObject, tables
+from momlint.formats.kubernetes.model.cluster import KubernetesCluster
+from momlint.formats.kubernetes.model.objects import KubernetesObject, tables
 from momlint.products.kafka.packaging.strimzi_clusters import authoriser_of
 from momlint.products.kafka.packaging.strimzi_fields import cluster_name
 from momlint.source.values import Invalid, Scalar, Table, table_of, walk
@@ -60,7 +60,7 @@ def message_limit(cluster: KubernetesCluster, owner: KubernetesObject, servers: 
 
 
 def rights_of(cluster: KubernetesCluster, owner: KubernetesObject, client: Table, *, is_worker: bool) -> Table | None:
-    """Return the rights of one client of `owner`, in the form that `momlint.products.kafka.mirror_rights` reads."""
+    """Return the rights of one client of `owner`, in the form that `mirrors.mirror_rights` reads."""
     try:
         authentication = client.table("authentication")
         name = authentication.table("certificateAndKey").scalar("secretName") or authentication.scalar("username")

@@ -6,7 +6,7 @@ import contextlib
 from collections import defaultdict
 from collections.abc import Iterable
 
-from momlint.formats.kubernetes.objects import KubernetesObject, tables
+from momlint.formats.kubernetes.model.objects import KubernetesObject, tables
 from momlint.source.values import Invalid, folder_of
 
 

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from momlint.base.phrasing import phrase
 from momlint.findings import Severity
-from momlint.formats.kubernetes.cluster import Pod
-from momlint.formats.kubernetes.objects import tables
-from momlint.products.kafka.hosts import canonical
+from momlint.formats.kubernetes.model.cluster import Pod
+from momlint.formats.kubernetes.model.objects import tables
+from momlint.products.kafka.mirrors.hosts import canonical
 from momlint.products.kafka.packaging.kafka_users import DEFAULT_GROUPS
 from momlint.source.gaps import as_fault
 from momlint.source.template_variables import unknown_names

@@ -7,15 +7,15 @@ from collections.abc import Iterator
 
 from momlint.base.phrasing import phrase
 from momlint.formats.containers import ApiRequest
-from momlint.formats.kubernetes.cluster import KubernetesCluster, Pod
-from momlint.formats.kubernetes.objects import KubernetesObject, tables
+from momlint.formats.kubernetes.model.cluster import KubernetesCluster, Pod
+from momlint.formats.kubernetes.model.objects import KubernetesObject, tables
 from momlint.products.catalogues.resources import resource_problems
-from momlint.products.kafka.hosts import NAMESPACE
-from momlint.products.kafka.legacy import STRIMZI
+from momlint.products.kafka.mirrors.hosts import NAMESPACE
+from momlint.products.kafka.mirrors.legacy import STRIMZI
+from momlint.products.kafka.mirrors.sizes import CLUSTER_LIMIT, WORKER_LIMIT
 from momlint.products.kafka.packaging.kafka_users import message_limit, rights_of
 from momlint.products.kafka.packaging.mirror_workers import Workers
 from momlint.products.kafka.packaging.strimzi_fields import CATALOGUE, GROUP
-from momlint.products.kafka.sizes import CLUSTER_LIMIT, WORKER_LIMIT
 from momlint.source.gaps import as_fault
 from momlint.source.template_variables import unknown_names
 from momlint.source.values import Invalid, Scalar, Table, overlaid, table_of

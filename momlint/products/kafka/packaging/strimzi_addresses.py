@@ -6,10 +6,10 @@ from collections.abc import Iterator, Sequence
 from typing import Final
 
 from momlint.formats.claims import AddressClaim, hosts_in
-from momlint.formats.kubernetes.cluster import dns_names
-from momlint.formats.kubernetes.objects import KubernetesObject
-from momlint.formats.kubernetes.outer_names import route_host
-from momlint.products.kafka.declared import DeclaredMember
+from momlint.formats.kubernetes.addresses.outer_names import route_host
+from momlint.formats.kubernetes.model.cluster import dns_names
+from momlint.formats.kubernetes.model.objects import KubernetesObject
+from momlint.products.kafka.model.declared import DeclaredMember
 from momlint.products.kafka.packaging.strimzi_fields import table_at, tables_at
 from momlint.source.values import Table, text_at
 

@@ -9,11 +9,11 @@ from itertools import chain, count, islice
 from typing import Final, NamedTuple
 
 from momlint.base.versions import CURRENT, Version, parse_version
-from momlint.formats.kubernetes.claims import addresses_in
-from momlint.formats.kubernetes.cluster import Pod
-from momlint.formats.kubernetes.objects import KubernetesObject, number
-from momlint.products.kafka.acls import Authoriser, is_unknown
-from momlint.products.kafka.declared import DeclaredCluster, DeclaredListener, DeclaredMember
+from momlint.formats.kubernetes.addresses.claims import addresses_in
+from momlint.formats.kubernetes.model.cluster import Pod
+from momlint.formats.kubernetes.model.objects import KubernetesObject, number
+from momlint.products.kafka.model.acls import Authoriser, is_unknown
+from momlint.products.kafka.model.declared import DeclaredCluster, DeclaredListener, DeclaredMember
 from momlint.products.kafka.packaging.strimzi_fields import (
     CLUSTER_LABEL,
     annotation,

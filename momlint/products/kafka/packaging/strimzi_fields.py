@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Final
 
-from momlint.formats.kubernetes.objects import KubernetesObject, unknown
+from momlint.formats.kubernetes.model.objects import KubernetesObject, unknown
 from momlint.source.values import Scalar, Table, Value, text_at
 
 GROUP: Final = "kafka.strimzi.io/"

@@ -7,15 +7,15 @@ from collections.abc import Iterator, Sequence
 from typing import Final
 
 from momlint.formats.containers import ApiRequest
-from momlint.formats.kubernetes.cluster import KubernetesCluster
-from momlint.formats.kubernetes.inventory import inventory_of, listed_elsewhere
-from momlint.formats.kubernetes.mappings import build
-from momlint.formats.kubernetes.misspelt_clusters import meant_cluster
-from momlint.formats.kubernetes.objects import KubernetesObject
-from momlint.formats.kubernetes.repository import environment_of, words_of
-from momlint.products.kafka.acls import is_unknown
-from momlint.products.kafka.declared import STRAYS, TOPICS, USERS
-from momlint.products.kafka.entity_operators import nearness
+from momlint.formats.kubernetes.discovery.inventory import inventory_of, listed_elsewhere
+from momlint.formats.kubernetes.discovery.misspelt_clusters import meant_cluster
+from momlint.formats.kubernetes.discovery.repository import environment_of, words_of
+from momlint.formats.kubernetes.model.cluster import KubernetesCluster
+from momlint.formats.kubernetes.model.mappings import build
+from momlint.formats.kubernetes.model.objects import KubernetesObject
+from momlint.products.kafka.model.acls import is_unknown
+from momlint.products.kafka.model.declared import STRAYS, TOPICS, USERS
+from momlint.products.kafka.nodes.entity_operators import nearness
 from momlint.products.kafka.packaging.strimzi_fields import CLUSTER_LABEL, GROUP, cluster_name, stated, table_at
 from momlint.products.refused_resources import is_test_data
 from momlint.source.values import Table, text_at

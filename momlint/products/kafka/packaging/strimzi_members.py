@@ -13,10 +13,10 @@ from typing import Final
 from momlint.base.hosts import DEFAULT_NAMESPACE
 from momlint.base.versions import CURRENT
 from momlint.formats.containers import ApiRequest
-from momlint.formats.kubernetes.cluster import KubernetesCluster, Pod, dns_names
-from momlint.formats.kubernetes.objects import KubernetesObject
+from momlint.formats.kubernetes.model.cluster import KubernetesCluster, Pod, dns_names
+from momlint.formats.kubernetes.model.objects import KubernetesObject
 from momlint.formats.setups import Setup
-from momlint.products.kafka.declared import DeclaredCluster
+from momlint.products.kafka.model.declared import DeclaredCluster
 from momlint.products.kafka.packaging.strimzi_addresses import generated_claims
 from momlint.products.kafka.packaging.strimzi_clusters import pod_of
 from momlint.products.kafka.packaging.strimzi_fields import ACCESS_GROUP, GROUP, cluster_name

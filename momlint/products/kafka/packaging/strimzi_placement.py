@@ -10,12 +10,12 @@ from collections.abc import Iterable, Iterator, Sequence
 from typing import Final
 
 from momlint.formats.containers import MAX_NAMED_REPLICAS
-from momlint.formats.kubernetes.mappings import build, pick, section
-from momlint.formats.kubernetes.objects import KubernetesObject, labels
+from momlint.formats.kubernetes.model.mappings import build, pick, section
+from momlint.formats.kubernetes.model.objects import KubernetesObject, labels
+from momlint.formats.kubernetes.model.pod_sets import Budget, PodSet, doubt_about
+from momlint.formats.kubernetes.model.workloads import POD_NAME, replica_count
 from momlint.formats.kubernetes.placement.budgets import generated_budget
-from momlint.formats.kubernetes.pod_sets import Budget, PodSet, doubt_about
-from momlint.formats.kubernetes.workloads import POD_NAME, replica_count
-from momlint.products.kafka.declared import DeclaredCluster, DeclaredMember
+from momlint.products.kafka.model.declared import DeclaredCluster, DeclaredMember
 from momlint.products.kafka.packaging.strimzi_fields import CLUSTER_LABEL, annotation
 from momlint.source.values import Table
 

@@ -6,8 +6,8 @@ from collections import Counter
 from collections.abc import Iterator, Sequence
 
 from momlint.formats.containers import ApiRequest
-from momlint.formats.kubernetes.objects import KubernetesObject, unknown
-from momlint.products.kafka.declared import DeclaredTopic, topic_request
+from momlint.formats.kubernetes.model.objects import KubernetesObject, unknown
+from momlint.products.kafka.model.declared import DeclaredTopic, topic_request
 from momlint.products.kafka.packaging.strimzi_fields import annotation, settings_in, stated, table_at
 from momlint.source.values import Scalar
 

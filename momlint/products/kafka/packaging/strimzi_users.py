@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 from momlint.formats.containers import ApiRequest
-from momlint.formats.kubernetes.mappings import build
-from momlint.formats.kubernetes.objects import KubernetesObject
-from momlint.products.kafka.declared import SECRETS, USERS
+from momlint.formats.kubernetes.model.mappings import build
+from momlint.formats.kubernetes.model.objects import KubernetesObject
+from momlint.products.kafka.model.declared import SECRETS, USERS
 from momlint.products.kafka.packaging.strimzi_fields import annotation, stated, table_at
 from momlint.source.values import text_at
 

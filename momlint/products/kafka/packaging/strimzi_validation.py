@@ -10,11 +10,13 @@ from typing import Final
 from momlint.base.phrasing import phrase
 from momlint.base.versions import Version
 from momlint.findings import Problem
-from momlint.formats.kubernetes.cluster import KubernetesCluster
-from momlint.formats.kubernetes.inventory import inventory_of
-from momlint.formats.kubernetes.objects import KubernetesObject, number
+from momlint.formats.kubernetes.discovery.inventory import inventory_of
+from momlint.formats.kubernetes.model.cluster import KubernetesCluster
+from momlint.formats.kubernetes.model.objects import KubernetesObject, number
 from momlint.products.catalogues.resources import resource_problems
-from momlint.products.kafka.declared import DeclaredCluster, EntityOperators
+from momlint.products.kafka.model.declared import DeclaredCluster, EntityOperators
+from momlint.products.kafka.model.servers import ServerSetting
+from momlint.products.kafka.nodes.setting_checks import server_problems, topic_problems
 from momlint.products.kafka.packaging.strimzi_clusters import is_forbidden, pools_of
 from momlint.products.kafka.packaging.strimzi_fields import (
     CATALOGUE,
@@ -29,8 +31,6 @@ from momlint.products.kafka.packaging.strimzi_fields import (
 from momlint.products.kafka.packaging.strimzi_listeners import listener_refusals
 from momlint.products.kafka.packaging.strimzi_neighbours import may_have_other_pools, namesake_files, pool_clashes
 from momlint.products.kafka.packaging.strimzi_topics import is_applied
-from momlint.products.kafka.servers import ServerSetting
-from momlint.products.kafka.setting_checks import server_problems, topic_problems
 from momlint.products.refused_resources import (
     Refusal,
     is_built,

@@ -6,14 +6,14 @@ import os
 from collections.abc import Sequence
 
 from momlint.formats.containers import ApiRequest
-from momlint.formats.kubernetes.mappings import build
+from momlint.formats.kubernetes.model.mappings import build
 from momlint.formats.resources import Attribute, Attributes, strings_in
 from momlint.formats.setups import Setup
 from momlint.formats.strings import LocatedString
 from momlint.formats.terraform.bodies import Body
 from momlint.formats.terraform.modules import Module
 from momlint.formats.terraform.resources import ResourceInstance, attributes_of
-from momlint.products.kafka.declared import ACLS, DeclaredTopic, topic_request
+from momlint.products.kafka.model.declared import ACLS, DeclaredTopic, topic_request
 from momlint.products.kafka.packaging.managed_clusters import is_managed
 from momlint.products.kafka.packaging.topic_api import UNNAMED, setup_for, unknown_topic
 from momlint.source.values import Scalar

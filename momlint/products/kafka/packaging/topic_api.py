@@ -1,6 +1,6 @@
 """Describes Kafka's admin calls for topics and ACLs as an `Api`, so that they are matched to clusters like HTTP calls.
 
-`momlint.products.kafka.declared` builds the requests. A `Setup` is a list of requests for one cluster.
+`momlint.products.kafka.model.declared` builds the requests. A `Setup` is a list of requests for one cluster.
 """
 
 from __future__ import annotations
@@ -13,7 +13,7 @@ from momlint.formats.containers import ApiRequest, Container
 from momlint.formats.setups import Api, Setup
 from momlint.network.addresses import read_address
 from momlint.network.locations import TOP
-from momlint.products.kafka.declared import SECRETS, DeclaredTopic, topic_request
+from momlint.products.kafka.model.declared import SECRETS, DeclaredTopic, topic_request
 from momlint.source.template_variables import unknown_names
 from momlint.source.values import Scalar
 

@@ -7,9 +7,9 @@ from collections.abc import Callable, Sequence
 from typing import Final
 
 from momlint.formats.containers import ApiRequest
-from momlint.formats.kubernetes.mappings import build
+from momlint.formats.kubernetes.model.mappings import build
 from momlint.formats.setups import Setup
-from momlint.products.kafka.declared import DeclaredTopic, topic_request
+from momlint.products.kafka.model.declared import DeclaredTopic, topic_request
 from momlint.products.kafka.packaging.acl_options import ACL_SWITCHES, ACL_VALUED, acl_requests
 from momlint.products.kafka.packaging.topic_api import setup_for
 from momlint.source.slicing import Slicer

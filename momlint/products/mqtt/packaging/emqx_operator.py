@@ -6,11 +6,11 @@ from collections.abc import Mapping
 
 from momlint.base.phrasing import phrase
 from momlint.formats.containers import replica_names
-from momlint.formats.kubernetes.claims import addresses_in
-from momlint.formats.kubernetes.cluster import KubernetesCluster, Pod
-from momlint.formats.kubernetes.mappings import build, pick, section
-from momlint.formats.kubernetes.objects import KubernetesObject, labels
-from momlint.formats.kubernetes.workloads import replica_count
+from momlint.formats.kubernetes.addresses.claims import addresses_in
+from momlint.formats.kubernetes.model.cluster import KubernetesCluster, Pod
+from momlint.formats.kubernetes.model.mappings import build, pick, section
+from momlint.formats.kubernetes.model.objects import KubernetesObject, labels
+from momlint.formats.kubernetes.model.workloads import replica_count
 from momlint.source.values import Invalid, Table, walk
 
 #: The fields of a node template that can change the configuration.

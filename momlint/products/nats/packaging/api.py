@@ -14,7 +14,7 @@ from momlint.base.phrasing import phrase
 from momlint.findings import Problem
 from momlint.formats.allow_lists import AllowList, not_read, resource_lists
 from momlint.formats.containers import ApiRequest
-from momlint.formats.kubernetes.mappings import build
+from momlint.formats.kubernetes.model.mappings import build
 from momlint.formats.setups import Api, Setup
 from momlint.network.addresses import read_address
 from momlint.network.locations import TOP

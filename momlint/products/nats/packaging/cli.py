@@ -10,7 +10,7 @@ from typing import Final
 from momlint.base.phrasing import phrase
 from momlint.formats.allow_lists import not_read
 from momlint.formats.containers import ApiRequest
-from momlint.formats.kubernetes.mappings import build
+from momlint.formats.kubernetes.model.mappings import build
 from momlint.formats.setups import Setup
 from momlint.products.nats.packaging.api import allowed, body_of, setup_for
 from momlint.source.json_values import parse_json

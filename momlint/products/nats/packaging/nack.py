@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from momlint.findings import Problem
 from momlint.formats.containers import ApiRequest
-from momlint.formats.kubernetes.cluster import KubernetesCluster
-from momlint.formats.kubernetes.objects import KubernetesObject
+from momlint.formats.kubernetes.model.cluster import KubernetesCluster
+from momlint.formats.kubernetes.model.objects import KubernetesObject
 from momlint.products.nats.packaging.api import body_of, setup_for, tables_of, unlisted
 from momlint.source.values import Scalar, Table
 

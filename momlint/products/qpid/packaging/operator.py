@@ -7,10 +7,10 @@ from typing import Final
 
 from momlint.base.phrasing import phrase
 from momlint.formats.containers import MAX_REPLICAS
-from momlint.formats.kubernetes.cluster import KubernetesCluster, Pod
-from momlint.formats.kubernetes.mappings import pick
-from momlint.formats.kubernetes.objects import KubernetesObject, number, tables
-from momlint.formats.kubernetes.outer_names import route_host
+from momlint.formats.kubernetes.addresses.outer_names import route_host
+from momlint.formats.kubernetes.model.cluster import KubernetesCluster, Pod
+from momlint.formats.kubernetes.model.mappings import pick
+from momlint.formats.kubernetes.model.objects import KubernetesObject, number, tables
 from momlint.source.generated import TextBuilder
 from momlint.source.values import Invalid, Table, table_of
 

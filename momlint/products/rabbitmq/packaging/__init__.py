@@ -1,6 +1,6 @@
 """Reads the RabbitMQ declarations in operator resources, Terraform, Ansible, scripts and documents.
 
-Each reader translates its input to management API calls, which `momlint.products.rabbitmq.store` replays. This module
+Each reader translates its input to management API calls, which `objects.store` replays. This module
 registers the readers with the packaging formats. Start with `api`, and then `rabbitmqctl`.
 """
 

@@ -12,11 +12,11 @@ from typing import Final
 
 from momlint.formats.kubernetes.charts.values import ChartValues
 from momlint.formats.kubernetes.charts.workloads import ChartOutput, ChartService, ChartWorkload
-from momlint.formats.kubernetes.mappings import build
-from momlint.formats.kubernetes.objects import strings, tables
+from momlint.formats.kubernetes.model.mappings import build
+from momlint.formats.kubernetes.model.objects import strings, tables
 from momlint.products import bitnami_charts
-from momlint.products.rabbitmq.node_config import PLUGINS_FILE
-from momlint.products.rabbitmq.node_data import DATA_FOLDER
+from momlint.products.rabbitmq.nodes.node_config import PLUGINS_FILE
+from momlint.products.rabbitmq.nodes.node_data import DATA_FOLDER
 from momlint.source.generated import TextBuilder
 from momlint.source.values import Scalar, Table
 

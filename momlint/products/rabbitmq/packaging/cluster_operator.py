@@ -14,14 +14,14 @@ from functools import partial
 from typing import TypeAlias
 
 from momlint.base.phrasing import phrase
-from momlint.formats.kubernetes.claims import addresses_in
-from momlint.formats.kubernetes.cluster import KubernetesCluster, Pod, dns_names
-from momlint.formats.kubernetes.objects import KubernetesObject, tables
-from momlint.formats.kubernetes.workloads import replica_count
+from momlint.formats.kubernetes.addresses.claims import addresses_in
+from momlint.formats.kubernetes.model.cluster import KubernetesCluster, Pod, dns_names
+from momlint.formats.kubernetes.model.objects import KubernetesObject, tables
+from momlint.formats.kubernetes.model.workloads import replica_count
 from momlint.formats.setups import Setup
 from momlint.formats.storage import Volume
-from momlint.products.rabbitmq.node_config import OPERATOR_PLUGINS_FILE
-from momlint.products.rabbitmq.node_data import DATA_FOLDER, ENVIRONMENT_FILE
+from momlint.products.rabbitmq.nodes.node_config import OPERATOR_PLUGINS_FILE
+from momlint.products.rabbitmq.nodes.node_data import DATA_FOLDER, ENVIRONMENT_FILE
 from momlint.products.rabbitmq.packaging.cluster_references import (
     GROUP,
     lacks_reference,

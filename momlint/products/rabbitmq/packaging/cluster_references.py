@@ -7,10 +7,10 @@ from typing import Final
 
 from momlint.base.phrasing import phrase
 from momlint.findings import Problem, Related, Severity
-from momlint.formats.kubernetes.cluster import KubernetesCluster, dns_names
-from momlint.formats.kubernetes.inventory import listed_elsewhere
-from momlint.formats.kubernetes.misspelt_clusters import meant_cluster
-from momlint.formats.kubernetes.objects import KubernetesObject
+from momlint.formats.kubernetes.discovery.inventory import listed_elsewhere
+from momlint.formats.kubernetes.discovery.misspelt_clusters import meant_cluster
+from momlint.formats.kubernetes.model.cluster import KubernetesCluster, dns_names
+from momlint.formats.kubernetes.model.objects import KubernetesObject
 from momlint.formats.setups import Setup
 from momlint.network.addresses import read_address
 from momlint.network.locations import TOP

@@ -11,7 +11,7 @@ from collections.abc import Iterable, Sequence
 from momlint.base.phrasing import phrase
 from momlint.base.spelling import is_slip
 from momlint.findings import Problem, Related
-from momlint.formats.kubernetes.objects import KubernetesObject
+from momlint.formats.kubernetes.model.objects import KubernetesObject
 from momlint.source.template_variables import unknown_names
 from momlint.source.values import Scalar
 

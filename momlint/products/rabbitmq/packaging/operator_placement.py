@@ -5,11 +5,11 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import Final
 
-from momlint.formats.kubernetes.mappings import build, merged, pick, section
-from momlint.formats.kubernetes.objects import KubernetesObject, labels, number, tables
+from momlint.formats.kubernetes.model.mappings import build, merged, pick, section
+from momlint.formats.kubernetes.model.objects import KubernetesObject, labels, number, tables
+from momlint.formats.kubernetes.model.pod_sets import ZONE, PodSet, doubt_about
+from momlint.formats.kubernetes.model.workloads import replica_count
 from momlint.formats.kubernetes.placement.workload_sets import stateful_pods
-from momlint.formats.kubernetes.pod_sets import ZONE, PodSet, doubt_about
-from momlint.formats.kubernetes.workloads import replica_count
 from momlint.source.values import Table, Value, text_at, walk
 
 _NAME: Final = "app.kubernetes.io/name"

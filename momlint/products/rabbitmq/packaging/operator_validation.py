@@ -10,8 +10,8 @@ from typing import Final
 
 from momlint.base.phrasing import phrase
 from momlint.findings import Problem
-from momlint.formats.kubernetes.cluster import KubernetesCluster
-from momlint.formats.kubernetes.objects import KubernetesObject, number
+from momlint.formats.kubernetes.model.cluster import KubernetesCluster
+from momlint.formats.kubernetes.model.objects import KubernetesObject, number
 from momlint.products.catalogues.resources import resource_problems
 from momlint.products.rabbitmq.packaging.cluster_references import GROUP
 from momlint.products.refused_resources import Refusal, lacks, missing, switch_at

@@ -9,7 +9,7 @@ from typing import TypeAlias
 from momlint.base.hosts import is_loopback
 from momlint.base.phrasing import phrase
 from momlint.formats.containers import ApiRequest
-from momlint.formats.kubernetes.mappings import build
+from momlint.formats.kubernetes.model.mappings import build
 from momlint.formats.setups import Setup
 from momlint.products.rabbitmq.packaging.api import API
 from momlint.source.json_values import parse_json

@@ -8,9 +8,9 @@ from typing import Final, NamedTuple
 
 from momlint.base.phrasing import phrase
 from momlint.formats.containers import ApiRequest
-from momlint.formats.kubernetes.cluster import KubernetesCluster
-from momlint.formats.kubernetes.mappings import merged
-from momlint.formats.kubernetes.objects import KubernetesObject, unknown
+from momlint.formats.kubernetes.model.cluster import KubernetesCluster
+from momlint.formats.kubernetes.model.mappings import merged
+from momlint.formats.kubernetes.model.objects import KubernetesObject, unknown
 from momlint.source.values import Invalid, Scalar, Table, Value, table_of
 
 

@@ -6,7 +6,7 @@ import re
 
 from momlint.base.phrasing import phrase
 from momlint.findings import Problem
-from momlint.formats.kubernetes.objects import tables
+from momlint.formats.kubernetes.model.objects import tables
 from momlint.source.values import Table, walk
 
 #: Matches ``key.path=value`` in a stream that copies messages, another server, or a Service that was not read.

@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import NamedTuple
 
 from momlint.base.versions import Version
-from momlint.formats.kubernetes.mappings import is_on
+from momlint.formats.kubernetes.model.mappings import is_on
 from momlint.formats.storage import Volume
 from momlint.source.values import Scalar, Table, walk
 

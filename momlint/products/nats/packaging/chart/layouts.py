@@ -7,8 +7,8 @@ from typing import NamedTuple
 
 from momlint.base.phrasing import phrase
 from momlint.base.versions import Version
-from momlint.formats.kubernetes.mappings import build, is_on, merged, pick, section
-from momlint.formats.kubernetes.value_patches import customised
+from momlint.formats.kubernetes.model.mappings import build, is_on, merged, pick, section
+from momlint.formats.kubernetes.model.value_patches import customised
 from momlint.products.nats.packaging.chart.file_store import FileStore, current_file_store, legacy_file_store
 from momlint.source.values import Invalid, Scalar, Table, Value, rewritten
 

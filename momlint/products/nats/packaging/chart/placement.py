@@ -6,13 +6,13 @@ from collections.abc import Iterator, Mapping
 from typing import Final
 
 from momlint.formats.kubernetes import BUDGET
-from momlint.formats.kubernetes.mappings import build, is_on, merged, section
-from momlint.formats.kubernetes.objects import KubernetesObject, labels
+from momlint.formats.kubernetes.model.mappings import build, is_on, merged, section
+from momlint.formats.kubernetes.model.objects import KubernetesObject, labels
+from momlint.formats.kubernetes.model.pod_sets import UNKNOWN_VALUE, Budget, PodSet, doubt_about
+from momlint.formats.kubernetes.model.value_patches import customised
+from momlint.formats.kubernetes.model.workloads import replica_count
 from momlint.formats.kubernetes.placement.budgets import generated_budget
 from momlint.formats.kubernetes.placement.workload_sets import stateful_pods
-from momlint.formats.kubernetes.pod_sets import UNKNOWN_VALUE, Budget, PodSet, doubt_about
-from momlint.formats.kubernetes.value_patches import customised
-from momlint.formats.kubernetes.workloads import replica_count
 from momlint.products.nats.packaging.chart.layouts import Servers
 from momlint.source.values import Invalid, Scalar, Table, Value, text_at, walk
 

@@ -11,10 +11,10 @@ from typing import NamedTuple
 from momlint.base.phrasing import phrase
 from momlint.base.versions import parse_version
 from momlint.findings import Problem
-from momlint.formats.kubernetes.cluster import Pod
-from momlint.formats.kubernetes.mappings import build, merged
-from momlint.formats.kubernetes.objects import KubernetesObject
-from momlint.formats.kubernetes.value_patches import customised
+from momlint.formats.kubernetes.model.cluster import Pod
+from momlint.formats.kubernetes.model.mappings import build, merged
+from momlint.formats.kubernetes.model.objects import KubernetesObject
+from momlint.formats.kubernetes.model.value_patches import customised
 from momlint.products.nats.packaging.chart import layouts
 from momlint.products.nats.packaging.chart.extra_resources import outer_names, read_extra_resources
 from momlint.products.nats.packaging.chart.placement import pod_sets

@@ -17,12 +17,12 @@ from momlint.findings import Problem
 from momlint.formats import unread
 from momlint.formats.filesystem import exists, open_source
 from momlint.formats.known_products import Products
-from momlint.formats.kubernetes.assembly import assemble
-from momlint.formats.kubernetes.cluster import dns_names
-from momlint.formats.kubernetes.manifests import read_manifest
-from momlint.formats.kubernetes.mappings import build, is_on, merged, section
-from momlint.formats.kubernetes.objects import KubernetesObject, tables
-from momlint.formats.kubernetes.repository import ManifestRepository
+from momlint.formats.kubernetes.building.assembly import assemble
+from momlint.formats.kubernetes.discovery.repository import ManifestRepository
+from momlint.formats.kubernetes.model.cluster import dns_names
+from momlint.formats.kubernetes.model.mappings import build, is_on, merged, section
+from momlint.formats.kubernetes.model.objects import KubernetesObject, tables
+from momlint.formats.kubernetes.parsing.manifests import read_manifest
 from momlint.formats.model import Project
 from momlint.products.nats.packaging.chart.layouts import is_current, is_legacy
 from momlint.products.nats.packaging.chart.pods import NatsRelease

@@ -6,8 +6,8 @@ from dataclasses import replace
 
 from momlint.formats.kubernetes.charts.releases import release_of
 from momlint.formats.kubernetes.charts.sources import ChartSource, sources_of
-from momlint.formats.kubernetes.cluster import KubernetesCluster
-from momlint.formats.kubernetes.objects import KubernetesObject
+from momlint.formats.kubernetes.model.cluster import KubernetesCluster
+from momlint.formats.kubernetes.model.objects import KubernetesObject
 from momlint.products.nats.packaging.chart.pods import NatsRelease, pods_of
 from momlint.source.values import walk
 

@@ -7,7 +7,7 @@ from collections.abc import Iterator, Sequence
 
 from momlint.base.phrasing import phrase
 from momlint.findings import Problem
-from momlint.formats.kubernetes.value_patches import with_setting
+from momlint.formats.kubernetes.model.value_patches import with_setting
 from momlint.source.values import Scalar, Table, Value
 
 #: Matches ``--set-string a=1,b="x y"``. The groups hold the optional suffix (``-string``) and the assignments.

@@ -1,0 +1,1 @@
+"""Builds a project from objects that are applied together. Start with `assembly`."""

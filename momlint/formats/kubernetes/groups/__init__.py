@@ -1,0 +1,1 @@
+"""Decides which plain manifests are applied together. Start with `grouping`."""

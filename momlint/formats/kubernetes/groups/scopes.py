@@ -1,0 +1,27 @@
+"""Finds the path by which a user can limit ``--var`` to one project of plain manifests.
+
+Advice needs that path only if other projects may use the same variable. momlint assumes so if other files define
+objects of the same kind as the project's broker.
+"""
+
+from __future__ import annotations
+
+import os
+
+from momlint.formats.kubernetes.discovery.repository import ManifestRepository
+from momlint.formats.kubernetes.parsing.manifests import Manifest
+from momlint.formats.model import Project
+from momlint.source.values import folder_of
+
+
+def plain_scope(project: Project, main: Manifest, repository: ManifestRepository) -> str:
+    """Return the scope of plain manifests, or an empty string if no other file has their main kind of object."""
+    project_files = {os.path.abspath(file) for file in project.texts}
+    resource = next((resource for resource in main.resources if resource in main.relevant), None)
+    namesakes = repository.having(f"kind: {resource.kind}".encode()) if resource else []
+    others = [os.path.abspath(file) for file in namesakes if os.path.abspath(file) not in project_files]
+    if not others:
+        return ""
+    folder = folder_of(project.file)
+    is_shared = any(file.startswith(os.path.join(os.path.abspath(folder), "")) for file in others)
+    return project.file if is_shared else folder

@@ -1,0 +1,1 @@
+"""Parses manifests, and selects the objects that concern brokers. Start with `manifests`."""

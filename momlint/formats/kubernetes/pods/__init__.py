@@ -1,0 +1,1 @@
+"""Reads the containers of a pod, with their variables and volumes. Start with `containers`."""

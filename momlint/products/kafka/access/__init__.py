@@ -1,0 +1,1 @@
+"""Decides who can log in to a Kafka cluster, and what each user may do. Start with `accounts`."""

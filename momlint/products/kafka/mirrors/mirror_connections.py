@@ -1,0 +1,48 @@
+"""Reports a mirror in a container whose cluster sends it to a loopback address."""
+
+from __future__ import annotations
+
+from momlint.base.hosts import is_loopback
+from momlint.base.phrasing import phrase
+from momlint.checks.certainty import doubt_about
+from momlint.checks.hops.advertising import default_doubt
+from momlint.network.addresses import Address, read_address
+from momlint.network.broker import Broker
+from momlint.network.hop_facts import Prerequisite
+from momlint.network.model import Node
+from momlint.network.peers import Peers
+from momlint.products.builder import BrokerBuilder
+from momlint.products.kafka.mirrors.hosts import SITE
+from momlint.verdict import Condition
+
+
+def check_advertised(mirror: Broker, builder: BrokerBuilder, peers: Peers) -> None:
+    """Break the flows of each cluster at which every bootstrap address has that fault."""
+    if not mirror.has_own_network:
+        return
+    for node in mirror.nodes:
+        flows = tuple(route.at for route in builder.routes if node.key in (route.local.key, route.remote.key))
+        hosts = sorted(host.partition(" ")[0] for host in node.hosts if not host.startswith(SITE))
+        faults = [_loopback_fault(mirror, node, read_address(host, node.at), peers) for host in hosts]
+        if flows and faults and all(faults):
+            builder.prerequisites += (fault._replace(links=flows) for fault in faults[:1] if fault)
+
+
+def _loopback_fault(mirror: Broker, node: Node, bootstrap: Address, peers: Peers) -> Prerequisite | None:
+    server, port = peers.target(mirror, bootstrap), peers.port_at(mirror, bootstrap)
+    if server is None or not server.has_own_network or is_loopback(bootstrap.host):
+        return None
+    advertised = next((listener.advertised for listener in server.listeners if listener.port == port), None)
+    if advertised is None or not advertised.host or not is_loopback(advertised.host):
+        return None
+    fault = phrase("advertises-loopback", address=advertised.text, port=port)
+    return Prerequisite(
+        node.at,
+        "the mirror reaches the advertised addresses",
+        is_met=False,
+        fault=phrase("peer-refuses", broker=peers.name_of(server), fault=fault),
+        advice="use the port of a listener that advertises the broker's name on the mirror's network, or add one",
+        condition=Condition.CONNECT,
+        related=(server.related(advertised.at, "advertised here"),),
+        doubt=doubt_about([server]) or default_doubt(server, advertised),
+    )

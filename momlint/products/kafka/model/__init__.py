@@ -1,0 +1,1 @@
+"""Defines the records of Kafka's servers, declared clusters and ACLs. Start with `servers`."""

@@ -1,0 +1,1 @@
+"""Decides who can log in to a RabbitMQ node, and what each user may do. Start with `accounts`."""

@@ -1,0 +1,1 @@
+"""Follows messages through the exchanges and queues of one virtual host. Start with `routing`."""

@@ -1,0 +1,1 @@
+"""Resolves federation links and shovels, and computes what they carry. Start with `peers`, then `forwarding`."""

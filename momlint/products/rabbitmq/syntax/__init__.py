@@ -1,0 +1,1 @@
+"""Parses RabbitMQ's file formats and regular expressions."""
