@@ -9,8 +9,8 @@ import sys
 import tempfile
 from pathlib import Path
 
-from tests.drafts.generator import PRODUCTS
-from tests.drafts.trials import trial
+from tests.cli.drafting.generator import PRODUCTS
+from tests.cli.drafting.trials import trial
 
 
 def main(first: int = 20_000, count: int = 200) -> None:

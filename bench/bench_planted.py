@@ -9,7 +9,7 @@ import sys
 import tempfile
 from pathlib import Path
 
-from tests.bridged.planted import PRODUCTS, plant
+from tests.analysers.bridged.planted import PRODUCTS, plant
 
 
 def main(first: int = 10_000, count: int = 300) -> None:

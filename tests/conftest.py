@@ -1,15 +1,21 @@
 """Set up all tests: disable the time limits of Hypothesis and compile the topology models."""
 
 import gc
+import io
 import os
+import sys
 from collections import Counter
+from pathlib import Path
 
 import pytest
 from hypothesis import HealthCheck, settings
 
 from momlint.base import spreading
+from momlint.cli import main
 from momlint.topology.compiling import keep
-from tests.budget import ALL
+from tests.cli.topologies import BLACK_HOLE, GOOD, WARNING
+from tests.support.budget import ALL
+from tests.support.commands import Ran, Run
 
 # Tests of the cache turn it on, with a folder of their own.
 os.environ["MOMLINT_NO_CACHE"] = "1"
@@ -63,3 +69,45 @@ def _outside_sample(items, marker_name):
 def every_gap(monkeypatch):
     """Report every gap, also one that cannot change the verdict. Use it to test what a reader records."""
     monkeypatch.setattr("momlint.lint.relevance.MAX_SEARCH", -1)
+
+
+@pytest.fixture
+def run(capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch) -> Run:
+    """Return a function that runs momlint and gives its exit code, standard output and standard error."""
+    for name in ("NO_COLOR", "FORCE_COLOR", "MOMLINT_DEBUG", "GITHUB_WORKSPACE", "CI_PROJECT_DIR"):
+        monkeypatch.delenv(name, raising=False)
+
+    def call(*arguments: str, stdin: bytes = b"") -> Ran:
+        monkeypatch.setattr(sys, "stdin", io.TextIOWrapper(io.BytesIO(stdin), encoding="utf-8"))
+        code = main(arguments)
+        captured = capsys.readouterr()
+        assert "Traceback" not in captured.err
+        return Ran(code, captured.out, captured.err)
+
+    return call
+
+
+@pytest.fixture
+def folder(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
+    """Create a working folder with three sample topologies and an empty configuration."""
+    monkeypatch.chdir(tmp_path)
+    (tmp_path / "momlint.toml").write_text("")
+    (tmp_path / "good.mom.yaml").write_text(GOOD)
+    (tmp_path / "bad.yaml").write_text(BLACK_HOLE)
+    (tmp_path / "warning.mom.yaml").write_text(WARNING)
+    return tmp_path
+
+
+@pytest.fixture
+def repository(tmp_path, monkeypatch):
+    """Make an empty folder called ``repository`` the working directory."""
+    folder = tmp_path / "repository"
+    folder.mkdir()
+    monkeypatch.chdir(folder)
+    return folder
+
+
+@pytest.fixture
+def empty_folder(tmp_path, monkeypatch):
+    """Make `tmp_path` the working directory."""
+    monkeypatch.chdir(tmp_path)

@@ -15,7 +15,8 @@ import momlint
 from momlint.api import check as documented
 from momlint.report import render
 from tests.cli.topologies import BLACK_HOLE, GOOD, WARNING
-from tests.timing import HANG_SECONDS
+from tests.support.paths import CHECKOUT
+from tests.support.timing import HANG_SECONDS
 
 
 @pytest.fixture(autouse=True)
@@ -50,7 +51,7 @@ def test_the_report_matches_the_command_line() -> None:
         capture_output=True,
         text=True,
         check=False,
-        env={"PYTHONPATH": str(Path(__file__).parents[1])},
+        env={"PYTHONPATH": str(CHECKOUT)},
     )
     for jobs in (None, 2):
         assert render("json", momlint.check(".", jobs=jobs)).text == done.stdout
@@ -72,7 +73,7 @@ def test_configuration_and_baselines_apply(folder: Path) -> None:
     subprocess.run(
         [sys.executable, "-m", "momlint", "baseline", "write", "."],
         check=True,
-        env={"PYTHONPATH": str(Path(__file__).parents[1])},
+        env={"PYTHONPATH": str(CHECKOUT)},
     )
     report = momlint.check(".", baseline=folder / "momlint-baseline.json")
     assert report.findings == []
@@ -124,7 +125,7 @@ def test_the_api_is_typed(folder: Path) -> None:
         capture_output=True,
         text=True,
         check=False,
-        env={"MYPYPATH": str(Path(__file__).parents[1])},
+        env={"MYPYPATH": str(CHECKOUT)},
         timeout=HANG_SECONDS,
     )
     assert 'Revealed type is "momlint.findings.Report"' in done.stdout, done.stdout + done.stderr
@@ -143,7 +144,7 @@ def test_importing_momlint_loads_nothing() -> None:
         capture_output=True,
         text=True,
         check=True,
-        env={"PYTHONPATH": str(Path(__file__).parents[1])},
+        env={"PYTHONPATH": str(CHECKOUT)},
     )
     assert done.stdout.splitlines() == [
         "['momlint', 'momlint.compat', 'momlint.compat.moved', 'momlint.compat.old_definitions', "

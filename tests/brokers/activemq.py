@@ -10,7 +10,7 @@ from contextlib import contextmanager
 from pathlib import Path
 
 from tests.brokers.processes import program
-from tests.ports import free_ports
+from tests.support.ports import free_ports
 
 _LIBRARIES = "/usr/share/activemq/lib/*:/usr/share/activemq/lib/optional/*"
 _SECONDS = 120

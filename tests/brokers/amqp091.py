@@ -5,7 +5,7 @@ from __future__ import annotations
 import socket
 import struct
 
-from tests.timing import HANG_SECONDS
+from tests.support.timing import HANG_SECONDS
 
 _METHOD, _HEADER, _BODY = 1, 2, 3
 _CONNECTION_CLOSE, _CHANNEL_CLOSE, _GET_EMPTY = (10, 50), (20, 40), (60, 72)

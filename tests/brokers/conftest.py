@@ -4,8 +4,6 @@ from pathlib import Path
 
 import pytest
 
-from tests.inputs.conftest import repository  # noqa: F401
-
 #: These files start brokers on the same fixed ports.
 _FIXED_PORTS = {"test_random_edits", "test_random_rabbitmq_edits"}
 

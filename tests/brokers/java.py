@@ -13,8 +13,8 @@ from contextlib import contextmanager
 from pathlib import Path
 
 from tests.brokers.processes import program
-from tests.jars import class_path, jar_folder
-from tests.timing import HANG_SECONDS
+from tests.support.jars import class_path, jar_folder
+from tests.support.timing import HANG_SECONDS
 
 #: These programs run for seconds, so compiling their code costs more than it saves.
 _OPTIONS = (

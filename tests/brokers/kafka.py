@@ -14,7 +14,7 @@ import yaml
 from tests.brokers.edits.kafka_images import Launch
 from tests.brokers.edits.kafka_project import Project, created
 from tests.brokers.java import JavaProgram
-from tests.timing import HANG_SECONDS
+from tests.support.timing import HANG_SECONDS
 
 KAFKA_3, KAFKA_4 = "apache/kafka:3.9.2", "apache/kafka:4.4.0"
 _CONSOLE = "console"

@@ -15,8 +15,8 @@ from pathlib import Path
 import paho.mqtt.client as mqtt
 
 from tests.brokers.processes import program, running
-from tests.ports import free_ports
-from tests.timing import stretched
+from tests.support.ports import free_ports
+from tests.support.timing import stretched
 
 #: More copies of one message than this indicate a loop.
 BEYOND = 80

@@ -13,9 +13,9 @@ import boto3
 from botocore.config import Config
 
 from tests.brokers.processes import program
-from tests.ports import free_ports
 from tests.products.aws.deployments import KINDS, Document, Ref
-from tests.timing import HANG_SECONDS
+from tests.support.ports import free_ports
+from tests.support.timing import HANG_SECONDS
 
 HOST, REGION = "127.0.0.1", "us-east-1"
 #: Keeps the server and the clients away from a metadata address, a proxy and the user's own AWS settings.

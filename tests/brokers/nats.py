@@ -4,16 +4,18 @@ from __future__ import annotations
 
 import asyncio
 import re
+import subprocess
 import time
 from collections.abc import Mapping, Sequence
+from functools import cache
 from pathlib import Path
 
 import nats
 
 from tests.brokers.mosquitto import Seen
 from tests.brokers.processes import program, running
-from tests.ports import free_ports
-from tests.timing import stretched
+from tests.support.ports import free_ports
+from tests.support.timing import stretched
 
 #: The purpose of each port in the test files.
 _PORTS = {"4222": "client", "6222": "route", "7422": "leaf", "7222": "gateway"}
@@ -96,3 +98,9 @@ async def _watch(
         await asyncio.sleep(0.05)
     for client in clients.values():
         await client.close()
+
+
+@cache
+def nats_version():
+    output = subprocess.run([program("nats-server"), "-v"], check=True, capture_output=True, text=True).stdout
+    return re.search(r"\d+\.\d+\.\d+", output)[0]

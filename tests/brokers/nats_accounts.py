@@ -13,7 +13,7 @@ import nats
 
 from momlint.base.versions import parse_version
 from tests.brokers.processes import program, running
-from tests.timing import stretched
+from tests.support.timing import stretched
 
 
 @cache

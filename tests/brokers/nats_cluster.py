@@ -14,8 +14,8 @@ from pathlib import Path
 import nats
 
 from tests.brokers.processes import program
-from tests.ports import free_ports
-from tests.timing import stretched
+from tests.support.ports import free_ports
+from tests.support.timing import stretched
 
 #: The time in which a request must succeed. An election takes up to nine seconds, and may be repeated.
 PATIENCE_SECONDS = 90

@@ -10,7 +10,7 @@ from collections.abc import Callable, Collection, Iterator, Mapping
 from contextlib import contextmanager, suppress
 from typing import Literal, NamedTuple
 
-from tests.timing import stretched
+from tests.support.timing import stretched
 
 #: The time limit for one condition. Only a failing test waits this long.
 PATIENCE = 120.0

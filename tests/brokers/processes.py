@@ -13,7 +13,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.timing import stretched
+from tests.support.timing import stretched
 
 #: The maximum number of brokers in one test.
 MOST = 8

@@ -19,8 +19,8 @@ from typing import Any
 
 import pytest
 
-from tests.ports import free_ports
-from tests.timing import HANG_SECONDS, stretched
+from tests.support.ports import free_ports
+from tests.support.timing import HANG_SECONDS, stretched
 
 #: The program in Debian's /usr/sbin switches to the `rabbitmq` user. This one does not.
 _DEBIAN = {"/usr/sbin": "/usr/lib/rabbitmq/bin"}

@@ -18,9 +18,9 @@ from momlint.network.topics import literal, matches, words_of
 from momlint.source.clients import ClientHop, Filters
 from tests.brokers.amqp091 import NOT_ALLOWED, Client, ClosedError
 from tests.brokers.rabbitmq import Rabbit
-from tests.inputs.support import check, write
-from tests.products.rabbit_applications import client_hops, compose_files
-from tests.timing import HANG_SECONDS
+from tests.products.rabbitmq.applications import client_hops, compose_files
+from tests.support.repositories import check, write
+from tests.support.timing import HANG_SECONDS
 
 PASSWORD = "example-only"
 EXCHANGES = {"orders": "topic", "billing": "topic", "audit": "fanout"}

@@ -12,8 +12,8 @@ from pathlib import Path
 
 from tests.brokers.processes import program
 from tests.brokers.rabbitmq import Rabbit, programs
-from tests.ports import free_ports
-from tests.timing import HANG_SECONDS
+from tests.support.ports import free_ports
+from tests.support.timing import HANG_SECONDS
 
 _ERLANG_FLAGS = "+S 1:1 +SDcpu 1:1 +sbwt none +sbwtdcpu none +sbwtdio none -kernel inet_dist_use_interface {127,0,0,1}"
 

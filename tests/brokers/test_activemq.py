@@ -7,8 +7,8 @@ from itertools import permutations
 import pytest
 
 from tests.brokers.activemq import Refused, broker, composite, connector, driver
-from tests.budget import examples
-from tests.inputs.support import check, inspect, write
+from tests.support.budget import examples
+from tests.support.repositories import check, inspect, write
 
 pytestmark = pytest.mark.slow
 UNSUPPRESSED = 'suppressDuplicateTopicSubscriptions="false"'

@@ -9,7 +9,7 @@ from typing import NamedTuple
 import pytest
 
 from tests.brokers.activemq import driver
-from tests.inputs.support import check, verdict, write
+from tests.support.repositories import check, verdict, write
 
 pytestmark = pytest.mark.slow
 DATA = "/opt/apache-activemq/data"

@@ -25,9 +25,9 @@ from tests.brokers import activemq
 from tests.brokers.processes import program, running
 from tests.brokers.rabbitmq import Rabbit, server
 from tests.flow.traced import traced
-from tests.ports import free_ports
-from tests.products.test_rabbitmq import binding, exchange, queue, shovel
-from tests.timing import stretched
+from tests.products.rabbitmq.definitions import binding, exchange, queue, shovel
+from tests.support.ports import free_ports
+from tests.support.timing import stretched
 
 pytestmark = pytest.mark.slow
 

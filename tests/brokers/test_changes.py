@@ -16,7 +16,6 @@ from momlint.products.rabbitmq.model import rabbit
 from momlint.source.values import text_at, walk
 from tests.brokers.processes import program, running
 from tests.brokers.rabbitmq import server
-from tests.budget import examples
 from tests.effects.revisions import (
     binding_entry,
     exchange_entry,
@@ -27,8 +26,9 @@ from tests.effects.revisions import (
     shovel_entry,
     stream,
 )
-from tests.ports import free_ports
-from tests.timing import HANG_SECONDS
+from tests.support.budget import examples
+from tests.support.ports import free_ports
+from tests.support.timing import HANG_SECONDS
 
 pytestmark = pytest.mark.slow
 

@@ -4,7 +4,6 @@ import asyncio
 import re
 import subprocess
 import time
-from functools import cache
 
 import nats
 import pytest
@@ -12,11 +11,10 @@ import pytest
 from momlint.base.versions import parse_version
 from momlint.products.nats.size_limits import checks_leaf_messages
 from tests.brokers.activemq import driver
+from tests.brokers.nats import nats_version
 from tests.brokers.processes import program, running
 from tests.brokers.rabbitmq import server
-from tests.budget import ALL
-from tests.ports import free_ports
-from tests.products.test_handshakes import (
+from tests.products.linked_pairs import (
     HASHED,
     LOGIN,
     RIGHT,
@@ -28,8 +26,10 @@ from tests.products.test_handshakes import (
     rabbit_project,
     shovel,
 )
-from tests.products.test_reported_faults import CERTAINLY_REFUSED, REFUSED, found
-from tests.timing import stretched
+from tests.products.reported_faults import CERTAINLY_REFUSED, REFUSED, found
+from tests.support.budget import ALL
+from tests.support.ports import free_ports
+from tests.support.timing import stretched
 
 pytestmark = pytest.mark.slow
 full_run_only = pytest.mark.skipif(not ALL, reason="set MOMLINT_TEST_ALL=1 to start this broker with TLS")
@@ -73,12 +73,6 @@ def keys(tmp_path_factory):
     ):
         subprocess.run([program("openssl"), *arguments.split()], cwd=folder, check=True, capture_output=True)
     return folder
-
-
-@cache
-def nats_version():
-    output = subprocess.run([program("nats-server"), "-v"], check=True, capture_output=True, text=True).stdout
-    return re.search(r"\d+\.\d+\.\d+", output)[0]
 
 
 def assert_verdict(files, connects):

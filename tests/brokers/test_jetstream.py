@@ -22,13 +22,13 @@ from momlint.base.access import Access
 from momlint.base.versions import parse_version
 from momlint.inputs.opening import open_file
 from tests.brokers.processes import program, running
-from tests.budget import ALL
 from tests.flow.traced import traced
-from tests.inputs.support import check, write
-from tests.ports import free_ports
-from tests.products.jetstream import FORMS, deployment, server, source, stream
-from tests.products.test_jetstream import DOWNWARDS, FAR_COPY, IMPORTS, ORDERS, across_accounts, restricted_leaf
-from tests.timing import HANG_SECONDS, stretched
+from tests.products.nats.jetstream import FORMS, deployment, server, source, stream
+from tests.products.nats.jetstream_sources import DOWNWARDS, FAR_COPY, IMPORTS, ORDERS, across_accounts, restricted_leaf
+from tests.support.budget import ALL
+from tests.support.ports import free_ports
+from tests.support.repositories import check, write
+from tests.support.timing import HANG_SECONDS, stretched
 
 pytestmark = pytest.mark.slow
 

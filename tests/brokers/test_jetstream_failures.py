@@ -12,7 +12,7 @@ from itertools import product
 import pytest
 
 from tests.brokers.nats_cluster import PATIENCE_SECONDS, Servers
-from tests.inputs.support import check, verdict, write
+from tests.support.repositories import check, verdict, write
 
 pytestmark = pytest.mark.slow
 

@@ -1,4 +1,4 @@
-"""Confirms on real servers which streams of `tests/products/test_jetstream_refusals.py` are refused."""
+"""Confirms on real servers which streams of `tests/products/nats/test_jetstream_refusals.py` are refused."""
 
 from __future__ import annotations
 
@@ -11,8 +11,8 @@ import nats.errors
 import pytest
 
 from tests.brokers.processes import program, running
-from tests.ports import free_ports
-from tests.products.test_jetstream_refusals import CASES, login_for
+from tests.products.nats.refused_streams import CASES, login_for
+from tests.support.ports import free_ports
 
 pytestmark = pytest.mark.slow
 

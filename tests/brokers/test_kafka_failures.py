@@ -11,7 +11,7 @@ import yaml
 from momlint import State
 from tests.brokers.edits.kafka_project import STUCK_SECONDS
 from tests.brokers.kafka import KAFKA_3, KAFKA_4, Console, cluster, compose_file, running
-from tests.inputs.support import check, write
+from tests.support.repositories import check, write
 
 pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("repository")]
 

@@ -10,10 +10,10 @@ from typing import Any
 import pytest
 
 from tests.brokers.kafka import cluster, running
-from tests.budget import examples
-from tests.formats.kafka_support import secured, user
-from tests.formats.test_kafka_accounts import client, hops, random_acl
-from tests.inputs.support import write
+from tests.products.kafka.clients import client, hops, random_acl
+from tests.products.kafka.strimzi_clusters import secured, user
+from tests.support.budget import examples
+from tests.support.repositories import write
 
 pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("repository")]
 

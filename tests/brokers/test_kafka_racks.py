@@ -12,12 +12,12 @@ from momlint.analysers.stores.outages import placement_of
 from momlint.inputs.model import Workspace
 from momlint.inputs.opening import open_unit
 from momlint.source.stores import Cluster
+from tests.analysers.stores.oracle import subsets
+from tests.analysers.stores.racks import groups_of, hosts_of, servers, tolerating, with_topics
 from tests.brokers.java import JavaProgram, output_of
 from tests.brokers.kafka import running
-from tests.budget import ALL
-from tests.inputs.support import write
-from tests.stores.oracle import subsets
-from tests.stores.racks import groups_of, hosts_of, servers, tolerating, with_topics
+from tests.support.budget import ALL
+from tests.support.repositories import write
 
 pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("repository")]
 

@@ -14,8 +14,8 @@ from tests.brokers.edits.kafka_images import Launch
 from tests.brokers.edits.kafka_project import STUCK_SECONDS
 from tests.brokers.java import JavaProgram
 from tests.brokers.kafka import KAFKA_3, Console, cluster, compose_file, running
-from tests.budget import ALL
-from tests.inputs.support import check, write
+from tests.support.budget import ALL
+from tests.support.repositories import check, write
 
 pytestmark = [
     pytest.mark.slow,

@@ -10,10 +10,11 @@ import pytest
 
 from tests.brokers.mosquitto import installed_version, observe, on_loopback
 from tests.brokers.predicted import Predicted
-from tests.budget import examples
+from tests.support.budget import examples
+from tests.support.paths import TESTS
 
 OVERLAYS = 60
-CASES = Path(__file__).parents[1] / "products" / "cases"
+CASES = TESTS / "products" / "cases"
 PATTERNS = ["#", "a/#", "a/+", "b", "+/c", "a/b/c"]
 PREFIXES = ['""', '""', '""', "p/", "q/", "p/q/", "a/"]
 

@@ -9,9 +9,9 @@ import yaml
 
 from tests.brokers.mosquitto import installed_version
 from tests.brokers.processes import program, running
-from tests.ports import free_ports
-from tests.products.test_reported_faults import CERTAINLY_REFUSED, compose, found
-from tests.timing import stretched
+from tests.products.reported_faults import CERTAINLY_REFUSED, compose, found
+from tests.support.ports import free_ports
+from tests.support.timing import stretched
 
 pytestmark = pytest.mark.slow
 OPEN = "allow_anonymous true\n"

@@ -2,17 +2,16 @@
 
 from __future__ import annotations
 
-import threading
-from collections.abc import Iterator, Mapping
-from contextlib import AbstractContextManager, ExitStack, contextmanager
+from collections.abc import Mapping
+from contextlib import AbstractContextManager, ExitStack
 from pathlib import Path
 from typing import NamedTuple
 
-import paho.mqtt.client as mqtt
 import pytest
 
 from tests.brokers import outages
 from tests.brokers.mosquitto import installed_version, on_loopback
+from tests.brokers.mosquitto_paths import path_of
 from tests.brokers.outages import NOTICED, PATIENCE, UNNOTICED, arrivals, proxy_to, survivors
 from tests.brokers.processes import program, running
 from tests.brokers.verdicts import codes_of, reached_in
@@ -27,35 +26,10 @@ def bridge(name: str, addresses: str, *lines: str) -> str:
     return "\n".join((f"connection {name}", f"address {addresses}", "restart_timeout 1", *lines, ""))
 
 
-@contextmanager
-def client_of(port: int, topic: str, payloads: set[str]) -> Iterator[mqtt.Client]:
-    """Connect a client that adds the payloads of `topic` to `payloads`."""
-    client, ready = mqtt.Client(mqtt.CallbackAPIVersion.VERSION2), threading.Event()
-    client.on_connect = lambda *_: client.subscribe(topic, 1)
-    client.on_subscribe = lambda *_: ready.set()
-    client.on_message = lambda _, __, message: payloads.add(message.payload.decode())
-    client.connect("127.0.0.1", port)
-    client.loop_start()
-    try:
-        assert ready.wait(PATIENCE)
-        yield client
-    finally:
-        client.disconnect()
-        client.loop_stop()
-
-
 def started(
     name: str, files: Mapping[str, str], ports: Mapping[str, int], folder: Path
 ) -> AbstractContextManager[object]:
     return running([program("mosquitto"), "-c"], {name: files[name]}, {name: ports[name]}, folder, PATIENCE)
-
-
-def path_of(stack: ExitStack, source: int, target: int, topic: str) -> outages.Path:
-    """Publish with QoS 1 at the port `source`, and subscribe at the port `target`."""
-    payloads: set[str] = set()
-    publisher = stack.enter_context(client_of(source, topic, set()))
-    stack.enter_context(client_of(target, topic, payloads))
-    return outages.Path(lambda text: publisher.publish(topic, text, 1).wait_for_publish(PATIENCE), payloads.copy)
 
 
 class Case(NamedTuple):

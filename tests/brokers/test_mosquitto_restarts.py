@@ -18,11 +18,11 @@ import pytest
 
 import momlint
 from tests.brokers.mosquitto import installed_version
+from tests.brokers.mosquitto_paths import path_of
 from tests.brokers.outages import flush, proxy_to
 from tests.brokers.processes import program
-from tests.brokers.test_mosquitto_outages import path_of
-from tests.ports import free_ports
-from tests.timing import HANG_SECONDS, slowness
+from tests.support.ports import free_ports
+from tests.support.timing import HANG_SECONDS, slowness
 
 pytestmark = pytest.mark.slow
 

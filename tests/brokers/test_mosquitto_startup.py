@@ -14,8 +14,8 @@ from momlint.products.reading import read_config
 from momlint.source.files import File
 from tests.brokers.mosquitto import installed_version
 from tests.brokers.processes import program
-from tests.ports import free_ports
 from tests.products.memory_files import MemoryFiles
+from tests.support.ports import free_ports
 
 CONFIGS = 500
 GENERAL = [

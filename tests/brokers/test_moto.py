@@ -13,9 +13,9 @@ import pytest
 from botocore.exceptions import ClientError
 
 from tests.brokers.moto import ENVIRONMENT, running_moto
-from tests.inputs.support import check, codes, write
 from tests.products.aws import losses
 from tests.products.aws.deployments import Ref
+from tests.support.repositories import check, codes, write
 
 pytestmark = pytest.mark.slow
 REFUSED, LOST, DELIVERED = "refused", "lost", "delivered"

@@ -8,8 +8,8 @@ from contextlib import ExitStack
 import pytest
 
 from tests.brokers.processes import program, running
-from tests.ports import closed_port, free_ports
-from tests.timing import HANG_SECONDS
+from tests.support.ports import closed_port, free_ports
+from tests.support.timing import HANG_SECONDS
 
 pytestmark = pytest.mark.slow
 

@@ -5,8 +5,8 @@ from __future__ import annotations
 import pytest
 
 from tests.brokers.nats_accounts import deliveries
-from tests.brokers.test_nats_settings import HUB, SUBJECTS, cluster, leaf, predicted, servers
-from tests.budget import ALL
+from tests.brokers.nats_networks import HUB, SUBJECTS, cluster, leaf, predicted, servers
+from tests.support.budget import ALL
 
 pytestmark = pytest.mark.slow
 

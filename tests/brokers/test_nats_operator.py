@@ -4,8 +4,8 @@ import pytest
 
 from tests.brokers.nats_accounts import deliveries
 from tests.brokers.nats_jwts import credentials, jwt, key
-from tests.brokers.test_nats_settings import HUB, SUBJECTS, leaf, predicted, servers
-from tests.inputs.support import check, codes, write
+from tests.brokers.nats_networks import HUB, SUBJECTS, leaf, predicted, servers
+from tests.support.repositories import check, codes, write
 
 pytestmark = pytest.mark.slow
 

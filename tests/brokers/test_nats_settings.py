@@ -6,32 +6,16 @@ import subprocess
 
 import pytest
 
-from momlint.analysers.bridged.model.form import relay_of
-from momlint.base.access import Access
-from momlint.inputs.opening import open_bytes
-from tests.brokers.nats import on_loopback
 from tests.brokers.nats_accounts import deliveries
+from tests.brokers.nats_networks import HUB, SUBJECTS, cluster, leaf, predicted, servers
 from tests.brokers.processes import program
-from tests.budget import ALL
-from tests.inputs.support import check, codes, write
-from tests.products.judging import copies
+from tests.support.budget import ALL
+from tests.support.repositories import check, codes, write
 
 pytestmark = pytest.mark.slow
 
-SUBJECTS = ["a.b", "a.c", "b.b", "b.c", "c"]
-HUB = 'leafnodes { listen: "0.0.0.0:7422" }\n'
 MAPPING = 'mappings { "a.>": "b.>" }\n'
 USER = "users: [{user: A, password: p}]"
-
-
-def leaf(*hubs, more=""):
-    remotes = ", ".join(f'{{url: "nats://{hub}.example:7422"\n{more} }}' for hub in hubs)
-    return f"leafnodes {{ remotes: [{remotes}] }}\n"
-
-
-def cluster(peer="", more=""):
-    routes = f'routes: ["nats://{peer}.example:6222"]' if peer else ""
-    return f'cluster {{ name: k, listen: "0.0.0.0:6222"\n{routes}\n{more} }}\n'
 
 
 def restricted(permissions, more=""):
@@ -89,10 +73,6 @@ CASES = {
 }
 
 
-def servers(brokers):
-    return on_loopback({name[0]: f'listen: "0.0.0.0:4222"\n{text}\n' for name, text in brokers.items()})
-
-
 @pytest.mark.parametrize("case", list(CASES)[: None if ALL else 6])
 def test_deliveries_between_brokers(case, tmp_path):
     brokers, filters = CASES[case]
@@ -100,22 +80,6 @@ def test_deliveries_between_brokers(case, tmp_path):
     seen = deliveries(files, ports, tmp_path, brokers, SUBJECTS, filters)
     between = {key: count for key, count in seen.items() if key[0] != key[2]}
     assert predicted(tmp_path, files, brokers, filters) == between != {}
-
-
-def predicted(folder, files, brokers, filters):
-    configs = {name: {"config": f"{name}.conf"} for name in files}
-    subscriptions = [{"at": name, "filter": subject_filter} for name in brokers for subject_filter in filters]
-    manifest, path = f"momlint: 1\nbrokers: {configs}\nsubscriptions: {subscriptions}", str(folder / "m.yaml")
-    (loaded,) = open_bytes(manifest.encode(), path, Access.of(path)).topologies
-    assert not loaded.problems
-    relay = relay_of(loaded.topology)
-    return {
-        (origin, subject, *arrival): count
-        for origin in brokers
-        for subject in SUBJECTS
-        for arrival, count in copies(relay, origin, subject)[1].items()
-        if arrival[0] in brokers and (filters == [">"] or arrival[1] in filters)
-    }
 
 
 def test_a_hub_with_users_refuses_a_remote_without_a_login(tmp_path):

@@ -5,11 +5,11 @@ import subprocess
 
 import pytest
 
+from tests.brokers.nats import nats_version
 from tests.brokers.processes import program
-from tests.brokers.test_handshakes import nats_version
-from tests.ports import free_ports
-from tests.products.test_handshakes import nats_project
-from tests.products.test_reported_faults import found
+from tests.products.linked_pairs import nats_project
+from tests.products.reported_faults import found
+from tests.support.ports import free_ports
 
 pytestmark = pytest.mark.slow
 JETSTREAM = 'jetstream {store_dir: "store"}\n'

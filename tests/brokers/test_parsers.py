@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from tests.brokers.parsers.comparison import PARSERS, disagreements, observe
-from tests.budget import examples
+from tests.support.budget import examples
 
 
 @pytest.mark.slow

@@ -19,9 +19,9 @@ from tests.brokers.nats import on_loopback
 from tests.brokers.predicted import Predicted
 from tests.brokers.processes import program, running
 from tests.brokers.rabbitmq import Rabbit, server
-from tests.budget import ALL
-from tests.inputs.support import check, write
-from tests.timing import HANG_SECONDS, stretched
+from tests.support.budget import ALL
+from tests.support.repositories import check, write
+from tests.support.timing import HANG_SECONDS, stretched
 
 pytestmark = pytest.mark.slow
 

@@ -19,9 +19,9 @@ from momlint.flow.topology import topologies_of
 from momlint.run.reading import ReadingOptions
 from tests.brokers.processes import running
 from tests.flow.traced import traced
-from tests.ports import free_ports
-from tests.products.test_qpid import section
-from tests.products.test_qpid_broker_links import auto, container, link_route, pull, push, rabbitmq
+from tests.products.qpid.broker_links import auto, container, link_route, pull, push, rabbitmq
+from tests.products.qpid.routers import section
+from tests.support.ports import free_ports
 
 proton = pytest.importorskip("proton")
 handlers, reactor = pytest.importorskip("proton.handlers"), pytest.importorskip("proton.reactor")

@@ -24,9 +24,9 @@ from tests.brokers.processes import program, running
 from tests.brokers.rabbitmq import Rabbit, server
 from tests.flow.traced import traced
 from tests.products.judging import copies
-from tests.products.rabbit_model import KEYS, Clusters, definitions, random_clusters, routed
-from tests.products.test_rabbitmq_random import Judged, name_of
-from tests.timing import stretched
+from tests.products.rabbitmq.model import KEYS, Clusters, definitions, random_clusters, routed
+from tests.products.rabbitmq.predictions import Judged, name_of
+from tests.support.timing import stretched
 
 #: What they pull from each other is of the same types; in one more, which has no shovels, of several.
 TOPOLOGIES = 5

@@ -15,8 +15,7 @@ import pytest
 
 from tests.brokers.rabbitmq import Rabbit
 from tests.brokers.rabbitmq_cluster import Nodes, nodes_in, wait_until
-from tests.inputs.support import check, write
-from tests.products.rabbit_clusters import (
+from tests.products.rabbitmq.clusters import (
     LOAD,
     NODES,
     QUORUM,
@@ -30,7 +29,8 @@ from tests.products.rabbit_clusters import (
     service,
     stores,
 )
-from tests.timing import stretched
+from tests.support.repositories import check, write
+from tests.support.timing import stretched
 
 pytestmark = pytest.mark.slow
 

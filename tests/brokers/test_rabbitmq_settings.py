@@ -1,4 +1,4 @@
-"""A real RabbitMQ 4 confirms the outcomes that `tests/products/test_rabbitmq_checks.py` expects from momlint."""
+"""A real RabbitMQ 4 confirms the outcomes that `tests/products/rabbitmq/test_checks.py` expects from momlint."""
 
 import json
 import time
@@ -10,8 +10,7 @@ import pytest
 from momlint.products.rabbitmq.objects.required_keys import REQUIRED
 from tests.brokers.rabbitmq import server
 from tests.brokers.rabbitmq_clients import compare, compare_mqtt
-from tests.budget import ALL
-from tests.products.rabbit_scenarios import (
+from tests.products.rabbitmq.scenarios import (
     MIXED_POLICIES,
     OPTIONAL,
     REFUSED,
@@ -23,7 +22,8 @@ from tests.products.rabbit_scenarios import (
     mixed_policy,
     queue_chain,
 )
-from tests.timing import stretched
+from tests.support.budget import ALL
+from tests.support.timing import stretched
 
 pytestmark = pytest.mark.slow
 #: Two messages that produce this many copies are in a loop.

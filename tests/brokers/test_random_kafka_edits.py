@@ -18,7 +18,7 @@ from tests.brokers.edits.compose import services_of
 from tests.brokers.edits.namespaces import Sandbox
 from tests.brokers.edits.records import Deployment
 from tests.brokers.kafka import compose_file
-from tests.budget import ALL
+from tests.support.budget import ALL
 
 pytestmark = pytest.mark.slow
 

@@ -19,7 +19,7 @@ from momlint.products.context import ReaderContext
 from momlint.products.rabbitmq.model import rabbit
 from momlint.products.reading import read_container
 from tests.brokers.rabbitmq import server
-from tests.timing import HANG_SECONDS
+from tests.support.timing import HANG_SECONDS
 
 pytestmark = pytest.mark.slow
 

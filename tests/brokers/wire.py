@@ -8,7 +8,7 @@ import ssl
 import struct
 from typing import NamedTuple
 
-from tests.timing import HANG_SECONDS
+from tests.support.timing import HANG_SECONDS
 
 
 class Refused(Exception):

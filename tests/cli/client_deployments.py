@@ -4,6 +4,9 @@ from __future__ import annotations
 
 import json
 from collections.abc import Mapping
+from pathlib import Path
+
+from tests.run.changed_files import write_files
 
 STRIMZI = "apiVersion: kafka.strimzi.io/v1beta2\n"
 _PLAIN_LISTENER = "      - {name: plain, port: 9093, type: internal, tls: false}\n"
@@ -175,3 +178,31 @@ MIRRORED = PARCELS | {
     "archive.yaml": kafka_client("archive", "far", KAFKA_INPUT_TOPIC="bus.parcels.sorted"),
     "archive-user.yaml": user("archive", acl("bus.", "Read", pattern="prefix"), cluster="far"),
 }
+
+
+def edit(files: Mapping[str, str], name: str, before: str, after: str) -> None:
+    """Write the folders ``old`` and ``new``, which differ in one file."""
+    assert before in files[name]
+    write_files(Path("old"), dict(files))
+    write_files(Path("new"), {**files, name: files[name].replace(before, after)})
+
+
+ORDERS = """\
+resource "aws_sns_topic" "orders" { name = "orders" }
+resource "aws_sns_topic_subscription" "billing" {
+  topic_arn     = aws_sns_topic.orders.arn
+  protocol      = "sqs"
+  endpoint      = aws_sqs_queue.billing.arn
+  filter_policy = jsonencode({ event_type = ["order.created"] })
+}
+resource "aws_sqs_queue" "billing" { name = "billing" }
+"""
+GRANTED = f"""{ORDERS}
+resource "aws_sqs_queue_policy" "billing" {{
+  queue_url = aws_sqs_queue.billing.id
+  policy = jsonencode({{ Statement = [{{
+    Effect = "Allow", Principal = {{ Service = "sns.amazonaws.com" }}, Action = "sqs:SendMessage"
+    Resource = aws_sqs_queue.billing.arn
+  }}] }})
+}}
+"""

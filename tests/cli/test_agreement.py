@@ -9,12 +9,12 @@ from typing import Any
 
 import pytest
 
-from tests.budget import ALL
-from tests.cli.conftest import Run
+from tests.cli.bridged_sites import as_json
 from tests.cli.random_environments import ALWAYS, NORMAL, Environment
-from tests.cli.test_changed import write_files
-from tests.cli.test_environments import page_data, states
-from tests.cli.test_flow import as_json
+from tests.cli.view_data import page_data, states
+from tests.run.changed_files import write_files
+from tests.support.budget import ALL
+from tests.support.commands import Run
 
 #: The results of a route that a diagram or a query tells apart, and the generator does not.
 ALIKE = {"moved": "ok", "refused": "lost", "stalled": "lost"}

@@ -10,7 +10,7 @@ import pytest
 
 from momlint import lint
 from momlint.report import FORMATS
-from tests.cli.conftest import Run
+from tests.support.commands import Run
 
 pytestmark = pytest.mark.usefixtures("folder")
 

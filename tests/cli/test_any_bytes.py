@@ -13,8 +13,8 @@ from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
 from momlint.cli import main
-from tests.budget import examples
 from tests.cli.topologies import BLACK_HOLE, GOOD
+from tests.support.budget import examples
 
 FULL = (
     GOOD

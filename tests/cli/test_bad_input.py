@@ -10,7 +10,8 @@ from pathlib import Path
 
 import pytest
 
-from tests.cli.conftest import Run
+from tests.support.commands import Run
+from tests.support.paths import CHECKOUT
 
 HEAD = "momlint: 1\nbrokers: {one: , two: }\n"
 
@@ -183,7 +184,7 @@ def test_the_process_flushes_the_whole_report_before_exit(folder: Path) -> None:
     (folder / "many.yaml").write_text(
         HEAD + "topics:\n" + "".join(f"  t{i}: {{publishers: [{'x' * 1000}{i}]}}\n" for i in range(3000))
     )
-    environment = {**os.environ, "PYTHONPATH": str(Path(__file__).parents[2])}
+    environment = {**os.environ, "PYTHONPATH": str(CHECKOUT)}
     command = [sys.executable, "-c", "import sys; from momlint.cli import main; sys.exit(main())", "check"]
 
     def program(*arguments: str) -> tuple[int, str, str]:

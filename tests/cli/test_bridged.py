@@ -8,9 +8,9 @@ from pathlib import Path
 import jsonschema
 import pytest
 
-from tests.cli.conftest import Run
-from tests.cli.test_changed import BRIDGE, write_files
 from tests.cli.topologies import GOOD, LOOP
+from tests.run.changed_files import BRIDGE, write_files
+from tests.support.commands import Run
 
 
 @pytest.fixture(autouse=True)

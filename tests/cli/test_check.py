@@ -15,13 +15,13 @@ from momlint.analysers.routed import specs as ctl
 from momlint.analysers.temporal.result import SpecFalse, SpecTrace, SpecUndecided
 from momlint.cli.checking.check import exit_code
 from momlint.findings import Report, Summary
-from tests.cli.conftest import Run
+from tests.analysers.routed.engines.nusmv import nusmv
 from tests.cli.topologies import BLACK_HOLE, GOOD, LOOP
 from tests.report.sample import BLACK_HOLE as ERROR
 from tests.report.sample import ISOLATED as A_WARNING
 from tests.report.sample import SINGLE_POINT as NOTE
-from tests.routed.engines.nusmv import nusmv
-from tests.verdicts import verdict_in, without_engines
+from tests.support.commands import Run
+from tests.support.verdicts import verdict_in, without_engines
 
 pytestmark = pytest.mark.usefixtures("folder")
 

@@ -4,18 +4,17 @@ from __future__ import annotations
 
 import json
 import re
-from collections.abc import Mapping
 from pathlib import Path
 
 import pytest
 
 from momlint.report import review
 from momlint.report.change_records import ChangedLine, ClientChange, DeploymentChanges, Review, TopicDescription
-from tests.budget import one_in
-from tests.cli.client_deployments import MIRRORED, PARCELS, PLANT, SHOP, acl, kafka_client
-from tests.cli.conftest import Run
-from tests.cli.test_changed import write_files
-from tests.cli.test_flow import as_json, commit
+from tests.cli.bridged_sites import as_json, commit
+from tests.cli.client_deployments import MIRRORED, PARCELS, PLANT, SHOP, acl, edit, kafka_client
+from tests.run.changed_files import write_files
+from tests.support.budget import one_in
+from tests.support.commands import Run
 
 pytestmark = pytest.mark.usefixtures("folder")
 
@@ -28,13 +27,6 @@ topics:
 """
 }
 HIDDEN = "valueFrom: {secretKeyRef: {name: elsewhere, key: value}}"
-
-
-def edit(files: Mapping[str, str], name: str, before: str, after: str) -> None:
-    """Write the folders ``old`` and ``new``, which differ in one file."""
-    assert before in files[name]
-    write_files(Path("old"), dict(files))
-    write_files(Path("new"), {**files, name: files[name].replace(before, after)})
 
 
 def changes(run: Run, code: int) -> list[str]:

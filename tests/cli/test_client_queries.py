@@ -7,11 +7,11 @@ from pathlib import Path
 
 import pytest
 
-from tests.budget import one_in
+from tests.cli.bridged_sites import as_json
 from tests.cli.client_deployments import MIRRORED, PARCELS, PLANT, SHOP, kafka_client
-from tests.cli.conftest import Run
-from tests.cli.test_changed import write_files
-from tests.cli.test_flow import as_json
+from tests.run.changed_files import write_files
+from tests.support.budget import one_in
+from tests.support.commands import Run
 
 pytestmark = pytest.mark.usefixtures("folder")
 

@@ -15,16 +15,16 @@ import typer
 
 from momlint.cli import completing
 from momlint.cli.app import app
-from tests.timing import HANG_SECONDS
+from tests.support.paths import CHECKOUT
+from tests.support.timing import HANG_SECONDS
 
-ROOT = Path(__file__).parents[2]
-CODES = sorted(path.name[:6] for path in (ROOT / "rules").glob("*/*.yaml"))
+CODES = sorted(path.name[:6] for path in (CHECKOUT / "rules").glob("*/*.yaml"))
 
 
 def momlint(*arguments: str, **environment: str) -> str:
     done = subprocess.run(
         [sys.executable, "-m", "momlint", *arguments],
-        env={**os.environ, "PYTHONPATH": str(ROOT), **environment},
+        env={**os.environ, "PYTHONPATH": str(CHECKOUT), **environment},
         capture_output=True,
         text=True,
         check=True,
@@ -77,7 +77,7 @@ def test_in_a_real_bash(tmp_path: Path) -> None:
             'eval "$(momlint --show-completion bash)"; complete -p momlint; COMP_WORDS=(momlint check --fail-on w); '
             'COMP_CWORD=3; _momlint_completion momlint; echo "${COMPREPLY[@]}"',
         ],
-        env={**os.environ, "PYTHONPATH": str(ROOT), "PATH": f"{tmp_path}:{os.environ['PATH']}"},
+        env={**os.environ, "PYTHONPATH": str(CHECKOUT), "PATH": f"{tmp_path}:{os.environ['PATH']}"},
         capture_output=True,
         text=True,
         check=True,

@@ -15,7 +15,8 @@ import pytest
 from momlint.cli import console, main
 from momlint.cli.estimates import Estimate
 from tests.cli.topologies import BLACK_HOLE
-from tests.timing import HANG_SECONDS
+from tests.support.paths import CHECKOUT
+from tests.support.timing import HANG_SECONDS
 
 
 class Terminal(io.StringIO):
@@ -101,7 +102,7 @@ def test_output_respects_the_terminal_encoding(monkeypatch: pytest.MonkeyPatch) 
 def test_a_real_terminal_gets_colours_and_its_width(tmp_path: Path) -> None:
     (tmp_path / "six.yaml").write_text(BLACK_HOLE)
     environment = {name: value for name, value in os.environ.items() if name not in ("NO_COLOR", "FORCE_COLOR")}
-    environment |= {"TERM": "xterm", "COLUMNS": "70", "PYTHONPATH": str(Path(__file__).parents[2])}
+    environment |= {"TERM": "xterm", "COLUMNS": "70", "PYTHONPATH": str(CHECKOUT)}
     leader, follower = pty.openpty()
     with subprocess.Popen(
         [sys.executable, "-m", "momlint", "check", "six.yaml", "--engine", "graph"],
@@ -212,7 +213,7 @@ def test_errors_in_a_real_terminal_fit(arguments: list[str], tmp_path: Path) -> 
     ran = subprocess.run(
         [sys.executable, "-m", "momlint", *arguments],
         cwd=tmp_path,
-        env={**environment, "PYTHONPATH": str(Path(__file__).parents[2])},
+        env={**environment, "PYTHONPATH": str(CHECKOUT)},
         stdin=subprocess.DEVNULL,
         stdout=subprocess.DEVNULL,
         stderr=terminal,

@@ -2,12 +2,9 @@
 
 from __future__ import annotations
 
-import json
-import re
 import shutil
 from itertools import pairwise
 from pathlib import Path
-from typing import Any
 
 import pytest
 import yaml
@@ -15,14 +12,16 @@ import yaml
 from momlint.inputs.lookup import deployments_at
 from momlint.lint import Options
 from momlint.workers.inventory import tables_of
-from tests.cli.conftest import Run
+from tests.cli.bridged_sites import as_json
 from tests.cli.random_environments import Environment
-from tests.cli.test_changed import write_files
-from tests.cli.test_flow import as_json
+from tests.cli.view_data import page_data, states
+from tests.run.changed_files import write_files
+from tests.support.commands import Run
+from tests.support.paths import TESTS
 
 pytestmark = pytest.mark.slow
 
-JOURNEYS = Path(__file__).parents[1] / "journeys"
+JOURNEYS = TESTS / "journeys"
 MAIL = "new --from invoicer --to mailer --topic mail.invoice.a"
 BOOKINGS = "new --from booking-api --to invoicer --topic bookings"
 
@@ -39,18 +38,6 @@ def platform(file: str = "base/kafka/topics.yaml", before: str = "replicas: 3", 
     edited = Path("new", file)
     assert before in edited.read_text()
     edited.write_text(edited.read_text().replace(before, after))
-
-
-def page_data(run: Run, path: str) -> Any:
-    """Return the data in the page of ``momlint view``."""
-    (embedded,) = re.findall(r'application/json"[^>]*>(.*?)</script>', run("view", path).out, re.DOTALL)
-    return json.loads(embedded)
-
-
-def states(run: Run, path: str, code: int) -> dict[str, str]:
-    ran = run("check", path, "--format", "json")
-    assert ran.code == code, ran.out
-    return {entry["topic"]: entry["state"] for entry in json.loads(ran.out)["verdict"]["requirements"]}
 
 
 def test_a_zone_is_one_scenario_for_all_products(run: Run) -> None:

@@ -11,11 +11,11 @@ import typer
 
 from momlint.cli.app import app
 from momlint.workers.inventory import tables_of
-from tests.cli.conftest import Run
-from tests.cli.test_changed import write_files
-from tests.cli.test_flow import PLAIN, bridge, commit
+from tests.cli.bridged_sites import PLAIN, bridge, commit
+from tests.run.changed_files import write_files
+from tests.support.commands import Run
+from tests.support.paths import CHECKOUT
 
-ROOT = Path(__file__).parents[2]
 PAIR = {"edge.conf": PLAIN + bridge(), "hub.conf": PLAIN}
 TOPOLOGY = "momlint: 1\nbrokers: {edge: , hub: }\nlinks: [{between: [edge, hub]}]\nrouting: {protocol: %s}\n"
 MANIFEST = "momlint: 1\nbrokers: {edge: {config: edge.conf}, hub: {config: hub.conf}}\n"
@@ -126,7 +126,7 @@ def test_every_command(run: Run, folder: Path, monkeypatch: pytest.MonkeyPatch, 
     category, files, path, product, message = INPUTS[name]
     (folder / "in").mkdir()
     if isinstance(files, str):
-        for file in (ROOT / "examples").glob(files):
+        for file in (CHECKOUT / "examples").glob(files):
             shutil.copy(file, "in")
     else:
         write_files(folder / "in", files)

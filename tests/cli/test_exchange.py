@@ -18,10 +18,9 @@ from momlint.cli.converting.exchange import graphml, read_topology, topology_tex
 from momlint.inputs.opening import open_file
 from momlint.source import read_source
 from momlint.topology import Topology, load_source
-from tests.budget import examples
-from tests.cli.conftest import Run
-
-ROOT = Path(__file__).resolve().parents[2]
+from tests.support.budget import examples
+from tests.support.commands import Run
+from tests.support.paths import CHECKOUT
 
 GRAPHML = """<?xml version="1.0" encoding="UTF-8"?>
 <graphml xmlns="http://graphml.graphdrawing.org/xmlns">
@@ -151,7 +150,9 @@ def test_random_round_trip(seed: int) -> None:
     assert graph.number_of_edges() == len(topology.links) + twice
 
 
-@pytest.mark.parametrize("file", sorted((ROOT / "examples").glob("*/topology.yaml")), ids=lambda path: path.parent.name)
+@pytest.mark.parametrize(
+    "file", sorted((CHECKOUT / "examples").glob("*/topology.yaml")), ids=lambda path: path.parent.name
+)
 def test_example_round_trip(file: Path, folder: Path, run: Run) -> None:
     rendered = run("render", str(file), "--to", "graphml", "-o", "x.graphml")
     assert rendered.code == 0, rendered.err

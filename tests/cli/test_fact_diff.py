@@ -11,7 +11,8 @@ import jsonschema
 import pytest
 
 from momlint.report.schema import diff_schema
-from tests.cli.conftest import Run
+from tests.cli.bridged_sites import commit
+from tests.cli.client_deployments import edit
 from tests.cli.declared_deployments import (
     ACTIVEMQ,
     ARTEMIS,
@@ -25,9 +26,8 @@ from tests.cli.declared_deployments import (
     TERRAFORM,
     TOPIC,
 )
-from tests.cli.test_changed import write_files
-from tests.cli.test_client_diff import edit
-from tests.cli.test_flow import commit
+from tests.run.changed_files import write_files
+from tests.support.commands import Run
 
 pytestmark = [pytest.mark.usefixtures("folder"), pytest.mark.slow]
 VALIDATOR = jsonschema.Draft202012Validator(diff_schema())

@@ -8,7 +8,9 @@ from pathlib import Path
 import pytest
 
 from momlint.base.extras import EXTRAS
-from tests.cli.conftest import Run
+from tests.cli.client_deployments import GRANTED, ORDERS
+from tests.support.commands import Run
+from tests.support.paths import CHECKOUT
 
 FLEET = """\
 momlint: 1
@@ -19,25 +21,6 @@ links:
   - {between: [hub.west.example.net, spare]}
   - {between: [spare, spare.example.net]}
 topics: {t: {publishers: [site07.example.net], subscribers: [hub.west.example.net]}}
-"""
-ORDERS = """\
-resource "aws_sns_topic" "orders" { name = "orders" }
-resource "aws_sns_topic_subscription" "billing" {
-  topic_arn     = aws_sns_topic.orders.arn
-  protocol      = "sqs"
-  endpoint      = aws_sqs_queue.billing.arn
-  filter_policy = jsonencode({ event_type = ["order.created"] })
-}
-resource "aws_sqs_queue" "billing" { name = "billing" }
-"""
-GRANTED = f"""{ORDERS}
-resource "aws_sqs_queue_policy" "billing" {{
-  queue_url = aws_sqs_queue.billing.id
-  policy = jsonencode({{ Statement = [{{
-    Effect = "Allow", Principal = {{ Service = "sns.amazonaws.com" }}, Action = "sqs:SendMessage"
-    Resource = aws_sqs_queue.billing.arn
-  }}] }})
-}}
 """
 RING = """\
 momlint: 1
@@ -124,6 +107,6 @@ def test_plan_names_its_scenarios_beside_named_ones(run: Run, file: Path) -> Non
 
 
 def test_the_advice_names_the_packages_of_each_extra() -> None:
-    project = tomllib.loads((Path(__file__).parents[2] / "pyproject.toml").read_text())["project"]
+    project = tomllib.loads((CHECKOUT / "pyproject.toml").read_text())["project"]
     declared = {name: tuple(packages) for name, packages in project["optional-dependencies"].items() if name != "docs"}
     assert declared == EXTRAS

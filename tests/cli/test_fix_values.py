@@ -8,11 +8,12 @@ from pathlib import Path
 
 import pytest
 
-from tests.cli.conftest import Run
+from tests.support.commands import Run
+from tests.support.paths import TESTS
 
 pytestmark = pytest.mark.slow
 
-JOURNEYS = Path(__file__).parents[1] / "journeys"
+JOURNEYS = TESTS / "journeys"
 SERVERS = "KAFKA_BROKERS: kafka-1:29092,kafka-2:29092,kafka-3:29092"
 URL = """\
 services:

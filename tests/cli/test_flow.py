@@ -2,48 +2,14 @@
 
 from __future__ import annotations
 
-import json
 import shutil
-import subprocess
 from pathlib import Path
-from typing import Any
 
-import jsonschema
 import pytest
 
-from momlint.cli.information.schema import schema_of
-from tests.cli.conftest import Run
-from tests.cli.test_changed import write_files
+from tests.cli.bridged_sites import as_json, bridge, commit, git, site
 from tests.cli.topologies import BLACK_HOLE, GOOD
-
-PLAIN = "listener 1883\nallow_anonymous true\n"
-
-
-def bridge(topic: str = "alarm/# out 1", to: str = "hub", name: str = "up") -> str:
-    return f"connection {name}\naddress {to}:1883\ntopic {topic}\n"
-
-
-def site(name: str, **brokers: str) -> None:
-    """Write a folder with a hub and the given brokers."""
-    write_files(Path(name), {f"{broker}.conf": PLAIN + text for broker, text in {"hub": "", **brokers}.items()})
-
-
-def as_json(run: Run, command: str, code: int) -> Any:
-    ran = run(*command.split(), "--format", "json")
-    assert ran.code == code, ran
-    document = json.loads(ran.out)
-    jsonschema.Draft202012Validator(schema_of(command.split(maxsplit=1)[0])).validate(document)
-    return document
-
-
-def git(folder: Path, *arguments: str) -> None:
-    settings = ["-c", "user.name=test", "-c", "user.email=test@example.com", "-c", "commit.gpgsign=false"]
-    subprocess.run(["git", *settings, *arguments], cwd=folder, check=True, capture_output=True)
-
-
-def commit(folder: Path) -> None:
-    for command in ("init", "add .", "commit -m base"):
-        git(folder, *command.split())
+from tests.support.commands import Run
 
 
 @pytest.fixture(autouse=True)

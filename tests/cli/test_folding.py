@@ -10,10 +10,11 @@ import pytest
 from momlint.lint import Options, lint_file, merge
 from momlint.report import render
 from momlint.report.folding import folded
-from tests.cli.conftest import Run
-from tests.verdicts import verdict_in
+from tests.support.commands import Run
+from tests.support.paths import CHECKOUT
+from tests.support.verdicts import verdict_in
 
-EXAMPLES = Path(__file__).parents[2] / "examples"
+EXAMPLES = CHECKOUT / "examples"
 COLUMNS = 100
 
 

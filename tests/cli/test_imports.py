@@ -11,10 +11,11 @@ from pathlib import Path
 import pytest
 
 from tests.inputs.packagings.workloads import PRODUCTS, compose
-from tests.inputs.support import write
+from tests.support.paths import CHECKOUT, TESTS
+from tests.support.repositories import write
 
-TRIANGLE = Path(__file__).parents[2] / "examples" / "triangle" / "topology.yaml"
-SHOP = Path(__file__).parents[1] / "journeys" / "shop"
+TRIANGLE = CHECKOUT / "examples" / "triangle" / "topology.yaml"
+SHOP = TESTS / "journeys" / "shop"
 
 pytestmark = pytest.mark.slow
 

@@ -9,9 +9,9 @@ import pytest
 
 from momlint.lint import Options, lint_files
 from momlint.report import render
+from tests.support.paths import CHECKOUT
 
-ROOT = Path(__file__).parents[2]
-FOLDERS = sorted(path for path in (ROOT / "tests" / "rules").glob("MOM*") if path.is_dir())
+FOLDERS = sorted(path for path in (CHECKOUT / "tests" / "rules").glob("MOM*") if path.is_dir())
 
 
 def reports(folder: Path, monkeypatch: pytest.MonkeyPatch, *, protocol: bool) -> dict[str, str]:

@@ -6,8 +6,8 @@ from pathlib import Path
 
 import pytest
 
-from tests.cli.conftest import Run
-from tests.cli.test_first_use import GRANTED
+from tests.cli.client_deployments import GRANTED
+from tests.support.commands import Run
 
 
 @pytest.mark.parametrize(

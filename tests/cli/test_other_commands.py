@@ -16,9 +16,10 @@ import z3
 from momlint import __version__
 from momlint.analysers.catalogue import load_rules
 from momlint.solving.nusmv import run as run_nusmv
-from tests.cli.conftest import Run
+from tests.analysers.routed.engines.nusmv import nusmv
 from tests.cli.topologies import BLACK_HOLE, GOOD, LOOP
-from tests.routed.engines.nusmv import nusmv
+from tests.support.commands import Run
+from tests.support.paths import CHECKOUT
 
 pytestmark = pytest.mark.usefixtures("folder")
 
@@ -376,7 +377,7 @@ def test_the_version(run: Run) -> None:
 
 
 # So that a checkout that is not installed can be tested too.
-ENVIRONMENT = {**os.environ, "PYTHONPATH": str(Path(__file__).parents[2])}
+ENVIRONMENT = {**os.environ, "PYTHONPATH": str(CHECKOUT)}
 
 
 def modules_after(*arguments: str) -> set[str]:
@@ -420,7 +421,7 @@ def test_a_small_check_loads_no_more_than_it_needs(folder: Path) -> None:
 def test_a_check_of_the_triangle_loads_no_more_than_it_needs() -> None:
     """The example has colours, recovery tables, budgets and a specification. It also reads pyproject.toml."""
     heavy = HEAVY | SPARED - {"tomllib"}
-    triangle = str(Path(__file__).parents[2] / "examples" / "triangle" / "topology.yaml")
+    triangle = str(CHECKOUT / "examples" / "triangle" / "topology.yaml")
     assert not modules_after("check", triangle, "--engine", "graph", "-q") & (heavy | NATIVE)
     assert not modules_after("check", triangle, "-q") & (heavy - {"z3", "jinja2"})
 

@@ -14,9 +14,8 @@ import pytest
 from momlint.base import cores, spreading
 from momlint.base.memory import is_near_memory_limit
 from momlint.formats.kubernetes.rendering import programs
-from tests.timing import HANG_SECONDS
-
-ROOT = Path(__file__).parents[2]
+from tests.support.paths import CHECKOUT
+from tests.support.timing import HANG_SECONDS
 
 #: Python runs these as ``sitecustomize``, so they also apply to the workers.
 WITHOUT_PROC = """
@@ -51,7 +50,7 @@ def test_a_check_is_proved_and_confirmed(system: str, jobs: int, tmp_path: Path)
     (tmp_path / "sitecustomize.py").write_text(WITHOUT_PROC + SYSTEMS[system])
     ran = subprocess.run(
         [sys.executable, "-m", "momlint", "check", "--no-cache", f"--jobs={jobs}", "examples/first/topology.yaml"],
-        cwd=ROOT,
+        cwd=CHECKOUT,
         env={**os.environ, "PYTHONPATH": str(tmp_path)},
         capture_output=True,
         text=True,

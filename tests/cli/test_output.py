@@ -13,9 +13,9 @@ from pathlib import Path
 import pytest
 
 from tests.cli.topologies import BLACK_HOLE
-from tests.timing import HANG_SECONDS
+from tests.support.paths import CHECKOUT
+from tests.support.timing import HANG_SECONDS
 
-ROOT = Path(__file__).parents[2]
 OLD = "the report of yesterday\n"
 #: Each topic without subscribers is a finding of some 300 bytes in JSON.
 TOPICS = 3000
@@ -40,7 +40,7 @@ def start(topology: Path, output: str, *arguments: str, most: int | None = None)
     return subprocess.Popen(
         [sys.executable, *program, "check", topology.name, "--engine", "graph", "--output", output, *arguments],
         cwd=topology.parent,
-        env={**os.environ, "PYTHONPATH": str(ROOT)},
+        env={**os.environ, "PYTHONPATH": str(CHECKOUT)},
         stdout=subprocess.PIPE,
         stderr=subprocess.PIPE,
         text=True,
@@ -121,7 +121,7 @@ def test_killed_in_the_midst_of_writing(topology: Path, tmp_path: Path) -> None:
     done = subprocess.run(
         [sys.executable, "-c", program],
         cwd=topology.parent,
-        env={**os.environ, "PYTHONPATH": str(ROOT)},
+        env={**os.environ, "PYTHONPATH": str(CHECKOUT)},
         check=False,
         timeout=HANG_SECONDS,
     )

@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 import yaml
 
-from tests.cli.conftest import Run
+from tests.support.commands import Run
 
 TOPOLOGY = """\
 momlint: 1

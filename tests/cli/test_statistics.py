@@ -8,7 +8,7 @@ import jsonschema
 import pytest
 
 from momlint.report.schema import json_schema
-from tests.cli.conftest import Run
+from tests.support.commands import Run
 
 pytestmark = pytest.mark.usefixtures("folder")
 

@@ -7,8 +7,8 @@ from pathlib import Path
 
 import pytest
 
-from tests.cli.conftest import Run
 from tests.cli.topologies import BLACK_HOLE, GOOD
+from tests.support.commands import Run
 
 pytestmark = pytest.mark.usefixtures("folder")
 

@@ -15,9 +15,10 @@ from types import SimpleNamespace
 import pytest
 
 from momlint.cli.checking.watch import Watched, watch
-from tests.cli.conftest import Run
 from tests.cli.topologies import GOOD
-from tests.timing import HANG_SECONDS
+from tests.support.commands import Run
+from tests.support.paths import CHECKOUT
+from tests.support.timing import HANG_SECONDS
 
 TOPOLOGY = GOOD.partition("topics:")[0] + "include: [topics/*.yaml]\n"
 TOPIC = "momlint: 1\ntopics:\n  {}: {{publishers: [1], subscribers: [{}]}}\n"
@@ -31,7 +32,7 @@ class Watching:
         self.process = subprocess.Popen(
             [sys.executable, "-m", "momlint", "check", "--watch", *arguments],
             cwd=folder,
-            env={**os.environ, "PYTHONPATH": str(Path(__file__).parents[2])},
+            env={**os.environ, "PYTHONPATH": str(CHECKOUT)},
             stdout=subprocess.PIPE,
             stderr=subprocess.STDOUT,
             text=True,

@@ -9,9 +9,8 @@ from pathlib import Path
 
 import pytest
 
-from tests.cli.conftest import Run
-
-ROOT = Path(__file__).resolve().parents[2]
+from tests.support.commands import Run
+from tests.support.paths import CHECKOUT
 
 TOPOLOGY = """\
 momlint: 1
@@ -124,7 +123,7 @@ def test_spark_reports_missing_packages(topology: Path) -> None:
         "from momlint.cli import main\n"
         "sys.exit(main())\n"
     )
-    environment = {**os.environ, "PYTHONPATH": str(ROOT)}
+    environment = {**os.environ, "PYTHONPATH": str(CHECKOUT)}
     for arguments in (
         ["check", "--runner", "spark", "--spark", "local[1]", "a.mom.yaml"],
         ["fleet", "inventory", "a.mom.yaml", "--output", "tables"],

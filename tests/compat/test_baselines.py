@@ -11,9 +11,7 @@ import pytest
 import momlint
 from momlint.compat.addresses import credentials_in
 from momlint.findings import Report
-from tests.cli.conftest import Run, run
-
-__all__ = ["run"]
+from tests.support.commands import Run
 
 CASES = Path(__file__).parent / "releases/baselines"
 

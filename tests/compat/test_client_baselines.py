@@ -13,7 +13,7 @@ from momlint.lint import Options, lint_bytes, merge
 from momlint.report import baseline
 from momlint.source.clients import ClientHop
 from momlint.topology.resolution.resolve import Resolver
-from tests.requirements.test_client_hops import RUN, hop
+from tests.analysers.bridged.requirements.client_hops import RUN, hop
 
 RECORDS = (Path(__file__).parent / "releases/baselines/b13b6b82-clients.jsonl").read_text("utf-8").splitlines()
 

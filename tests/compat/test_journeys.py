@@ -14,10 +14,8 @@ import pytest
 
 import momlint
 from momlint.findings import Report
-from tests.cli.conftest import Run, run
-from tests.first_use import EDITS, JOURNEYS
-
-__all__ = ["run"]
+from tests.support.commands import Run
+from tests.support.first_use import EDITS, JOURNEYS
 
 RECORDED = Path(__file__).parent / "releases/journeys"
 pytestmark = pytest.mark.slow

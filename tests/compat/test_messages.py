@@ -19,8 +19,7 @@ import pytest
 
 import momlint
 from momlint.compat.wording import released
-
-HERE = Path(__file__).parent
+from tests.compat.recorded_messages import HERE, RECORDING
 
 
 def case_id(finding: dict[str, Any]) -> str:
@@ -28,7 +27,6 @@ def case_id(finding: dict[str, Any]) -> str:
     return f"{finding['code']}-{finding['file'].rpartition('.')[2]}-{digest}"
 
 
-RECORDING = [json.loads(line) for line in (HERE / "releases/bb19cf7/messages.jsonl").read_bytes().splitlines()]
 CASES = {case_id(finding): (case, finding) for case in RECORDING for finding in case["findings"]}
 WITHDRAWN = {name for path in HERE.glob("withdrawn/*.toml") for name in tomllib.loads(path.read_text("utf-8"))}
 

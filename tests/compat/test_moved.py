@@ -13,7 +13,7 @@ import pytest
 
 from momlint.compat.moved import current_name
 from momlint.compat.old_modules import MOVED_MODULES
-from tests.timing import HANG_SECONDS
+from tests.support.timing import HANG_SECONDS
 
 #: The modules of the commit 491d104, and those of 2ddb50d7 that have kept their name or have an alias. Since 2ddb50d7,
 #: the manual calls these modules internal, so one that moves needs no new alias.

@@ -14,10 +14,8 @@ from momlint.analysers.routed.certificate import form
 from momlint.analysers.routed.recovery.colours import FailedElements
 from momlint.analysers.routed.recovery.read import read_recovery
 from momlint.compat.addresses import normalise_addresses
-from tests.cli.conftest import Run, run
-from tests.routed.recovery.topologies import expand, oracle_tables, triangle
-
-__all__ = ["run"]
+from tests.analysers.routed.recovery.topologies import expand, oracle_tables, triangle
+from tests.support.commands import Run
 
 RELEASES = Path(__file__).parent / "releases"
 only_f68b5ad = pytest.mark.parametrize("release", ["f68b5ad"], indirect=True)

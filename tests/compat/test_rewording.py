@@ -10,9 +10,9 @@ from typing import Any
 
 import pytest
 
-from tests.compat.test_messages import RECORDING
+from tests.compat.recorded_messages import RECORDING
+from tests.support.paths import CHECKOUT
 
-ROOT = Path(__file__).parents[2]
 LISTENER = "listener 1883\nallow_anonymous true\n"
 NO_COLOURS = "momlint: 1\nbrokers: {a: }\nfailures: {recovery: {file: tables.csv}}\n"
 
@@ -22,7 +22,7 @@ def bridge(address: str, name: str = "up", more: str = "") -> str:
 
 
 def fixture(code: str, name: str) -> dict[str, str]:
-    return {name: (ROOT / "tests/rules" / code / name).read_text("utf-8")}
+    return {name: (CHECKOUT / "tests/rules" / code / name).read_text("utf-8")}
 
 
 def manifest(edge_address: str) -> dict[str, str]:
@@ -72,7 +72,7 @@ def compare(folder: Path, cases: dict[str, dict[str, Any]]) -> dict[str, Any]:
     (folder / "cases.json").write_text(json.dumps(cases))
     command = [sys.executable, "-m", "tests.compat.rewording", str(folder)]
     before, after = (
-        json.loads(subprocess.run([*command, *flag], cwd=ROOT, stdout=subprocess.PIPE, check=True).stdout)
+        json.loads(subprocess.run([*command, *flag], cwd=CHECKOUT, stdout=subprocess.PIPE, check=True).stdout)
         for flag in ([], ["--reword"])
     )
     for name in cases:

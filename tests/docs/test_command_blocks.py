@@ -16,8 +16,9 @@ import pytest
 import typer
 
 from momlint.cli.app import app
-from tests.docs.test_documents import ROOT, WRITTEN, blocks, name
-from tests.timing import HANG_SECONDS
+from tests.docs.pages import WRITTEN, blocks, name
+from tests.support.paths import CHECKOUT
+from tests.support.timing import HANG_SECONDS
 
 #: Blocks that use these programs need containers or a network, so this module does not run them.
 _ELSEWHERE = re.compile(r"\b(docker|pip|pipx|venv|git|ssh)\b")
@@ -64,11 +65,11 @@ def test_a_bash_block_runs(block: str, tmp_path: Path) -> None:
     program.chmod(0o755)
     folder = tmp_path / "work"
     for place in ("estates", "overlays", "deploy"):
-        shutil.copytree(ROOT / "examples" / "triangle", folder / place)
+        shutil.copytree(CHECKOUT / "examples" / "triangle", folder / place)
     done = subprocess.run(
         ["bash", "-euo", "pipefail", "-c", block],
         cwd=folder,
-        env={**os.environ, "PYTHONPATH": str(ROOT), "PATH": f"{program.parent}:{os.environ['PATH']}"},
+        env={**os.environ, "PYTHONPATH": str(CHECKOUT), "PATH": f"{program.parent}:{os.environ['PATH']}"},
         capture_output=True,
         text=True,
         check=False,

@@ -13,68 +13,15 @@ from pathlib import Path
 from typing import Protocol
 
 import pytest
-from _pytest.mark.structures import ParameterSet
 
 from momlint.cli import main
-from tests.budget import one_in
-from tests.renderers import require_renderers
-from tests.timing import HANG_SECONDS
+from tests.docs.pages import _BLOCK, _OUTPUT_VARIABLES, DOCUMENTS, blocks, commands, name
+from tests.support.budget import one_in
+from tests.support.paths import CHECKOUT
+from tests.support.renderers import require_renderers
+from tests.support.timing import HANG_SECONDS
 
-ROOT = Path(__file__).parents[2]
-DOCUMENTS = sorted([*ROOT.glob("*.md"), *(ROOT / "docs").rglob("*.md"), *(ROOT / "examples").rglob("*.md")])
-WRITTEN = [path for path in DOCUMENTS if path.parent != ROOT / "docs" / "rules"]
-
-_BLOCK = re.compile(r"^```(\w+)\n(.*?)^```$", re.MULTILINE | re.DOTALL)
-#: Environment variables that affect the output.
-_OUTPUT_VARIABLES = ("COLUMNS", "FORCE_COLOR", "CLICOLOR_FORCE", "MOMLINT_DEBUG")
 _LINK = re.compile(r"\[[^\]]*\]\(([^)\s]+)\)")
-
-
-def name(path: Path) -> str:
-    return str(path.relative_to(ROOT))
-
-
-def blocks(language: str, having: str = "", apart_from: re.Pattern[str] | None = None) -> list[ParameterSet]:
-    """Return the `language` code blocks that contain `having`, as test parameters named by file and line.
-
-    Skip documents that match `apart_from`.
-    """
-    found = []
-    for path in WRITTEN:
-        text = path.read_text(encoding="utf-8")
-        if apart_from is not None and apart_from.search(text):
-            continue
-        for match in _BLOCK.finditer(text):
-            if match[1] == language and having in match[2]:
-                line = text.count("\n", 0, match.start()) + 1
-                found.append(pytest.param(match[2], id=f"{name(path)}:{line}"))
-    return found
-
-
-def commands(block: str) -> list[tuple[str, str]]:
-    """Return each `$ ` command of a block with the output shown below it."""
-    found: list[tuple[str, str]] = []
-    for line in block.splitlines(keepends=True):
-        if line.startswith("$ "):
-            found.append((line[2:].strip(), ""))
-        elif found:
-            found[-1] = (found[-1][0], found[-1][1] + line)
-    return found
-
-
-def run(arguments: list[str], folder: Path) -> subprocess.CompletedProcess[str]:
-    environment = {key: value for key, value in os.environ.items() if key not in _OUTPUT_VARIABLES}
-    environment["PYTHONPATH"] = str(ROOT)
-    return subprocess.run(
-        [sys.executable, "-m", "momlint", *arguments],
-        cwd=folder,
-        env=environment,
-        capture_output=True,
-        text=True,
-        encoding="utf-8",
-        check=False,
-        timeout=HANG_SECONDS,
-    )
 
 
 class Here(Protocol):
@@ -99,7 +46,7 @@ def here(tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.Capture
 @pytest.mark.parametrize("block", blocks("console", apart_from=re.compile(r'^```\w+ title="', re.MULTILINE)))
 @pytest.mark.sampled(3)
 def test_a_command_prints_what_is_shown(block: str, tmp_path: Path, here: Here) -> None:
-    shutil.copytree(ROOT / "examples", tmp_path / "examples")
+    shutil.copytree(CHECKOUT / "examples", tmp_path / "examples")
     wanted = commands(block)
     if any("--render" in command for command, _ in wanted):
         require_renderers()
@@ -131,8 +78,8 @@ def test_link_targets_exist(path: Path) -> None:
 def test_generated_pages_are_current(script: str) -> None:
     done = subprocess.run(
         [sys.executable, f"scripts/{script}", "--check"],
-        cwd=ROOT,
-        env={**os.environ, "PYTHONPATH": str(ROOT)},
+        cwd=CHECKOUT,
+        env={**os.environ, "PYTHONPATH": str(CHECKOUT)},
         capture_output=True,
         text=True,
         check=False,
@@ -142,7 +89,7 @@ def test_generated_pages_are_current(script: str) -> None:
 
 
 def test_every_dependency_is_documented() -> None:
-    project = tomllib.loads((ROOT / "pyproject.toml").read_text(encoding="utf-8"))
+    project = tomllib.loads((CHECKOUT / "pyproject.toml").read_text(encoding="utf-8"))
     wanted = [
         *project["build-system"]["requires"],
         *project["project"]["dependencies"],
@@ -150,7 +97,7 @@ def test_every_dependency_is_documented() -> None:
         *(requirement for group in project["dependency-groups"].values() for requirement in group),
     ]
     names = {re.split(r"[\[<>=!~;\s]", requirement)[0].lower() for requirement in wanted}
-    table = (ROOT / "docs/adr/0003-dependencies.md").read_text(encoding="utf-8").lower()
+    table = (CHECKOUT / "docs/adr/0003-dependencies.md").read_text(encoding="utf-8").lower()
     listed = {word.strip() for row in re.findall(r"^\| ([^|]+) \|", table, re.MULTILINE) for word in row.split(",")}
     assert names - listed == set()
     assert listed - names - {"package", "---"} == set()
@@ -158,12 +105,12 @@ def test_every_dependency_is_documented() -> None:
 
 def test_the_docs_and_ci_use_the_same_check_script() -> None:
     """README, CONTRIBUTING and CI name the same script."""
-    assert "scripts/check --slow" in (ROOT / ".ci/run").read_text(encoding="utf-8")
-    assert "scripts/build_site.py" in (ROOT / "scripts/check").read_text(encoding="utf-8")
+    assert "scripts/check --slow" in (CHECKOUT / ".ci/run").read_text(encoding="utf-8")
+    assert "scripts/build_site.py" in (CHECKOUT / "scripts/check").read_text(encoding="utf-8")
     for document in ("README.md", "CONTRIBUTING.md"):
-        assert "scripts/check" in (ROOT / document).read_text(encoding="utf-8")
+        assert "scripts/check" in (CHECKOUT / document).read_text(encoding="utf-8")
     for script in (".ci/run", "scripts/setup", "scripts/check"):
-        assert os.access(ROOT / script, os.X_OK), script
+        assert os.access(CHECKOUT / script, os.X_OK), script
 
 
 @pytest.mark.parametrize(
@@ -186,7 +133,7 @@ def test_the_language_page_mentions_every_key(part: str) -> None:
 
     schema = json_schema()
     properties = (schema if part == "TopologyFile" else schema["$defs"][part])["properties"]
-    text = (ROOT / "docs" / "reference" / "topology-files.md").read_text(encoding="utf-8")
+    text = (CHECKOUT / "docs" / "reference" / "topology-files.md").read_text(encoding="utf-8")
     prose = re.sub(r"``.*?``", "", _BLOCK.sub("", text), flags=re.DOTALL)
     named = {match[1] for match in re.finditer(r"^## ([a-z]+(?:, [a-z]+)*)$", text, re.MULTILINE)}
     named = {word for heading in named for word in heading.split(", ")}

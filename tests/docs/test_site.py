@@ -16,15 +16,15 @@ from urllib.parse import unquote, urljoin, urlsplit
 import jsonschema
 import pytest
 
-from tests.timing import HANG_SECONDS
+from tests.support.paths import CHECKOUT
+from tests.support.timing import HANG_SECONDS
 
-ROOT = Path(__file__).parents[2]
 #: The site's URL has a path prefix, as on many hosts.
 BASE = "https://site.invalid/docs/"
 
 
 def script() -> ModuleType:
-    spec = importlib.util.spec_from_file_location("build_site", ROOT / "scripts" / "build_site.py")
+    spec = importlib.util.spec_from_file_location("build_site", CHECKOUT / "scripts" / "build_site.py")
     assert spec is not None
     assert spec.loader is not None
     module = importlib.util.module_from_spec(spec)
@@ -35,11 +35,11 @@ def script() -> ModuleType:
 def build(folder: Path) -> subprocess.CompletedProcess[str]:
     return subprocess.run(
         [sys.executable, "scripts/build_site.py", str(folder)],
-        cwd=ROOT,
+        cwd=CHECKOUT,
         # An unreachable proxy makes any download fail.
         env={
             **os.environ,
-            "PYTHONPATH": str(ROOT),
+            "PYTHONPATH": str(CHECKOUT),
             **dict.fromkeys(("http_proxy", "https_proxy"), "http://127.0.0.1:9"),
         },
         capture_output=True,
@@ -127,9 +127,9 @@ def test_no_page_loads_anything_from_elsewhere(site: Path) -> None:
 
 @pytest.mark.slow
 def test_the_site_has_all_rules_commands_keys_and_decisions(site: Path) -> None:
-    for path in (ROOT / "rules").glob("*/*.yaml"):
+    for path in (CHECKOUT / "rules").glob("*/*.yaml"):
         assert (site / "rules" / path.name[:6] / "index.html").is_file()
-    for path in (ROOT / "docs" / "adr").glob("0*.md"):
+    for path in (CHECKOUT / "docs" / "adr").glob("0*.md"):
         assert (site / "adr" / path.stem / "index.html").is_file()
     cli = (site / "reference" / "options" / "index.html").read_text("utf-8")
     for said in ("momlint check", "--stdin-filename", "momlint baseline write", "momlint config show", "--in-place"):

@@ -7,46 +7,30 @@ import shlex
 import subprocess
 import sys
 from pathlib import Path
-from typing import NamedTuple
 
 import pytest
 
-from tests.docs.test_documents import ROOT, commands, name, run
-from tests.docs.walking import Walk
-from tests.timing import HANG_SECONDS
+from tests.docs.pages import commands, name, run
+from tests.docs.walking import Step, Walk, steps
+from tests.support.paths import CHECKOUT
+from tests.support.timing import HANG_SECONDS
 
-_STEP = re.compile(r'^```(\w+)(?: title="([^"]+)")?\n(.*?)^```$', re.MULTILINE | re.DOTALL)
 #: A walkthrough has code blocks whose titles are file names.
 WALKTHROUGHS = [
     path
-    for path in [ROOT / "README.md", *sorted((ROOT / "docs").rglob("*.md"))]
+    for path in [CHECKOUT / "README.md", *sorted((CHECKOUT / "docs").rglob("*.md"))]
     if re.search(r'^```\w+ title="', path.read_text(), re.MULTILINE)
 ]
-
-
-class Step(NamedTuple):
-    language: str
-    title: str
-    body: str
-    line: int
-
-
-def steps(path: Path) -> list[Step]:
-    text = path.read_text(encoding="utf-8")
-    return [
-        Step(match[1], match[2] or "", match[3], text.count("\n", 0, match.start()) + 1)
-        for match in _STEP.finditer(text)
-    ]
 
 
 @pytest.mark.slow
 def test_the_readme_opens_with_the_file_that_its_first_command_checks() -> None:
     example = "examples/first/topology.yaml"
-    topology, set_up, *_ = steps(ROOT / "README.md")
-    assert topology.body == (ROOT / example).read_text(encoding="utf-8")
+    topology, set_up, *_ = steps(CHECKOUT / "README.md")
+    assert topology.body == (CHECKOUT / example).read_text(encoding="utf-8")
     assert f"momlint check {example}" in set_up.body.splitlines()[0]
-    (verdict,) = re.findall("^Proved: .*", run(["check", "--no-cache", example], ROOT).stdout, re.MULTILINE)
-    assert f"`{verdict}`" in (ROOT / "README.md").read_text(encoding="utf-8")
+    (verdict,) = re.findall("^Proved: .*", run(["check", "--no-cache", example], CHECKOUT).stdout, re.MULTILINE)
+    assert f"`{verdict}`" in (CHECKOUT / "README.md").read_text(encoding="utf-8")
 
 
 @pytest.mark.slow
@@ -72,7 +56,7 @@ def test_a_walkthrough_prints_the_documented_output(path: Path, tmp_path: Path) 
                 [sys.executable, "-"],
                 input=step.body,
                 cwd=walk.folder,
-                env={"PYTHONPATH": str(ROOT), "MOMLINT_NO_CACHE": "1"},
+                env={"PYTHONPATH": str(CHECKOUT), "MOMLINT_NO_CACHE": "1"},
                 capture_output=True,
                 text=True,
                 check=False,

@@ -2,12 +2,16 @@
 
 from __future__ import annotations
 
+import re
 import shlex
 import shutil
 import subprocess
 from pathlib import Path
+from typing import NamedTuple
 
-EXAMPLES = Path(__file__).parents[2] / "examples"
+from tests.support.paths import CHECKOUT
+
+EXAMPLES = CHECKOUT / "examples"
 
 
 class Walk:
@@ -45,3 +49,21 @@ def patched(text: str, diff: str) -> str:
     if text.count(old) != 1:
         raise ValueError(f"the file has these lines {text.count(old)} times:\n{old}")
     return text.replace(old, new)
+
+
+_STEP = re.compile(r'^```(\w+)(?: title="([^"]+)")?\n(.*?)^```$', re.MULTILINE | re.DOTALL)
+
+
+class Step(NamedTuple):
+    language: str
+    title: str
+    body: str
+    line: int
+
+
+def steps(path: Path) -> list[Step]:
+    text = path.read_text(encoding="utf-8")
+    return [
+        Step(match[1], match[2] or "", match[3], text.count("\n", 0, match.start()) + 1)
+        for match in _STEP.finditer(text)
+    ]

@@ -8,7 +8,7 @@ from momlint.effects.matching import compare
 from momlint.effects.terraform.roots import read_objects
 from momlint.inputs.model import Workspace
 from momlint.inputs.packagings import known_products
-from tests.inputs.support import check, write
+from tests.support.repositories import check, write
 
 
 def edit(files):

@@ -9,10 +9,10 @@ from random import Random
 
 import pytest
 
-from tests.budget import ALL
 from tests.effects.histories import call, moved, removed, terraform_changes
 from tests.formats.terraform.tofu import plan, tofu
-from tests.inputs.support import write
+from tests.support.budget import ALL
+from tests.support.repositories import write
 
 BATCH = 50
 #: Each way to repeat a block, with the keys of its instances.

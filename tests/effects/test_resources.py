@@ -5,20 +5,22 @@ import shutil
 import pytest
 
 from momlint.effects.records import Persistence
+from tests.effects.custom_resources import (
+    CLAIM,
+    EPHEMERAL,
+    MEMBER,
+    STRIMZI,
+    binding,
+    cluster,
+    exchange,
+    kafka,
+    member,
+    queue,
+    topic,
+)
 from tests.effects.revisions import WORKSPACE, compared, nats_server, resource, stream
 
 pytestmark = pytest.mark.slow
-
-STRIMZI, RABBITMQ = "kafka.strimzi.io/v1beta2", "rabbitmq.com/v1beta1"
-MEMBER = {"strimzi.io/cluster": "main"}
-CLAIM, EPHEMERAL = {"type": "persistent-claim", "size": "10Gi"}, {"type": "ephemeral"}
-
-
-def kafka(storage=CLAIM, replicas=3, zookeeper=CLAIM, **spec):
-    listeners = [{"name": "plain", "port": 9092, "type": "internal", "tls": False}]
-    spec["kafka"] = {"replicas": replicas, "storage": {**storage}, "listeners": listeners}
-    spec["zookeeper"] = {"replicas": 3, "storage": zookeeper}
-    return resource(STRIMZI, "Kafka", "main", {**spec, "entityOperator": {"topicOperator": {}}})
 
 
 def pool(*sizes, replicas=3):
@@ -26,31 +28,6 @@ def pool(*sizes, replicas=3):
     spec = {"replicas": replicas, "roles": ["broker", "controller"], "storage": {"type": "jbod", "volumes": volumes}}
     cluster = resource(STRIMZI, "Kafka", "main", {"kafka": {"version": "4.0.0"}})
     return cluster + resource(STRIMZI, "KafkaNodePool", "nodes", spec, labels=MEMBER)
-
-
-def topic(name="orders", annotations=None, **spec):
-    spec = {"partitions": 6, "replicas": 1, **spec}
-    return resource(STRIMZI, "KafkaTopic", name, spec, labels=MEMBER, annotations=annotations or {})
-
-
-def cluster(**spec):
-    return resource(RABBITMQ, "RabbitmqCluster", "pottery", {"replicas": 3, **spec})
-
-
-def member(kind, resource_name, **spec):
-    return resource(RABBITMQ, kind, resource_name, {"rabbitmqClusterReference": {"name": "pottery"}, **spec})
-
-
-def queue(resource_name="firings", **spec):
-    return member("Queue", resource_name, **{"name": "firings", "durable": True, **spec})
-
-
-def exchange(**spec):
-    return member("Exchange", "kiln", name="kiln", **spec)
-
-
-def binding(key, name="firings"):
-    return member("Binding", name, source="kiln", destination="firings", destinationType="queue", routingKey=key)
 
 
 def policy(name):

@@ -5,6 +5,7 @@ import json
 import pytest
 
 from momlint.base.old_files import is_old
+from tests.effects.custom_resources import binding, cluster, exchange, kafka, queue, topic
 from tests.effects.histories import check_change
 from tests.effects.revisions import (
     COMPOSE,
@@ -15,8 +16,7 @@ from tests.effects.revisions import (
     resource,
     shovel_entry,
 )
-from tests.effects.test_resources import binding, cluster, exchange, kafka, queue, topic
-from tests.inputs.support import check, run
+from tests.support.repositories import check, run
 
 pytestmark = pytest.mark.slow
 

@@ -4,7 +4,7 @@ import pytest
 
 from momlint.analysers.catalogue import load_rules
 from tests.effects.histories import check_change, edit, removed, topic
-from tests.inputs.support import check, codes
+from tests.support.repositories import check, codes
 
 pytestmark = pytest.mark.slow
 

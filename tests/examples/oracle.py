@@ -8,7 +8,9 @@ from typing import Any
 
 import yaml
 
-EXAMPLES = Path(__file__).parents[2] / "examples"
+from tests.support.paths import CHECKOUT
+
+EXAMPLES = CHECKOUT / "examples"
 
 
 @dataclass(frozen=True)

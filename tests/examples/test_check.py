@@ -2,9 +2,6 @@
 
 from __future__ import annotations
 
-import contextlib
-import io
-import json
 import re
 import subprocess
 import sys
@@ -16,17 +13,16 @@ import yaml
 
 from momlint.analysers.routed.overlay.build import build_overlay
 from momlint.analysers.routed.overlay.superpaths import super_paths as super_paths_of
-from momlint.cli import main
 from momlint.formats.registry import FORMATS
 from momlint.inputs.discovery.discover import kind_on_disk
 from momlint.source import read_source
 from momlint.topology import load_source
+from tests.analysers.routed.engines.nusmv import nusmv
+from tests.examples.checking import check, momlint, source_line
 from tests.examples.oracle import EXAMPLES, Topology, read, super_paths
-from tests.routed.engines.nusmv import nusmv
-from tests.timing import HANG_SECONDS
-from tests.verdicts import verdict_in, without_engines
+from tests.support.timing import HANG_SECONDS
+from tests.support.verdicts import verdict_in, without_engines
 
-ROOT = EXAMPLES.parent
 GOOD = [
     "six-brokers/topology.yaml",
     "triangle/topology.yaml",
@@ -43,8 +39,8 @@ BAD = [
     "fifty-brokers/broker-17-without-tables.yaml",
 ]
 
-#: See test_takeover.py, test_specifications.py, test_clients.py, test_sites.py, tests/policies and
-#: tests/bridged/test_examples.py.
+#: See test_takeover.py, test_specifications.py, test_clients.py, test_sites.py, tests/analysers/custom_rules and
+#: tests/analysers/bridged/test_examples.py.
 ELSEWHERE = [
     "first/topology.yaml",
     "qpid/topology.yaml",
@@ -73,20 +69,6 @@ ELSEWHERE = [
 ]
 
 
-def momlint(*arguments: str) -> tuple[int, str]:
-    """Run a command in-process in the checkout, and return its exit code and output."""
-    printed = io.TextIOWrapper(io.BytesIO(), encoding="utf-8")
-    with contextlib.chdir(ROOT), contextlib.redirect_stdout(printed):
-        code = main(list(arguments))
-    printed.seek(0)
-    return code, printed.read()
-
-
-def check(example: str, *options: str) -> tuple[int, dict[str, Any]]:
-    code, printed = momlint("check", "--format", "json", *options, f"examples/{example}")
-    return code, json.loads(printed)
-
-
 #: A single point of failure is a note, and most real networks have some; see test_resilience.py.
 WITHOUT_NOTES = ("--ignore", "MOM501")
 
@@ -98,10 +80,6 @@ def only_finding(example: str) -> dict[str, Any]:
     finding: dict[str, Any] = report["findings"][0]
     assert finding["severity"] == "error"
     return finding
-
-
-def source_line(example: str, number: int) -> str:
-    return (EXAMPLES / example).read_text(encoding="utf-8").splitlines()[number - 1]
 
 
 def topics_of(topology: Topology, pairs: list[tuple[str, str]]) -> list[str]:

@@ -9,7 +9,7 @@ import json
 
 import pytest
 
-from tests.examples.test_check import check, momlint
+from tests.examples.checking import check, momlint
 
 EVERYBODY = "candidate A, candidate B and candidate C"
 SAFE = {"live-list.yaml": 2, "one-worker.yaml": 1, "lock-for-two.yaml": 1}

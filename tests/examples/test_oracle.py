@@ -12,7 +12,7 @@ import networkx as nx
 import pytest
 
 from tests.examples.oracle import EXAMPLES, Topology, read, super_paths
-from tests.timing import HANG_SECONDS
+from tests.support.timing import HANG_SECONDS
 
 FIFTY = EXAMPLES / "fifty-brokers"
 

@@ -6,7 +6,7 @@ import json
 
 import pytest
 
-from tests.examples.test_check import momlint
+from tests.examples.checking import momlint
 
 
 @pytest.mark.slow

@@ -7,8 +7,8 @@ import json
 import pytest
 
 from momlint.solving.nusmv import run
-from tests.examples.test_check import check, momlint, source_line
-from tests.routed.engines.nusmv import nusmv
+from tests.analysers.routed.engines.nusmv import nusmv
+from tests.examples.checking import check, momlint, source_line
 
 SLIP = "three-brokers/slip.yaml"
 

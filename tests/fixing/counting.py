@@ -10,8 +10,8 @@ from typing import NamedTuple
 
 from momlint.findings import Finding, Severity
 from momlint.lint import Options, lint_bytes, merge
-from tests.fixing.test_damages import FILE, RouteOracle, changed_rows, damaged, fix, rows_of
-from tests.routed.checks.recovery_topologies import Recovery, Row, plan
+from tests.analysers.routed.checks.recovery_topologies import Recovery, Row, plan
+from tests.fixing.damaged_tables import FILE, RouteOracle, changed_rows, damaged, fix, rows_of
 
 #: The numbers of faults to inject per topology.
 DAMAGES = (1, 2, 4)

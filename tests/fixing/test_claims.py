@@ -9,11 +9,13 @@ import pytest
 from momlint.analysers.catalogue import NO_FIX_PREFIX, Rule, load_rules
 from momlint.fixing.fixer import Fixer, FixResult
 from momlint.lint import Options
-from tests.budget import one_in
-from tests.fixing.test_cases import CASES, WANTED
+from tests.fixing.field_cases import WANTED
+from tests.products.field_cases import CASES
+from tests.support.budget import one_in
+from tests.support.paths import TESTS
 
-TOPOLOGIES = Path(__file__).parents[1] / "rules"
-JOURNEYS = Path(__file__).parents[1] / "journeys"
+TOPOLOGIES = TESTS / "rules"
+JOURNEYS = TESTS / "journeys"
 RULES = load_rules()
 #: No input file triggers these rules; see tests/rules/test_rules.py.
 WITHOUT_TOPOLOGY = {"MOM901", "MOM902"}

@@ -11,10 +11,10 @@ import pytest
 
 from momlint.findings import Severity
 from momlint.lint import Options
-from tests.budget import ALL, one_in
+from tests.analysers.routed.checks.recovery_topologies import Row, plan
 from tests.fixing.counting import DAMAGES, fewest, outcomes
-from tests.fixing.test_damages import DOUBLE, SINGLE, damaged, fix, found
-from tests.routed.checks.recovery_topologies import Row, plan
+from tests.fixing.damaged_tables import DOUBLE, SINGLE, damaged, fix, found
+from tests.support.budget import ALL, one_in
 
 #: The number of topologies per fault count.
 _TOPOLOGIES = 100 if ALL else 3

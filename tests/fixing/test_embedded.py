@@ -1,6 +1,6 @@
 """`fix` removes no link from a configuration that a packaging file embeds."""
 
-from tests.inputs.support import run, write
+from tests.support.repositories import run, write
 
 COMPOSE = """\
 services:

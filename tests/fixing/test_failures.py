@@ -14,8 +14,8 @@ import yaml
 
 from momlint.fixing.fixer import Fixer
 from momlint.lint import Options, lint_files
-from tests.fixing.test_damages import RouteOracle, changed_rows, damaged, fix, random_plan, rows_of
-from tests.routed.checks.recovery_topologies import Recovery, Row
+from tests.analysers.routed.checks.recovery_topologies import Recovery, Row
+from tests.fixing.damaged_tables import RouteOracle, changed_rows, damaged, fix, random_plan, rows_of
 
 HEADERS = {",": "broker,to,via,colours", ";": "to;broker;colours;via;note"}
 

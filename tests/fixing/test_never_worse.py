@@ -6,10 +6,10 @@ import random
 
 import pytest
 
-from tests.budget import ALL
-from tests.contract.generator import random_topology
-from tests.contract.oracle import judge, parse
-from tests.fixing.test_damages import fix
+from tests.analysers.routed.contract.generator import random_topology
+from tests.analysers.routed.contract.oracle import judge, parse
+from tests.fixing.damaged_tables import fix
+from tests.support.budget import ALL
 
 A_BLOCK = 30
 BLOCKS = 20 if ALL else 2

@@ -14,10 +14,10 @@ import pytest
 from momlint.findings import Severity
 from momlint.fixing.route_proposals import ROW_CODES
 from momlint.lint import Options
-from tests.budget import ALL
-from tests.contract.generator import quoted, right_topology
-from tests.contract.oracle import judge, parse
-from tests.fixing.test_damages import DOUBLE, SINGLE, fix, found
+from tests.analysers.routed.contract.generator import quoted, right_topology
+from tests.analysers.routed.contract.oracle import judge, parse
+from tests.fixing.damaged_tables import DOUBLE, SINGLE, fix, found
+from tests.support.budget import ALL
 
 A_BLOCK = 20
 BLOCKS = 8 if ALL else 1

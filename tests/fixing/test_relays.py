@@ -13,9 +13,9 @@ import pytest
 import yaml
 
 from momlint.lint import Options, lint_bytes
-from tests.bridged.brute import Found, matches, published, random_filter, random_overlay, random_topic
-from tests.budget import ALL
-from tests.fixing.test_damages import fix
+from tests.analysers.bridged.brute import Found, matches, published, random_filter, random_overlay, random_topic
+from tests.fixing.damaged_tables import fix
+from tests.support.budget import ALL
 
 A_BLOCK = 30
 BLOCKS = 8 if ALL else 1

@@ -10,9 +10,7 @@ import pytest
 
 import momlint
 from momlint.findings import Finding
-from tests.cli.conftest import Run, run
-
-__all__ = ["run"]
+from tests.support.commands import Run
 
 LISTENER = "listener 1883\n"
 

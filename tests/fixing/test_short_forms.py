@@ -6,8 +6,8 @@ from pathlib import Path
 
 import pytest
 
-from tests.inputs.support import check, run, verdict, write
-from tests.lsp.test_names import renamed
+from tests.lsp.renaming import renamed
+from tests.support.repositories import check, run, verdict, write
 
 pytestmark = pytest.mark.slow
 

@@ -17,9 +17,9 @@ import yaml
 
 from momlint.findings import Severity
 from momlint.lint import Options
-from tests.bridged.brute import published
-from tests.budget import one_in
-from tests.fixing.test_damages import fix, found
+from tests.analysers.bridged.brute import published
+from tests.fixing.damaged_tables import fix, found
+from tests.support.budget import one_in
 
 A_BLOCK, BLOCKS = 6, 6
 #: One topic for each class that the filters distinguish.

@@ -9,8 +9,8 @@ import pytest
 from momlint.fixing.fixer import Fixer, FixResult
 from momlint.lint import Options
 from momlint.source.patching import comments
-from tests.budget import one_in
-from tests.fixing.test_damages import FILE, fix
+from tests.fixing.damaged_tables import FILE, fix
+from tests.support.budget import one_in
 
 HEAD = """\
 momlint: 1  # a triangle

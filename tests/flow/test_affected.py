@@ -13,10 +13,10 @@ from momlint.analysers.bridged.model.form import relay_of
 from momlint.fixing import deliveries
 from momlint.flow import affected, spread
 from momlint.flow.network import NamedNetwork
-from tests.bridged.brute import published
-from tests.bridged.test_brute import topology_of
-from tests.budget import ALL
-from tests.inputs.support import run
+from tests.analysers.bridged.brute import published
+from tests.analysers.bridged.engines import topology_of
+from tests.support.budget import ALL
+from tests.support.repositories import run
 
 TOPICS = ["a", "a/a", "a/b", "b", "b/a", "b/a/b", "b/b", "c"]
 FILTERS = [

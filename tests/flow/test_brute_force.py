@@ -18,10 +18,10 @@ from momlint.flow.message import TracedMessage
 from momlint.flow.network import comparable_relays
 from momlint.flow.spread import travelling
 from momlint.report.change_records import TopicDescription
-from tests.bridged.brute import GENERATORS, SEPARATORS, matches, published, random_filter, random_topic
-from tests.bridged.test_brute import topology_of
-from tests.budget import ALL
+from tests.analysers.bridged.brute import GENERATORS, SEPARATORS, matches, published, random_filter, random_topic
+from tests.analysers.bridged.engines import topology_of
 from tests.flow.traced import traced
+from tests.support.budget import ALL
 
 pytestmark = [
     pytest.mark.slow,

@@ -19,7 +19,7 @@ from momlint.flow.topology import OpenedTopology, topologies_of
 from momlint.report.change_records import ClientChange
 from momlint.run.reading import ReadingOptions
 from momlint.source.clients import ClientHop, ClientName, Filters
-from tests.budget import examples
+from tests.support.budget import examples
 
 EDGES = ("e1", "e2", "e3")
 FILTERS = ("#", "a/#", "b/#", "a/+", "+/b", "a/b", "b/a/#")

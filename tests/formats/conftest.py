@@ -1,12 +1,21 @@
-"""Runs each test in an empty folder."""
+"""Runs each test in an empty folder, and finds the real Compose program."""
 
-from pathlib import Path
+import os
+import shutil
 
 import pytest
 
-from tests.inputs.conftest import repository  # noqa: F401
-
 
 @pytest.fixture(autouse=True)
-def _empty_folder(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.chdir(tmp_path)
+def _in_empty_folder(empty_folder):
+    pass
+
+
+@pytest.fixture
+def compose() -> str:
+    program = shutil.which("docker-compose")
+    if program is None:
+        if os.environ.get("MOMLINT_TEST_COMPOSE") == "1":
+            pytest.fail("MOMLINT_TEST_COMPOSE=1 requires docker-compose on PATH")
+        pytest.skip("docker-compose is not on PATH")
+    return program

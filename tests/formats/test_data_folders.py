@@ -9,9 +9,9 @@ from momlint.inputs.model import Workspace
 from momlint.inputs.reading.brokers import read_projects
 from momlint.products.data_folders import FolderLayout, changing_host_name, data_folder
 from momlint.source.stores import StoreSetting
-from tests.formats.manifests import config_map, dump, resource, service, workload
-from tests.formats.test_app_template import flux, values
-from tests.inputs.support import mosquitto, write
+from tests.formats.kubernetes.app_template_releases import flux, values
+from tests.formats.kubernetes.manifests import config_map, dump, resource, service, workload
+from tests.support.repositories import mosquitto, write
 
 SETTING = StoreSetting(("broker.conf", Span(Position(1, 1), Position(1, 1))))
 LAYOUT = FolderLayout(("/broker/etc",), {"/link": "/data"})

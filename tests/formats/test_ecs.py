@@ -5,7 +5,7 @@ import json
 import pytest
 
 from momlint.formats.ecs import tasks
-from tests.inputs.support import check, codes, inspect, run, verdict, write
+from tests.support.repositories import check, codes, inspect, run, verdict, write
 
 
 @pytest.fixture(autouse=True)

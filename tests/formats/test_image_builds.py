@@ -5,7 +5,7 @@ from itertools import count
 import pytest
 import yaml
 
-from tests.inputs.support import check, codes, mosquitto, run, verdict, write
+from tests.support.repositories import check, codes, mosquitto, run, verdict, write
 
 CONFIG = "/mosquitto/config/mosquitto.conf"
 DOCKERFILE = f"FROM eclipse-mosquitto\nCOPY baked.conf {CONFIG}\n"

@@ -12,7 +12,7 @@ from momlint.formats.packaging import Adapter, Aws, Kubernetes, Packaging, Terra
 from momlint.formats.registry import FORMATS
 from momlint.formats.resources import references_in
 from momlint.inputs.packagings import known_products
-from tests.inputs.support import check, codes, write
+from tests.support.repositories import check, codes, write
 
 TERRAFORM = """\
 variable "prefix" { default = "shop" }

@@ -3,7 +3,7 @@
 import pytest
 import yaml
 
-from tests.inputs.support import check, codes, mosquitto, verdict, write
+from tests.support.repositories import check, codes, mosquitto, verdict, write
 
 CONFIG = "/mosquitto/config/mosquitto.conf"
 

@@ -1,17 +1,17 @@
 """Loose templates, the limits of Jinja rendering, and EMQX's layers."""
 
 import shutil
-from pathlib import Path
 
 import pytest
 
 from momlint.source.decoding import Text
 from momlint.source.jinja.standalone import RenderedFile
 from momlint.source.values import Invalid, PackagingFile
-from tests.inputs.support import check, codes, inspect, mosquitto, verdict, write
+from tests.support.paths import TESTS
+from tests.support.repositories import check, codes, inspect, mosquitto, verdict, write
 
 pytestmark = pytest.mark.usefixtures("repository")
-LAYERS = Path(__file__).parents[1] / "inputs/repositories/mqtt-emqx-layers"
+LAYERS = TESTS / "inputs/repositories/mqtt-emqx-layers"
 
 
 def render(text):

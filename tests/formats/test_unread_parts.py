@@ -1,17 +1,17 @@
 """Input that a format's reader skips makes the result incomplete, and unrelated input does not."""
 
 import shutil
-from pathlib import Path
 
 import pytest
 
 from momlint.formats.kubernetes import projects
 from momlint.inputs.model import ReadTimeout
-from tests.inputs.support import check, codes, mosquitto, write
+from tests.support.paths import CHECKOUT
+from tests.support.repositories import check, codes, mosquitto, write
 
 pytestmark = [pytest.mark.usefixtures("repository"), pytest.mark.slow]
 
-EXAMPLES = Path(__file__).parents[2] / "examples"
+EXAMPLES = CHECKOUT / "examples"
 SHOVEL = """rabbitmqctl set_parameter shovel s '{"src-uri":"amqp://","src-queue":"q","dest-uri":"amqp://b"}'"""
 PLAY = "- hosts: all\n  post_tasks:\n    - template: {src: mosquitto.conf, dest: /etc/mosquitto/mosquitto.conf}\n"
 #: A variable file can redirect this bridge.

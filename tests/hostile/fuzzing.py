@@ -14,8 +14,8 @@ from collections.abc import Callable, Sequence
 from pathlib import Path
 
 from momlint.cli import main
-from tests.memory import peak_bytes
-from tests.timing import work_seconds
+from tests.support.memory import peak_bytes
+from tests.support.timing import work_seconds
 
 #: The `work_seconds` that one input may take.
 MAX_SECONDS = 10.0

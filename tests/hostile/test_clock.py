@@ -21,8 +21,8 @@ from momlint.base.clock import cpu_seconds, limited, listening, with_timer_pause
 from momlint.base.process_limit import ProcessLimit
 from momlint.cli import main
 from momlint.lint import Options, lint_bytes, merge
-from tests.hostile.test_hangs import FakeTime
-from tests.timing import HANG_SECONDS, scaled, spin, use_cpu, work_seconds
+from tests.hostile.fake_time import FakeTime
+from tests.support.timing import HANG_SECONDS, scaled, spin, use_cpu, work_seconds
 
 TRIANGLE = """\
 momlint: 1
@@ -154,7 +154,7 @@ def test_a_swallowed_timeout_is_raised_again(monkeypatch: pytest.MonkeyPatch) ->
 
 
 def test_imports_are_not_interrupted(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    (tmp_path / "takes_its_time.py").write_text("from tests.timing import use_cpu\nuse_cpu(0.3)\nWHOLE = 1\n")
+    (tmp_path / "takes_its_time.py").write_text("from tests.support.timing import use_cpu\nuse_cpu(0.3)\nWHOLE = 1\n")
     monkeypatch.syspath_prepend(tmp_path)
 
     def load() -> None:

@@ -19,10 +19,10 @@ from momlint.cli import main
 from momlint.source import read_source
 from momlint.workers import expected
 from momlint.workers.expected import expected_seconds
-from tests.budget import examples
-from tests.timing import HANG_SECONDS, work_seconds
+from tests.support.budget import examples
+from tests.support.paths import CHECKOUT
+from tests.support.timing import HANG_SECONDS, work_seconds
 
-ROOT = Path(__file__).parents[2]
 HEAD = "momlint: 1\nbrokers: {1: , 2: }\nlinks: [{between: [1, 2]}]\n"
 WITH_TABLES = HEAD + "failures: {colours: {1: [], 2: [1--2]}, recovery: {file: TABLES}}\n"
 
@@ -115,7 +115,7 @@ def test_standard_input_works_with_workers(options: list[str]) -> None:
         input="momlint: 1\nbrokers: 3\n",
         capture_output=True,
         text=True,
-        env={**os.environ, "PYTHONPATH": str(ROOT)},
+        env={**os.environ, "PYTHONPATH": str(CHECKOUT)},
         timeout=HANG_SECONDS,
         check=False,
     )
@@ -140,7 +140,7 @@ def test_nusmv_stops_with_momlint(tmp_path: Path, how: signal.Signals, options: 
     folder.mkdir()
     process = subprocess.Popen(
         [sys.executable, "-m", "momlint", "check", str(tmp_path / "x.mom.yaml"), "--engine", "nusmv", *options],
-        env={**os.environ, "PYTHONPATH": str(ROOT), "MOMLINT_NUSMV": str(program), "TMPDIR": str(folder)},
+        env={**os.environ, "PYTHONPATH": str(CHECKOUT), "MOMLINT_NUSMV": str(program), "TMPDIR": str(folder)},
         stdout=subprocess.DEVNULL,
         stderr=subprocess.DEVNULL,
         start_new_session=True,

@@ -9,9 +9,10 @@ from pathlib import Path
 
 import pytest
 
-from tests.budget import examples
 from tests.hostile.fuzzing import KINDS
-from tests.timing import HANG_SECONDS
+from tests.support.budget import examples
+from tests.support.paths import CHECKOUT
+from tests.support.timing import HANG_SECONDS
 
 COUNT = 400
 MAX_BYTES = 1_000_000_000
@@ -26,7 +27,7 @@ def test_damaged(kind: str, tmp_path: Path) -> None:
     ran = subprocess.run(
         [sys.executable, "-m", "tests.hostile.fuzzing", kind, "1", str(examples(COUNT))],
         cwd=tmp_path,
-        env={**os.environ, "PYTHONPATH": str(Path(__file__).parents[2])},
+        env={**os.environ, "PYTHONPATH": str(CHECKOUT)},
         capture_output=True,
         text=True,
         timeout=10 * HANG_SECONDS,

@@ -8,22 +8,11 @@ import sys
 
 import pytest
 
-from momlint.base import hangs, process_limit
+from momlint.base import process_limit
 from momlint.base.clock import hang_seconds
 from momlint.base.hangs import HangGuard
 from momlint.base.process_limit import ProcessLimit
-
-
-class FakeTime:
-    """Replaces the elapsed clock of the limits."""
-
-    def __init__(self, monkeypatch: pytest.MonkeyPatch) -> None:
-        self.now = 0.0
-        monkeypatch.setattr(hangs, "time", self)
-        monkeypatch.setattr(process_limit, "time", self)
-
-    def monotonic(self) -> float:
-        return self.now
+from tests.hostile.fake_time import FakeTime
 
 
 @pytest.mark.parametrize(("share", "is_hung"), [(1, False), (0.1, False), (0.02, False), (0.001, True), (0, True)])

@@ -13,10 +13,10 @@ import pytest
 
 from momlint.base.escaping import printable
 from momlint.cli import main
-from tests.timing import HANG_SECONDS
+from tests.support.paths import CHECKOUT
+from tests.support.timing import HANG_SECONDS
 
-ROOT = Path(__file__).parents[2]
-GOOD = str(ROOT / "examples" / "triangle" / "topology.yaml")
+GOOD = str(CHECKOUT / "examples" / "triangle" / "topology.yaml")
 EVIL = "a\n::error::x\x1b[31m\u2028\u202e"
 #: The same text, escaped for YAML and TOML.
 WRITTEN = r"a\n::error::x\u001b[31m\u2028\u202e"
@@ -170,11 +170,13 @@ def test_a_full_disk_keeps_the_old_file(command: list[str], tmp_path: Path) -> N
         target = tmp_path / name
         if name == "old.yaml":
             target.write_text("OLD")
-        where = [str(ROOT / "examples" / "fifty-brokers")] if command[0] == "check" else [GOOD][: command[0] == "plan"]
+        where = (
+            [str(CHECKOUT / "examples" / "fifty-brokers")] if command[0] == "check" else [GOOD][: command[0] == "plan"]
+        )
         arguments = [command[0], *where, *command[1:], "--output", str(target)]
         ran = subprocess.run(
             ["/bin/sh", "-c", 'ulimit -f 1; trap "" XFSZ; exec "$0" -m momlint "$@"', sys.executable, *arguments],
-            env={**os.environ, "PYTHONPATH": str(ROOT), "PYTHONDONTWRITEBYTECODE": "1"},
+            env={**os.environ, "PYTHONPATH": str(CHECKOUT), "PYTHONDONTWRITEBYTECODE": "1"},
             capture_output=True,
             text=True,
             timeout=HANG_SECONDS,

@@ -17,8 +17,8 @@ from hypothesis import strategies as st
 from momlint.base import globs
 from momlint.base.access import Access, Refused
 from momlint.cli import main
-from tests.budget import examples
-from tests.timing import work_seconds
+from tests.support.budget import examples
+from tests.support.timing import work_seconds
 
 HEAD = "momlint: 1\nbrokers: {1: , 2: }\nlinks: [{between: [1, 2]}]\n"
 SECRET = "hunter2"

@@ -15,14 +15,14 @@ import typer.main
 from _pytest.mark.structures import ParameterSet
 
 from momlint.cli.app import app
-from tests.timing import HANG_SECONDS
+from tests.support.paths import CHECKOUT
+from tests.support.timing import HANG_SECONDS
 
-ROOT = Path(__file__).parents[2]
-GOOD = str(ROOT / "examples" / "triangle" / "topology.yaml")
-SITES = str(ROOT / "examples" / "sites" / "report" / "three-sites-1.yaml")
-SCRIPT = str(ROOT / "examples" / "sites" / "report" / "one-publisher.txt")
-SIX = str(ROOT / "examples" / "simulation" / "six-brokers.yaml")
-FAULTS = str(ROOT / "examples" / "simulation" / "short-outage.txt")
+GOOD = str(CHECKOUT / "examples" / "triangle" / "topology.yaml")
+SITES = str(CHECKOUT / "examples" / "sites" / "report" / "three-sites-1.yaml")
+SCRIPT = str(CHECKOUT / "examples" / "sites" / "report" / "one-publisher.txt")
+SIX = str(CHECKOUT / "examples" / "simulation" / "six-brokers.yaml")
+FAULTS = str(CHECKOUT / "examples" / "simulation" / "short-outage.txt")
 GRAPH = {"nodes": [{"id": "a"}, {"id": "b"}], "links": [{"source": "a", "target": "b"}]}
 
 
@@ -131,7 +131,7 @@ def momlint(case: Case, folder: Path, shell: str, before: str = "") -> subproces
         capture_output=True,
         text=True,
         cwd=folder,
-        env={**os.environ, "PYTHONPATH": str(ROOT)},
+        env={**os.environ, "PYTHONPATH": str(CHECKOUT)},
         timeout=HANG_SECONDS,
         check=False,
     )

@@ -9,7 +9,7 @@ import pytest
 
 from momlint.cli import main
 from momlint.report import FORMATS
-from tests.inputs.support import mosquitto, write
+from tests.support.repositories import mosquitto, write
 
 
 @pytest.fixture(autouse=True)

@@ -4,7 +4,7 @@ import json
 
 import yaml
 
-from tests.inputs.support import mosquitto
+from tests.support.repositories import mosquitto
 
 
 def _vernemq(name, peers):

@@ -5,7 +5,7 @@ import json
 import pytest
 
 from tests.inputs.environments import PRODUCTS
-from tests.inputs.support import check, codes, mosquitto, verdict, write
+from tests.support.repositories import check, codes, mosquitto, verdict, write
 
 pytestmark = pytest.mark.usefixtures("repository")
 

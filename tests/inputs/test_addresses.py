@@ -7,7 +7,7 @@ import yaml
 
 from momlint import check_text
 from momlint.analysers.catalogue import rule_name
-from tests.inputs.support import check, codes, inspect, mosquitto, run, verdict, write
+from tests.support.repositories import check, codes, inspect, mosquitto, run, verdict, write
 
 pytestmark = pytest.mark.usefixtures("repository")
 

@@ -3,9 +3,9 @@
 import pytest
 import yaml
 
-from tests.formats.manifests import broker, config_map, dump, service, workload
-from tests.inputs.support import check, write
-from tests.inputs.test_client_addresses import HUB, app, assert_graded, compose, faults, pod
+from tests.formats.kubernetes.manifests import broker, config_map, dump, service, workload
+from tests.inputs.client_paths import HUB, app, assert_graded, compose, faults, pod
+from tests.support.repositories import check, write
 
 pytestmark = [pytest.mark.usefixtures("repository"), pytest.mark.slow]
 

@@ -18,7 +18,7 @@ from tests.inputs.packagings.workloads import (
     quadlet,
     terraform,
 )
-from tests.inputs.support import check, codes, inspect, mosquitto, run, verdict, write
+from tests.support.repositories import check, codes, inspect, mosquitto, run, verdict, write
 
 pytestmark = pytest.mark.usefixtures("repository")
 

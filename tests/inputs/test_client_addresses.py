@@ -3,47 +3,20 @@
 import pytest
 import yaml
 
-from tests.formats.manifests import broker, config_map, dump, service, workload
-from tests.formats.test_network_paths import DENY, FROM_EDGE, policy
-from tests.inputs import test_clients as strimzi
-from tests.inputs.support import check, mosquitto, write
+from tests.formats.kubernetes.manifests import broker, config_map, dump, service, workload
+from tests.formats.kubernetes.network_policies import DENY, FROM_EDGE, policy
+from tests.inputs import attached_clients as strimzi
+from tests.inputs.client_paths import HUB, app, assert_graded, compose, faults, pod
+from tests.support.repositories import check, mosquitto, write
 
 pytestmark = [pytest.mark.usefixtures("repository"), pytest.mark.slow]
 
-HUB = {"image": "eclipse-mosquitto:2", "volumes": ["./hub.conf:/mosquitto/config/mosquitto.conf"]}
 BRIDGE = {"image": "eclipse-mosquitto:2", "volumes": ["./edge.conf:/mosquitto/config/mosquitto.conf"]}
-NETWORKS = {"back": {}, "outer": {"external": True}, "fixed": {"name": "fixed"}, "inner": {"internal": True}}
 REQUIREMENT = 'momlint: 1\ndeployment: .\ntopics:\n  "t/#": {publishers: [{client: edge}], subscribers: [hub]}\n'
-
-
-def app(address, **more):
-    return {"image": "app", "environment": {"MQTT_URL": f"mqtt://{address}"}, **more}
-
-
-def compose(edge, folder=".", **others):
-    services = {"hub": HUB, "edge": edge, **others}
-    write({"compose.yaml": yaml.dump({"services": services, "networks": NETWORKS}), "hub.conf": mosquitto()}, folder)
-
-
-def pod(address, *sidecars, **spec):
-    container = {"name": "main", "image": "app", "env": [{"name": "MQTT_URL", "value": f"mqtt://{address}"}]}
-    return workload("edge", pod={"containers": [container, *sidecars], "volumes": [], **spec})
-
-
-def faults(report):
-    return [finding for finding in report.findings if finding.code == "MOM808"]
 
 
 def outcomes(report, name="edge"):
     return [entry.outcome for entry in report.verdict.census if entry.name == name]
-
-
-def assert_graded(doubt):
-    """Assert that there is no fault (None), an error (an empty doubt), or a warning that names the doubt."""
-    found = faults(check())
-    expected = {None: set(), "": {"error"}}.get(doubt, {"warning"})
-    assert {str(finding.severity) for finding in found} == expected
-    assert all(doubt in finding.help.partition(" unless ")[2] for finding in found)
 
 
 def in_compose(address, **more):

@@ -6,7 +6,7 @@ import pytest
 import yaml
 
 from momlint.cli import main
-from tests.inputs.support import check, codes, inspect, mosquitto, verdict, write
+from tests.support.repositories import check, codes, inspect, mosquitto, verdict, write
 
 pytestmark = pytest.mark.usefixtures("repository")
 

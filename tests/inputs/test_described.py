@@ -9,15 +9,16 @@ from pathlib import Path
 import pytest
 
 import momlint
-from tests.budget import ALL
 from tests.inputs.packagings import PRODUCTS
 from tests.inputs.packagings.common import random_network
-from tests.inputs.support import check, codes, inspect, mosquitto, run, verdict, write
-from tests.verdicts import verdict_in
+from tests.support.budget import ALL
+from tests.support.paths import CHECKOUT
+from tests.support.repositories import check, codes, inspect, mosquitto, run, verdict, write
+from tests.support.verdicts import verdict_in
 
 pytestmark = pytest.mark.usefixtures("repository")
 
-EXAMPLES = Path(__file__).parents[2] / "examples"
+EXAMPLES = CHECKOUT / "examples"
 HEADER = "momlint: 1\ndeployment: .\n"
 REQUIRED = 'topics: {"t/#": {publishers: [edge], subscribers: [hub]}}\n'
 PAIR = {"edge.conf": mosquitto("hub:1883"), "hub.conf": mosquitto()}

@@ -2,7 +2,7 @@
 
 import pytest
 
-from tests.inputs.support import mosquitto, run, write
+from tests.support.repositories import mosquitto, run, write
 
 pytestmark = pytest.mark.usefixtures("repository")
 

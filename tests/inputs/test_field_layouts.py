@@ -5,7 +5,7 @@ import json
 import pytest
 import yaml
 
-from tests.inputs.support import check, codes, inspect, mosquitto, verdict, write
+from tests.support.repositories import check, codes, inspect, mosquitto, verdict, write
 
 pytestmark = pytest.mark.usefixtures("repository")
 

@@ -9,8 +9,8 @@ import pytest
 
 from momlint.inputs.discovery.discover import discover
 from momlint.inputs.discovery.git_index import tracked_files
-from tests.budget import examples
-from tests.inputs.support import check, codes, mosquitto, run, write
+from tests.support.budget import examples
+from tests.support.repositories import check, codes, mosquitto, run, write
 
 pytestmark = pytest.mark.usefixtures("repository")
 

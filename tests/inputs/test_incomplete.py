@@ -6,7 +6,7 @@ import re
 import pytest
 
 from momlint.products.registry import PRODUCTS
-from tests.inputs.support import check, codes, inspect, mosquitto, run, verdict, write
+from tests.support.repositories import check, codes, inspect, mosquitto, run, verdict, write
 
 pytestmark = pytest.mark.usefixtures("repository")
 

@@ -9,9 +9,9 @@ import pytest
 from momlint.lint import Options
 from momlint.lsp.folder import Folder
 from momlint.lsp.texts import EditorText
-from tests.formats.manifests import broker, dump
-from tests.formats.test_deployment_commands import ENVSUBST, both
-from tests.inputs.support import mosquitto, run, write
+from tests.formats.kubernetes.deployed_sites import ENVSUBST, both
+from tests.formats.kubernetes.manifests import broker, dump
+from tests.support.repositories import mosquitto, run, write
 
 pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("repository")]
 MANIFEST = {"b.yaml": dump(*broker("${SITE}", "${PEER}"))}

@@ -7,7 +7,7 @@ import pytest
 import yaml
 
 from tests.inputs.environments import PRODUCTS
-from tests.inputs.support import check, codes, mosquitto, write
+from tests.support.repositories import check, codes, mosquitto, write
 
 pytestmark = pytest.mark.usefixtures("repository")
 

@@ -10,8 +10,8 @@ from momlint.formats import unread
 from momlint.formats.kubernetes import without_blobs
 from momlint.inputs.model import ReadTimeout
 from momlint.inputs.packagings import known_products
-from tests.inputs.support import check, codes, mosquitto, run, verdict, write
-from tests.timing import scaled, spin
+from tests.support.repositories import check, codes, mosquitto, run, verdict, write
+from tests.support.timing import scaled, spin
 
 pytestmark = pytest.mark.usefixtures("repository")
 

@@ -5,7 +5,7 @@ from unittest.mock import patch
 import pytest
 
 from momlint.products.mqtt import mosquitto as reader
-from tests.inputs.support import check, mosquitto, write
+from tests.support.repositories import check, mosquitto, write
 
 
 def check_version(text):

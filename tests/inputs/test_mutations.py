@@ -11,14 +11,15 @@ import pytest
 from momlint.base.read_cache import ReadCache
 from momlint.inputs.discovery.discover import discover
 from momlint.lint import Options, lint_files
-from tests.budget import ALL
 from tests.inputs.packagings import PRODUCTS
 from tests.inputs.packagings.common import Link
-from tests.inputs.support import check, write
+from tests.support.budget import ALL
+from tests.support.paths import CHECKOUT
+from tests.support.repositories import check, write
 
 PER_BLOCK = 250
 REPOSITORIES = Path(__file__).parent / "repositories"
-EXAMPLES = Path(__file__).parents[2] / "examples"
+EXAMPLES = CHECKOUT / "examples"
 FOLDERS = [REPOSITORIES / "rabbitmq-static-shovel", EXAMPLES / "emqx", EXAMPLES / "ansible", EXAMPLES / "nats-chart"]
 WORDS = [
     *"{}[]()<>\"'`$\\:,=#|&*!%;-.\n\t\0é²\U0001f600",

@@ -6,10 +6,10 @@ import shutil
 
 import pytest
 
-from tests.budget import ALL
 from tests.inputs.packagings import PRODUCTS
 from tests.inputs.packagings.common import random_network
-from tests.inputs.support import check, codes, verdict, write
+from tests.support.budget import ALL
+from tests.support.repositories import check, codes, verdict, write
 
 RENDERED = ("helm", "kustomize")
 

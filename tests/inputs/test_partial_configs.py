@@ -3,7 +3,7 @@
 import pytest
 
 from tests.inputs.environments import PRODUCTS
-from tests.inputs.support import check, codes, mosquitto, run, verdict, write
+from tests.support.repositories import check, codes, mosquitto, run, verdict, write
 
 pytestmark = pytest.mark.usefixtures("repository")
 HOME = "$ACTIVEMQ_HOME/conf/activemq.xml"

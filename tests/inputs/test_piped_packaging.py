@@ -2,15 +2,15 @@
 
 import io
 import json
-from pathlib import Path
 
 import pytest
 
-from tests.inputs.support import run, write
+from tests.support.paths import CHECKOUT
+from tests.support.repositories import run, write
 
 pytestmark = pytest.mark.usefixtures("repository")
 
-EXAMPLES = Path(__file__).parents[2] / "examples"
+EXAMPLES = CHECKOUT / "examples"
 MANIFESTS = "---\n".join((EXAMPLES / f"kubernetes/{name}.yaml").read_text() for name in ("edge", "hub"))
 
 

@@ -20,7 +20,7 @@ from momlint.run.checking import Run
 from momlint.run.reading import ReadingOptions
 from momlint.view.gathering import gather
 from tests.inputs.environments import PRODUCTS, environment
-from tests.inputs.support import check, codes, inspect, mosquitto, run, write
+from tests.support.repositories import check, codes, inspect, mosquitto, run, write
 
 pytestmark = pytest.mark.usefixtures("repository")
 every_product = pytest.mark.parametrize(

@@ -3,7 +3,6 @@
 import os
 import random
 from collections import Counter
-from pathlib import Path
 from unittest.mock import patch
 
 import pytest
@@ -17,10 +16,10 @@ from momlint.lint import lint_units
 from momlint.products.mqtt import mosquitto as reader
 from momlint.run.arguments import Arguments
 from momlint.run.checking import Run
-from tests.inputs.support import check, codes, mosquitto, write
+from tests.support.paths import CHECKOUT
+from tests.support.repositories import check, codes, mosquitto, write
 
-ROOT = Path(__file__).parents[2]
-REPOSITORIES = sorted(path for path in (ROOT / "tests/inputs/repositories").iterdir() if path.is_dir())
+REPOSITORIES = sorted(path for path in (CHECKOUT / "tests/inputs/repositories").iterdir() if path.is_dir())
 
 
 @pytest.mark.parametrize("shape", SHAPES)
@@ -36,7 +35,7 @@ def test_each_file_is_opened_and_parsed_once(repository, shape):
 
 def test_a_project_is_parsed_once():
     with patch.object(projects, "read", wraps=projects.read) as parsing:
-        assert check(ROOT / "examples/compose").summary.deployments == 1
+        assert check(CHECKOUT / "examples/compose").summary.deployments == 1
     assert parsing.call_count == 1
 
 

@@ -5,7 +5,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.inputs.support import check
+from tests.support.repositories import check
 
 FOLDERS = sorted((Path(__file__).parent / "repositories").iterdir())
 

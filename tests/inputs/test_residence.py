@@ -13,8 +13,8 @@ from momlint.formats.terraform import tree
 from momlint.inputs.reading import residence, steps
 from momlint.lint import units
 from momlint.products.aws.packaging.members import StackMember
-from tests.inputs.support import mosquitto, run, write
-from tests.products.aws.test_joins import BY_NAME, IMPORT, MANAGED, PROVIDERS, consumer
+from tests.products.aws.joined_stacks import BY_NAME, IMPORT, MANAGED, PROVIDERS, consumer
+from tests.support.repositories import mosquitto, run, write
 
 pytestmark = pytest.mark.usefixtures("repository")
 

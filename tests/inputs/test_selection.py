@@ -2,7 +2,7 @@
 
 import pytest
 
-from tests.inputs.support import check, codes, mosquitto, write
+from tests.support.repositories import check, codes, mosquitto, write
 
 pytestmark = pytest.mark.usefixtures("repository")
 

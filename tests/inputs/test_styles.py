@@ -9,9 +9,9 @@ import pytest
 from momlint.lint import Options
 from momlint.lsp.folder import Folder
 from momlint.lsp.texts import EditorText
-from tests.budget import ALL
 from tests.inputs.styles import STYLES
-from tests.inputs.support import check, inspect, run, verdict, write
+from tests.support.budget import ALL
+from tests.support.repositories import check, inspect, run, verdict, write
 
 pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("repository")]
 

@@ -6,7 +6,7 @@ import pytest
 
 from momlint.base.access import Access
 from momlint.formats.runbooks import Declaration, switch_over
-from tests.inputs.support import check, codes, mosquitto, verdict, write
+from tests.support.repositories import check, codes, mosquitto, verdict, write
 
 pytestmark = pytest.mark.usefixtures("repository")
 LINKS = [Declaration("normal/mirror.yaml", "standby"), Declaration("failback/mirror.yaml", "failback")]

@@ -8,9 +8,9 @@ import pytest
 
 from momlint.inputs.model import Workspace
 from momlint.inputs.reading.brokers import read_projects
-from tests.inputs.support import check, codes, inspect, run, write
-from tests.inputs.test_clients import BOOTSTRAP, KAFKA, RABBITMQ, attached, located, manifest, workload
-from tests.renderers import require_renderers
+from tests.inputs.attached_clients import BOOTSTRAP, KAFKA, RABBITMQ, attached, located, manifest, workload
+from tests.support.renderers import require_renderers
+from tests.support.repositories import check, codes, inspect, run, write
 
 pytestmark = [pytest.mark.usefixtures("repository"), pytest.mark.slow]
 

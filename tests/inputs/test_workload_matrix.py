@@ -19,7 +19,7 @@ from tests.inputs.packagings.workloads import (
     kustomize,
     releases,
 )
-from tests.inputs.support import check, codes, mosquitto, run, write
+from tests.support.repositories import check, codes, mosquitto, run, write
 
 pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("repository")]
 

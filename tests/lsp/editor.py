@@ -12,7 +12,7 @@ from typing import Any, TypeVar
 
 import pytest
 
-from tests.timing import HANG_SECONDS
+from tests.support.timing import HANG_SECONDS
 
 pytest.importorskip("pygls", reason="the extra `lsp` is not installed")
 
@@ -20,8 +20,9 @@ from lsprotocol import types as lsp
 from pygls import uris
 from pygls.lsp.client import LanguageClient
 
+from tests.support.paths import CHECKOUT
+
 T = TypeVar("T")
-ROOT = Path(__file__).parents[2]
 
 
 class Editor:
@@ -55,7 +56,7 @@ class Editor:
         self.registered += params.registrations
 
     async def start(self, *encodings: lsp.PositionEncodingKind, changes: bool = True) -> lsp.InitializeResult:
-        environment = {**os.environ, "PYTHONPATH": os.pathsep.join([str(ROOT), *sys.path]), "MOMLINT_DEBUG": ""}
+        environment = {**os.environ, "PYTHONPATH": os.pathsep.join([str(CHECKOUT), *sys.path]), "MOMLINT_DEBUG": ""}
         await self.client.start_io(sys.executable, "-m", "momlint", "lsp", env=environment, cwd=str(self.folder))
         capabilities = lsp.ClientCapabilities(
             general=lsp.GeneralClientCapabilities(position_encodings=list(encodings) or None),

@@ -13,12 +13,12 @@ from momlint.findings import Report
 from momlint.lint import Options
 from momlint.lsp.folder import Folder
 from momlint.lsp.texts import EditorText
-from tests.budget import ALL
-from tests.source.test_incremental import edited
+from tests.source.random_edits import edited
+from tests.support.budget import ALL
+from tests.support.paths import CHECKOUT
 
-ROOT = Path(__file__).parents[2]
 #: Valid and invalid topologies of every kind.
-CASES = sorted((ROOT / "tests" / "rules").glob("MOM*/*.yaml"))
+CASES = sorted((CHECKOUT / "tests" / "rules").glob("MOM*/*.yaml"))
 PARTED = {
     "main.yaml": """\
 momlint: 1

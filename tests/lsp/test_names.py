@@ -9,23 +9,21 @@ from typing import Any
 
 import pytest
 
-from momlint.analysers.registry import complete
-from momlint.base.access import Access
 from momlint.findings import Place
 from momlint.fixing.refactor.names import uses
-from momlint.fixing.refactor.renaming import RenameRefused, rename
+from momlint.fixing.refactor.renaming import RenameRefused
 from momlint.formats.registry import FORMATS
 from momlint.inputs.discovery.discover import kind_on_disk
-from momlint.inputs.opening import Opened, open_bytes
-from momlint.lint import FleetServices, Options, lint_opened, merge
-from momlint.source.patching import Patches
+from momlint.inputs.opening import Opened
+from momlint.lint import Options, lint_opened, merge
 from momlint.topology.load import LoadedTopology
 from momlint.topology.resolution.brokers import BrokerResolver
+from tests.lsp.renaming import opened_of, renamed
+from tests.support.paths import CHECKOUT
 
-ROOT = Path(__file__).parents[2]
 TOPOLOGIES = sorted(
     str(path)
-    for folder in (ROOT / "examples", ROOT / "tests" / "rules")
+    for folder in (CHECKOUT / "examples", CHECKOUT / "tests" / "rules")
     for path in folder.rglob("*.yaml")
     if path.stat().st_size < 20_000 and kind_on_disk(str(path)) not in FORMATS
 )
@@ -52,12 +50,6 @@ specs:
 """
 
 
-def opened_of(text: str, file: str, instead: dict[str, bytes] | None = None) -> Opened:
-    access = Access.of(file)
-    access = access.instead({access.identity(name): data for name, data in (instead or {}).items()})
-    return open_bytes(text.encode(), file, access, lambda loaded: complete(loaded, FleetServices()))
-
-
 def looked_up(
     monkeypatch: pytest.MonkeyPatch, text: str, file: str
 ) -> tuple[Opened, list[tuple[str, Place, BrokerResolver]]]:
@@ -73,7 +65,7 @@ def looked_up(
 
 
 @pytest.mark.sampled(3)
-@pytest.mark.parametrize("file", TOPOLOGIES, ids=lambda file: str(Path(file).relative_to(ROOT)))
+@pytest.mark.parametrize("file", TOPOLOGIES, ids=lambda file: str(Path(file).relative_to(CHECKOUT)))
 def test_every_name_that_is_looked_up_is_known(monkeypatch: pytest.MonkeyPatch, file: str) -> None:
     check_looked_up(monkeypatch, Path(file).read_bytes().decode("utf-8", "replace"), file)
 
@@ -141,34 +133,12 @@ def test_unsafe_renames_are_refused(name: str, new: str, why: str) -> None:
         renamed(ALL, name, "broker", new)
 
 
-def renamed(text: str, name: str, kind: str, new: str, file: str = "all.yaml") -> str:
-    opened = opened_of(text, file)
-    use = next(
-        occurrence
-        for loaded in opened.topologies
-        for occurrence in uses(loaded)
-        if (occurrence.kind, occurrence.name) == (kind, name)
-    )
-
-    def again(contents: dict[str, bytes]) -> Opened:
-        return opened_of(contents.get(file, text.encode()).decode(), file, contents)
-
-    def read(other: str) -> bytes:
-        return text.encode() if other == file else Path(other).read_bytes()
-
-    patches = Patches(text.encode())
-    for change in rename(opened, use, new, read, again):
-        assert change.file == file
-        patches.replace(change.span, change.text)
-    return patches.made().decode()
-
-
 def names_of(loaded: LoadedTopology) -> Iterator[tuple[str, str]]:
     yield from {(use.kind, use.name) for use in uses(loaded) if use.declares}
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("file", TOPOLOGIES, ids=lambda file: str(Path(file).relative_to(ROOT)))
+@pytest.mark.parametrize("file", TOPOLOGIES, ids=lambda file: str(Path(file).relative_to(CHECKOUT)))
 @pytest.mark.exhaustive(3)
 def test_renaming_changes_no_verdict(file: str) -> None:
     """The findings keep their codes and lines, and the old name is no longer declared."""

@@ -15,6 +15,7 @@ from pygls.exceptions import JsonRpcException
 
 from momlint import check
 from tests.lsp.editor import Editor, run
+from tests.support.paths import CHECKOUT
 
 #: Topic `weather` loops 𝕃ondon → berlin → 𝕃ondon. The names include characters that take two UTF-16 units.
 LOOP = """\
@@ -295,7 +296,7 @@ def test_position_encoding_is_negotiated(tmp_path: Path, encoding: lsp.PositionE
 
 @pytest.mark.slow
 def test_bridged_config_files_are_checked_together(tmp_path: Path) -> None:
-    bridges = Path(__file__).parents[2] / "examples" / "bridges"
+    bridges = CHECKOUT / "examples" / "bridges"
     for path in bridges.iterdir():
         (tmp_path / path.name).write_bytes(path.read_bytes())
     expected = sorted((Path(finding.file).name, finding.code) for finding in check([tmp_path]).findings)
@@ -399,7 +400,7 @@ def test_unchanged_diagnostics_are_not_republished(tmp_path: Path) -> None:
 
 @pytest.mark.slow
 def test_a_changed_env_file_rechecks_the_compose_project(tmp_path: Path) -> None:
-    shutil.copytree(Path(__file__).parents[2] / "examples" / "compose", tmp_path, dirs_exist_ok=True)
+    shutil.copytree(CHECKOUT / "examples" / "compose", tmp_path, dirs_exist_ok=True)
 
     async def scenario(editor: Editor) -> None:
         def loops() -> bool:
@@ -421,7 +422,7 @@ def test_a_changed_env_file_rechecks_the_compose_project(tmp_path: Path) -> None
 
 @pytest.mark.slow
 def test_requirements_follow_edits_of_the_deployment(tmp_path: Path) -> None:
-    shutil.copytree(Path(__file__).parents[2] / "examples" / "requirements", tmp_path, dirs_exist_ok=True)
+    shutil.copytree(CHECKOUT / "examples" / "requirements", tmp_path, dirs_exist_ok=True)
     bridge, topology = ((tmp_path / name).read_text() for name in ("line1.conf", "topology.yaml"))
 
     async def scenario(editor: Editor) -> None:
@@ -440,7 +441,7 @@ def test_requirements_follow_edits_of_the_deployment(tmp_path: Path) -> None:
 
 @pytest.mark.slow
 def test_unsaved_config_map_is_checked(tmp_path: Path) -> None:
-    shutil.copytree(Path(__file__).parents[2] / "examples" / "kubernetes", tmp_path, dirs_exist_ok=True)
+    shutil.copytree(CHECKOUT / "examples" / "kubernetes", tmp_path, dirs_exist_ok=True)
     text = (tmp_path / "edge.yaml").read_text()
 
     async def scenario(editor: Editor) -> None:

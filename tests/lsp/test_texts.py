@@ -8,7 +8,7 @@ import pytest
 
 from momlint.findings import Position, Span
 from momlint.lsp.texts import EditorEdit, EditorText, Spot, Stretch
-from tests.budget import examples
+from tests.support.budget import examples
 
 ALPHABET = ["a", "ö", "𝕃", "🇬🇧", "\u2028", "\f", " ", "\n", "\r\n", "\r"]
 CODECS = {"utf-8": ("utf-8", 1), "utf-16": ("utf-16-le", 2), "utf-32": ("utf-32-le", 4)}

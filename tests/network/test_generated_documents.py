@@ -7,7 +7,7 @@ from momlint.inputs.opening import open_unit
 from momlint.inputs.units import units_of
 from momlint.source.nodes import GeneratedMapping
 from momlint.topology.validation.quick import to_plain
-from tests.secrets.deployments import BROKERS, deployment
+from tests.report.masking.deployments import BROKERS, deployment
 
 
 def typed(value):

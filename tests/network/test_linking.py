@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import dataclasses
-from pathlib import Path
 
 import pytest
 
@@ -14,12 +13,12 @@ from momlint.network.linking import link
 from momlint.network.lowering import lower
 from momlint.products.registry import PRODUCTS
 from momlint.source.decoding import Text
+from tests.support.paths import CHECKOUT
 
-ROOT = Path(__file__).resolve().parents[2]
 FOLDERS = sorted(
     folder
     for parent in ("examples", "tests/products/cases", "tests/inputs/repositories")
-    for folder in (ROOT / parent).iterdir()
+    for folder in (CHECKOUT / parent).iterdir()
     if folder.is_dir()
 )
 

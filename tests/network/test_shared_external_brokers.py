@@ -8,10 +8,10 @@ from pathlib import Path
 import pytest
 
 import momlint
-from tests.inputs.support import verdict, write
+from tests.products.rabbitmq.definitions import definitions, queue, shovel
 from tests.products.shovelling import RABBIT
-from tests.products.test_rabbitmq import definitions, queue, shovel
 from tests.products.told import told
+from tests.support.repositories import verdict, write
 
 CLOUD = "cloud.example.com"
 PIPELINE = {"image": "docker.redpanda.com/redpandadata/connect:4", "volumes": ["./connect.yaml:/connect.yaml"]}

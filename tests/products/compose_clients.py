@@ -10,7 +10,7 @@ from typing import NamedTuple
 from momlint.base.access import Access
 from momlint.inputs.opening import open_bytes
 from momlint.source.clients import ClientHop
-from tests.inputs.support import check
+from tests.support.repositories import check
 
 
 class Checked(NamedTuple):

@@ -6,7 +6,7 @@ from momlint.analysers.bridged.model.form import Relay, relay_of
 from momlint.analysers.bridged.search.classes import Classes
 from momlint.analysers.bridged.search.graph import compute_outcome
 from momlint.analysers.bridged.solver.smt import decide
-from tests.bridged.test_brute import by_graph, by_smt, holds
+from tests.analysers.bridged.engines import by_graph, by_smt, holds
 from tests.flow.traced import traced
 from tests.products.loading import load_files
 

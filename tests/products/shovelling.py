@@ -2,7 +2,8 @@
 
 import json
 
-from tests.inputs.support import check, codes, verdict, write
+from tests.brokers.activemq import broker
+from tests.support.repositories import check, codes, verdict, write
 
 #: The Compose settings of a RabbitMQ node that can run shovels and federation links.
 RABBIT = {"image": "rabbitmq:4.2", "environment": {"RABBITMQ_ENABLED_PLUGINS": "rabbitmq_shovel,rabbitmq_federation"}}
@@ -54,3 +55,8 @@ def outcome():
     if not found and verdict(report).startswith("Proved"):
         return "proved"
     return {("MOM801",): "loop", ("MOM816",): "unknown"}.get(tuple(found), found)
+
+
+def activemq(name, *connectors, uri="amqp://0.0.0.0:5672", **more):
+    listener = f'<transportConnector uri="{uri}"/></transportConnectors>'
+    return broker(name, *connectors, **more).replace("</transportConnectors>", listener)

@@ -7,7 +7,7 @@ import pytest
 from momlint.base.versions import parse_version
 from momlint.products.catalogues import Catalogue, catalogue_of
 from momlint.products.support import support_of
-from tests.inputs.support import check, run, write
+from tests.support.repositories import check, run, write
 
 SAMPLE = Catalogue(
     {

@@ -11,9 +11,9 @@ from pathlib import Path
 import pytest
 import yaml
 
-from tests.inputs import support
-from tests.inputs.support import run
-from tests.products.rabbit_choices import audited, broker, receiver, relaying, shovel, write
+from tests.products.rabbitmq.choices import audited, broker, receiver, relaying, shovel, write
+from tests.support import repositories as support
+from tests.support.repositories import run
 
 SPILLS = {"x-dead-letter-exchange": "spill"}
 FAULTS = {"MOM502", "MOM801", "MOM803", "MOM804", "MOM816", "MOM819", "MOM901", "MOM902"}

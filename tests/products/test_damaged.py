@@ -9,8 +9,8 @@ import pytest
 
 from momlint.lint import Options, lint_files
 from momlint.products.registry import kind_of
-from tests.budget import examples
 from tests.products.loading import load_files, read_files
+from tests.support.budget import examples
 
 WHOLE: dict[str, tuple[str, bytes]] = {
     "edge.xml": (

@@ -8,8 +8,8 @@ import json
 
 import pytest
 
-from tests.inputs.support import check, verdict, write
-from tests.products.test_picked_addresses import ACTIVEMQ, ARTEMIS, CLAIM, activemq, artemis, connector, workload
+from tests.products.replicated_brokers import ACTIVEMQ, ARTEMIS, CLAIM, activemq, artemis, connector, workload
+from tests.support.repositories import check, verdict, write
 
 pytestmark = pytest.mark.slow
 RESTART, FAILURE = "{restarts: 1}", "{brokers: 1}"

@@ -5,8 +5,8 @@ import json
 import pytest
 
 from momlint.verdict import Condition, Standing
-from tests.inputs.support import run, write
 from tests.products.compose_clients import check_compose
+from tests.support.repositories import run, write
 
 pytestmark = pytest.mark.sampled(6)
 

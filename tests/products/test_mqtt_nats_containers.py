@@ -4,7 +4,7 @@ import json
 
 import pytest
 
-from tests.inputs.support import check, inspect, mosquitto, write
+from tests.support.repositories import check, inspect, mosquitto, write
 
 DEFAULT = "/mosquitto/config/mosquitto.conf"
 MOSQUITTO = "eclipse-mosquitto:2"

@@ -12,9 +12,9 @@ from momlint.products.reading import read_config
 from momlint.products.registry import kind_of
 from momlint.source.files import File
 from momlint.source.gaps import Effect, has_effect
-from tests.bridged.brute import matches
-from tests.inputs.support import check, codes, mosquitto, write
+from tests.analysers.bridged.brute import matches
 from tests.products.memory_files import MemoryFiles, read_bytes
+from tests.support.repositories import check, codes, mosquitto, write
 
 BRIDGE = "connection up\naddress hub\ntopic a/# out\n"
 VERNEMQ = "vmq_bridge.tcp.b = hub:1883\nvmq_bridge.tcp.b.topic.1 = a/* out 0"

@@ -5,29 +5,16 @@ import json
 import pytest
 
 from tests.brokers.activemq import broker, connector
-from tests.formats.test_strimzi import resource
-from tests.inputs.support import check, codes, write
+from tests.products.kafka.strimzi_mirrors import resource
+from tests.products.reported_faults import CERTAINLY_REFUSED, REFUSED, compose, found
+from tests.support.repositories import check, codes, write
 
 pytestmark = pytest.mark.slow
-REFUSED = ["MOM808 warning"]
-#: Stock containers show both sides of the fault.
-CERTAINLY_REFUSED = ["MOM808 error"]
 
 
 @pytest.fixture(autouse=True)
 def _folder(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
-
-
-def found(files):
-    write(files)
-    return codes(check())
-
-
-def compose(image, path, configs, **more):
-    services = {name: {"image": image, "volumes": [f"./{name}.cfg:{path}"], **more} for name in configs}
-    files = {f"{name}.cfg": text for name, text in configs.items()}
-    return {"compose.yaml": f"services: {json.dumps(services, indent=1)}\n", **files}
 
 
 def mirror(name, source, target, worker=None, config=None, servers=None, override=None):

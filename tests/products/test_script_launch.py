@@ -14,11 +14,11 @@ from momlint.products.context import ReaderContext
 from momlint.products.reading import read_container
 from momlint.source.decoding import Text
 from momlint.source.origin import Sourced
-from tests.products import rabbit_clusters
-from tests.products import test_rabbitmq as rabbit
+from tests.products.linked_configs import CONNECTOR, FEDERATED, FLOW, UPSTREAM, check, codes
 from tests.products.memory_files import MemoryFiles
+from tests.products.rabbitmq import clusters as rabbit_clusters
+from tests.products.rabbitmq import definitions as rabbit
 from tests.products.shovelling import RABBIT
-from tests.products.test_unread_settings import CONNECTOR, FEDERATED, FLOW, UPSTREAM, check, codes
 
 RABBIT_CONF = "/etc/rabbitmq/rabbitmq.conf"
 #: The second file prevents the fallback to a container's only definitions file.

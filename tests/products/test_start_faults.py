@@ -4,7 +4,7 @@ import json
 
 import pytest
 
-from tests.inputs.support import check, write
+from tests.support.repositories import check, write
 
 pytestmark = pytest.mark.slow
 

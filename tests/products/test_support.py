@@ -2,20 +2,20 @@
 
 import runpy
 import tomllib
-from pathlib import Path
 
 import pytest
 
 from momlint.base.versions import image_version
 from momlint.products.registry import PRODUCTS
 from momlint.products.support import STATUSES
-
-ROOT = Path(__file__).parents[2]
+from tests.support.paths import CHECKOUT
 
 
 @pytest.mark.parametrize("kind", PRODUCTS)
 def test_each_setting_has_one_status(kind):
-    sections = tomllib.loads((ROOT / f"momlint/products/support/{kind}.toml").read_text(encoding="utf-8"))["sections"]
+    sections = tomllib.loads((CHECKOUT / f"momlint/products/support/{kind}.toml").read_text(encoding="utf-8"))[
+        "sections"
+    ]
     for lists in sections.values():
         assert set(lists) <= set(STATUSES)
         names = [name for allow_list in lists.values() for name in allow_list]
@@ -23,7 +23,7 @@ def test_each_setting_has_one_status(kind):
 
 
 def test_the_support_page_is_current():
-    script = runpy.run_path(str(ROOT / "scripts/write_support_page.py"))
+    script = runpy.run_path(str(CHECKOUT / "scripts/write_support_page.py"))
     assert script["PAGE"].read_text(encoding="utf-8") == script["page"](), "run scripts/write_support_page.py"
 
 

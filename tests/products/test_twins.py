@@ -8,7 +8,7 @@ import pytest
 
 from momlint.findings import Severity
 from momlint.lint import Options, lint_files
-from tests.products.test_rabbitmq import binding, definitions, evt, exchange, policy, queue, upstream
+from tests.products.rabbitmq.definitions import binding, definitions, evt, exchange, policy, queue, upstream
 from tests.products.told import verdict
 
 #: Findings as (rule, file, line).

@@ -9,7 +9,6 @@ from pathlib import Path
 
 import pytest
 
-import momlint
 from momlint.products.builder import BrokerBuilder
 from momlint.products.context import ReaderContext
 from momlint.products.kafka.mirrors.globs import enclosing_glob
@@ -17,16 +16,13 @@ from momlint.products.reading import read_config
 from momlint.products.registry import kind_of
 from momlint.source.files import File
 from momlint.source.gaps import Effect, has_effect
-from tests.products import test_activemq as classic
-from tests.products import test_artemis as artemis
-from tests.products import test_mirrormaker as kafka
-from tests.products import test_rabbitmq as rabbit
+from tests.products.activemq import configs as classic
+from tests.products.artemis import configs as artemis
+from tests.products.kafka import mirror_flows as kafka
+from tests.products.linked_configs import CONNECTOR, FEDERATED, FLOW, UPSTREAM, check, codes
 from tests.products.memory_files import MemoryFiles, read_bytes
+from tests.products.rabbitmq import definitions as rabbit
 
-FLOW = kafka.clusters("A", "B") + kafka.flow("A", "B")
-FEDERATED = rabbit.evt("a", rabbit.upstream("u", "amqp://user:secret@hub:5672", max_hops=7))
-CONNECTOR = classic.broker("a", classic.to("hub", 'networkTTL="7" password="secret"'))
-UPSTREAM = artemis.broker("a", artemis.federation("hub", policies=artemis.policy(7)), "hub")
 PLACEHOLDERS = ["${X}", "$X", "{{ X }}", "<%= X %>"]
 
 
@@ -36,23 +32,11 @@ def read(
     return read_config(kind, File("main", text.encode()), ReaderContext("id", MemoryFiles(files or {}), values, widen))
 
 
-def codes(native: BrokerBuilder) -> set[str]:
-    return {problem.code for problem in native.problems}
-
-
 def links(native: BrokerBuilder) -> list[object]:
     return [
         (link.max_hops, [address.text for address in link.addresses()], [entry.pattern for entry in link.filters])
         for link in native.routes
     ]
-
-
-def check(folder: Path, files: dict[str, str]) -> set[str]:
-    for name, text in files.items():
-        (folder / name).write_text(text)
-    report = momlint.check([str(folder)], engine="graph", jobs=1)
-    assert not report.failures
-    return {finding.code for finding in report.findings}
 
 
 @pytest.mark.parametrize(

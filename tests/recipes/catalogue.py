@@ -11,8 +11,9 @@ import pytest
 
 from momlint.analysers import catalogue
 from momlint.base import resources
+from tests.support.paths import CHECKOUT
 
-RULES = Path(__file__).parents[2] / "rules"
+RULES = CHECKOUT / "rules"
 
 
 def _forget() -> None:

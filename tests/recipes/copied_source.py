@@ -11,9 +11,9 @@ from collections.abc import Mapping
 from pathlib import Path
 from typing import Any
 
-from tests.timing import HANG_SECONDS
+from tests.support.paths import CHECKOUT
+from tests.support.timing import HANG_SECONDS
 
-ROOT = Path(__file__).parents[2]
 FOLDERS = ("momlint", "rules", "templates")
 
 
@@ -23,8 +23,10 @@ class CopiedSource:
     def __init__(self, folder: Path) -> None:
         self.folder = folder
         for name in FOLDERS:
-            shutil.copytree(ROOT / name, folder / name, ignore=shutil.ignore_patterns("__pycache__"))
-        shutil.copy(ROOT / "pyproject.toml", folder)  # It marks a checkout, whose data folders are outside the package.
+            shutil.copytree(CHECKOUT / name, folder / name, ignore=shutil.ignore_patterns("__pycache__"))
+        shutil.copy(
+            CHECKOUT / "pyproject.toml", folder
+        )  # It marks a checkout, whose data folders are outside the package.
 
     def add(self, files: Mapping[str, str]) -> None:
         """Create files, and fail if one exists."""
@@ -42,8 +44,10 @@ class CopiedSource:
     def changed(self) -> list[str]:
         """Return the existing files that differ from the original."""
         names = (path.relative_to(self.folder) for path in self.folder.rglob("*") if path.is_file())
-        existing = (name for name in names if "__pycache__" not in name.parts and (ROOT / name).exists())
-        return [name.as_posix() for name in existing if (ROOT / name).read_bytes() != (self.folder / name).read_bytes()]
+        existing = (name for name in names if "__pycache__" not in name.parts and (CHECKOUT / name).exists())
+        return [
+            name.as_posix() for name in existing if (CHECKOUT / name).read_bytes() != (self.folder / name).read_bytes()
+        ]
 
     def run(self, *arguments: str | Path) -> str:
         """Run the copy, and return its standard output."""

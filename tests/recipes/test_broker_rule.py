@@ -6,8 +6,8 @@ from pathlib import Path
 
 import pytest
 
-from tests.inputs.support import mosquitto, write
 from tests.recipes.copied_source import CopiedSource
+from tests.support.repositories import mosquitto, write
 
 CHECK = """\
 from momlint.base.phrasing import phrase

@@ -8,8 +8,8 @@ from pathlib import Path
 import pytest
 
 from tests.inputs.packagings.workloads import PRODUCTS, READ, UNREAD, Planted
-from tests.inputs.support import write
 from tests.recipes.copied_source import CopiedSource
+from tests.support.repositories import write
 
 TABLE = "momlint/products/distributions.py"
 ENTRY = 'Distribution("Toy", images=("toys/pigeon",), programs=("pigeond",), ports={1883: "mqtt"}),'

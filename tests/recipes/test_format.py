@@ -6,8 +6,8 @@ from pathlib import Path
 
 import pytest
 
-from tests.inputs.support import check, codes, mosquitto, write
 from tests.recipes.copied_source import CopiedSource
+from tests.support.repositories import check, codes, mosquitto, write
 
 REGISTRY = "momlint/formats/registry.py"
 #: A format with the lines ``NAME IMAGE FILE:PATH``. Each starts a container that mounts one file.

@@ -9,8 +9,8 @@ from pathlib import Path
 
 import pytest
 
-from tests.inputs.support import mosquitto, write
 from tests.recipes.copied_source import CopiedSource
+from tests.support.repositories import mosquitto, write
 
 DESCRIPTION = """\
 from momlint.products.mqtt import FAMILY

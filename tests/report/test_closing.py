@@ -14,7 +14,7 @@ from momlint.meaning import Meaning
 from momlint.report import claims, closing, markdown, obstacles, requirements
 from momlint.report.text import render
 from tests.report.sample import BLACK_HOLE, report, span
-from tests.verdicts import verdict_in, verdict_text
+from tests.support.verdicts import verdict_in, verdict_text
 
 BRIDGED = (Property.LOOP_FREEDOM, Property.DUPLICATE_FREEDOM, Property.DELIVERY)
 HELD = RequirementState("alarm/#", "topology.yaml", 4, State.HOLDS, routes=6)

@@ -21,7 +21,7 @@ from momlint.report import json as json_report
 from momlint.report.line_hash import line_hashes
 from momlint.report.schema import json_schema as report_schema
 from tests.report.sample import BLACK_HOLE, ISOLATED, SINGLE_POINT, report, span
-from tests.verdicts import without_engines
+from tests.support.verdicts import without_engines
 
 RULES = [
     SimpleNamespace(

@@ -13,11 +13,11 @@ import pytest
 from momlint.cli.information.schema import KINDS, schema_of
 from momlint.lint import Options, lint_files
 from momlint.report import render
-from tests.budget import one_in
-from tests.cli.conftest import Run, folder, run  # noqa: F401  fixtures
+from tests.support.budget import one_in
+from tests.support.commands import Run
+from tests.support.paths import CHECKOUT
 
-ROOT = Path(__file__).parents[2]
-EXAMPLES = sorted(path for path in (ROOT / "tests" / "rules").glob("MOM*/*") if path.is_file())
+EXAMPLES = sorted(path for path in (CHECKOUT / "tests" / "rules").glob("MOM*/*") if path.is_file())
 
 
 def validator(name: str) -> jsonschema.Draft202012Validator:
@@ -56,7 +56,7 @@ failures:
 
 
 @pytest.mark.usefixtures("folder")
-def test_every_kind_of_change_fits(run: Run) -> None:  # noqa: F811
+def test_every_kind_of_change_fits(run: Run) -> None:
     Path("old.yaml").write_text(OLD)
     changed = {
         "less": OLD.replace("  - {between: [a, b]}\n", ""),
@@ -73,12 +73,12 @@ def test_every_kind_of_change_fits(run: Run) -> None:  # noqa: F811
     assert kinds == {"broken", "mended", "moved", "added", "dropped"}
 
 
-SITES = str(ROOT / "examples" / "sites" / "report" / "crash.yaml")
+SITES = str(CHECKOUT / "examples" / "sites" / "report" / "crash.yaml")
 SCRIPT = SITES.replace("yaml", "txt")
 OVERLAY = (
-    str(ROOT / "examples/simulation/six-brokers.yaml"),
+    str(CHECKOUT / "examples/simulation/six-brokers.yaml"),
     "--failures",
-    str(ROOT / "examples/simulation/short-outage.txt"),
+    str(CHECKOUT / "examples/simulation/short-outage.txt"),
 )
 
 
@@ -97,7 +97,7 @@ OVERLAY = (
         (*OVERLAY, "--until", "5", "--runs", "2"),
     ],
 )
-def test_simulation_output_matches_its_schema(arguments: tuple[str, ...], run: Run) -> None:  # noqa: F811
+def test_simulation_output_matches_its_schema(arguments: tuple[str, ...], run: Run) -> None:
     Path("nothing.txt").write_text("")
     publish = "Publisher publisher3 Publish 2 Ontopic /p00-1 Interval 0"
     Path("lossy.txt").write_text(f"Subscriber subscriber3 Subscribe /p00-1\nStatus\n{publish}\n")
@@ -130,7 +130,7 @@ BAD = [
 @pytest.mark.sampled(3)
 @pytest.mark.usefixtures("folder")
 @pytest.mark.parametrize(("name", "where", "value"), BAD)
-def test_invalid_documents_are_rejected(name: str, where: list[Any], value: object, run: Run) -> None:  # noqa: F811
+def test_invalid_documents_are_rejected(name: str, where: list[Any], value: object, run: Run) -> None:
     Path("old.yaml").write_text(OLD)
     Path("new.yaml").write_text(OLD.replace("  - {between: [a, b]}\n", ""))
     command = {

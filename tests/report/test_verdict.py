@@ -8,10 +8,11 @@ from pathlib import Path
 import pytest
 
 from momlint.cli import main
+from tests.support.paths import CHECKOUT
 from tests.view.pages import Page
 
-BRIDGES = str(Path(__file__).parents[2] / "examples" / "bridges")
-PROVED = str(Path(__file__).parents[2] / "examples" / "instructions")
+BRIDGES = str(CHECKOUT / "examples" / "bridges")
+PROVED = str(CHECKOUT / "examples" / "instructions")
 
 
 def test_markdown_and_the_page_show_the_verdict_of_the_text_report(capsys: pytest.CaptureFixture[str]) -> None:

@@ -14,10 +14,8 @@ from momlint.analysers.catalogue import RULES_WITH_KINDS, Rule, built_in_names, 
 from momlint.base.phrasing import phrase, templates
 from momlint.cli import completing
 from momlint.lsp.hovering import on_finding
-from tests.cli.conftest import Run, run
 from tests.rules.reasons import reasons_in, reported_reasons
-
-__all__ = ["run"]
+from tests.support.commands import Run
 
 KINDS = {kind.id: kind for kind in load_kinds()}
 PORT, OBJECT = "wrong-port", "undeclared-object"

@@ -19,7 +19,7 @@ from momlint.analysers.routed.analyser import FAMILIES
 from momlint.analysers.sites.analyser import FAMILY as DELIVERY
 from momlint.compat.wording import table
 from momlint.lint import Options, lint_files
-from tests.routed.engines.nusmv import nusmv
+from tests.analysers.routed.engines.nusmv import nusmv
 
 HERE = Path(__file__).parent
 #: The package that holds the checks of each rule category.
@@ -28,7 +28,7 @@ CHECKS = {
     PUBSUB: "momlint.analysers.clients.checks",
     DELIVERY: "momlint.analysers.sites.checks",
 }
-#: Rules that no single file triggers. tests/routed/engines covers MOM901 and MOM902, and tests/products covers MOM802.
+#: Rules that no single file triggers. tests/analysers covers MOM901 and MOM902, and tests/products covers MOM802.
 WITHOUT_FIXTURE = {"MOM504", "MOM507", "MOM802", "MOM836", "MOM901", "MOM902"}
 CASES = sorted(path for path in HERE.glob("MOM*/*") if path.suffix in (".yaml", ".conf", ".json"))
 #: Most small topologies have a single point of failure, so MOM501 is enabled only for the fixtures of these rules.

@@ -11,24 +11,13 @@ from hypothesis import strategies as st
 from momlint.simulation.designs import Costs, DeliveryPolicy
 from momlint.simulation.outcomes import DeliveryOutcome
 from momlint.simulation.running import DeliverySimulation, run
-from momlint.simulation.steps import Publish, Step, Subscribe, Wait
-from tests.budget import ALL, examples
+from momlint.simulation.steps import Publish, Wait
+from tests.analysers.sites.reading import findings_of
+from tests.analysers.sites.simulator import World
+from tests.analysers.sites.worlds import worlds, written
 from tests.simulation.designs import setting, with_policy
-from tests.sites.reading import findings_of
-from tests.sites.simulator import World
-from tests.sites.test_starvation import worlds, written
-
-LINE = 1
-#: Milliseconds after which every subscription is known.
-SETTLED = 10_000
-
-
-def subscribed(world: World) -> list[Step]:
-    """Return the steps that subscribe all clients and wait for the subscriptions to propagate."""
-    steps: list[Step] = [
-        Subscribe(member.name, topic, True, LINE) for member in world.members for topic in member.subscribes
-    ]
-    return [*steps, Wait(SETTLED, LINE)]
+from tests.simulation.settled_designs import LINE, SETTLED, subscribed, survivable
+from tests.support.budget import ALL, examples
 
 
 @settings(max_examples=examples(1000))
@@ -106,11 +95,6 @@ def run_with_faults(
     return of.policy, DeliverySimulation(of, of.policy, steps, random.randint(0, 10**6), watch).outcome()
 
 
-def survivable(world: World) -> bool:
-    """Return whether the design's settings rule out starvation."""
-    return not (world.filtering and world.numbering in ("publisher", "sequencer"))
-
-
 @settings(max_examples=examples(1500))
 @given(worlds().filter(survivable), st.integers(0, 10**9))
 @pytest.mark.slow
@@ -141,7 +125,7 @@ def test_each_disabled_safeguard_causes_a_fault(changes: dict[str, object], expe
     for _ in range(600 if ALL else 300):
         count = random.randint(1, 3)
         parents = (-1, *(random.randrange(site) for site in range(1, count)))
-        from tests.sites.simulator import Member
+        from tests.analysers.sites.simulator import Member
 
         members = (
             Member("p", random.randrange(count), ("A", "B"), ()),

@@ -16,12 +16,13 @@ from momlint.cli import main
 from momlint.simulation.designs import POLICIES, Costs
 from momlint.simulation.outcomes import DeliveryOutcome
 from momlint.simulation.running import run
-from tests.budget import one_in
 from tests.simulation.designs import script as read
 from tests.simulation.designs import setting
-from tests.timing import HANG_SECONDS
+from tests.support.budget import one_in
+from tests.support.paths import CHECKOUT
+from tests.support.timing import HANG_SECONDS
 
-REPORT = Path(__file__).parents[2] / "examples" / "sites" / "report"
+REPORT = CHECKOUT / "examples" / "sites" / "report"
 #: The expected deliveries per subscriber. Each `Publish` line sends five events.
 WANTED = {
     # publisher1: five A, ten C.

@@ -7,7 +7,7 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from momlint.simulation.faults import FailingElement, read_faults
-from tests.budget import examples
+from tests.support.budget import examples
 
 ELEMENTS = {
     "1--2": FailingElement(True, 0),

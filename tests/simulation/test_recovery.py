@@ -21,10 +21,10 @@ from momlint.simulation.overlays import SimulatedTopology, shortest_hops, topolo
 from momlint.simulation.pcrt import LARGEST, PcrtRouter, is_newer
 from momlint.simulation.recovering import PROTOCOLS, RecoveryOutcome, RecoverySimulation, recover
 from momlint.simulation.rrl import layers_of
-from tests.budget import ALL, one_in
+from tests.support.budget import ALL, one_in
+from tests.support.paths import CHECKOUT
 
-ROOT = Path(__file__).parents[2]
-SIX = ROOT / "examples" / "simulation" / "six-brokers.yaml"
+SIX = CHECKOUT / "examples" / "simulation" / "six-brokers.yaml"
 SVG_TEXT = "{http://www.w3.org/2000/svg}text"
 DETOUR = (0, 1, 5, 4, 2)
 

@@ -7,7 +7,7 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from momlint.simulation.steps import BrokerFault, Publish, ScriptNames, StatusStep, Subscribe, Wait, read_script
-from tests.budget import examples
+from tests.support.budget import examples
 
 NAMES = ScriptNames(["reader", "writer"], ["b1", "b2"])
 

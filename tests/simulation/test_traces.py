@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from dataclasses import replace
-from pathlib import Path
 from random import Random
 
 import pytest
@@ -20,13 +19,14 @@ from momlint.simulation.designs import Costs, SimulatedDesign
 from momlint.simulation.running import DeliverySimulation
 from momlint.simulation.steps import Publish, Step, Subscribe, Wait
 from momlint.simulation.wire import event_key
+from tests.analysers.sites.failover_worlds import world_of
+from tests.analysers.sites.reading import findings_of
 from tests.simulation.designs import setting
 from tests.simulation.random_failures import run_with_failures, seen_in, unsettled
 from tests.simulation.trace_driver import follow
-from tests.sites.reading import findings_of
-from tests.sites.test_takeovers import world_of
+from tests.support.paths import TESTS
 
-RULES = Path(__file__).parents[1] / "rules"
+RULES = TESTS / "rules"
 #: Timings in which only the hops between sites take time.
 INSTANT = Costs(client=0.0, handle=0.0, send=0.0, replicate=0.0, pause=0.0, jitter=0.0)
 #: The numbers of random designs in the slow and fast tests, and of runs per design.

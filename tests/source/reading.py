@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from momlint.findings import Problem, Span
 from momlint.source import MappingNode, Node, ScalarNode, SequenceNode, Source, read_source
+from momlint.source.decoding import Text
+from momlint.source.values import PackagingFile, Scalar
 
 
 def read(text: str | bytes) -> Source:
@@ -55,3 +57,7 @@ def plain(node: Node) -> object:
     if isinstance(node, SequenceNode):
         return [plain(item) for item in node.items]
     return [(entry.key.text, plain(entry.value)) for entry in node.entries]
+
+
+def whole(text):
+    return Scalar(text, PackagingFile("a.json", Text(text), "."), 0, len(text), text)

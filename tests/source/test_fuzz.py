@@ -9,8 +9,8 @@ from hypothesis import strategies as st
 
 from momlint.findings import Span
 from momlint.source import MappingNode, Node, ReadingLimits, ScalarNode, SequenceNode, Source, read_source
-from tests.budget import examples
 from tests.source.emitting import generate
+from tests.support.budget import examples
 
 LIMITS = ReadingLimits(alias_nodes=20_000, merged_entries=20_000)
 

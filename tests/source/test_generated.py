@@ -11,9 +11,9 @@ from hypothesis import strategies as st
 from ruamel.yaml import YAML
 
 from momlint.source import MappingNode, Node, ScalarNode, SequenceNode
-from tests.budget import examples
 from tests.source.emitting import Written, generate
 from tests.source.reading import plain, read
+from tests.support.budget import examples
 
 
 def compare(node: Node, written: Written) -> None:

@@ -9,7 +9,7 @@ from hypothesis import strategies as st
 
 from momlint.findings import Position, Span
 from momlint.source import ScalarNode, inside, read_source
-from tests.budget import examples
+from tests.support.budget import examples
 
 
 def scalar(text: str) -> tuple[ScalarNode, list[str]]:

@@ -5,14 +5,10 @@ import random
 
 import pytest
 
-from momlint.source.decoding import Text
 from momlint.source.json_values import parse_json
 from momlint.source.value_parsing import parse
-from momlint.source.values import InterpolationEdit, Invalid, PackagingFile, Scalar, Table
-
-
-def whole(text):
-    return Scalar(text, PackagingFile("a.json", Text(text), "."), 0, len(text), text)
+from momlint.source.values import InterpolationEdit, Invalid, Table
+from tests.source.reading import whole
 
 
 def written(scalar):

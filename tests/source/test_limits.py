@@ -6,7 +6,7 @@ import pytest
 
 from momlint.source import ReadingLimits, read_source
 from tests.source.reading import at, read
-from tests.timing import work_seconds
+from tests.support.timing import work_seconds
 
 
 def bomb(width: int, height: int) -> str:

@@ -15,7 +15,7 @@ from urllib.parse import parse_qs, urlsplit
 
 import pytest
 
-from tests.timing import HANG_SECONDS
+from tests.support.timing import HANG_SECONDS
 
 
 class Studio(NamedTuple):

@@ -9,13 +9,12 @@ from typing import Any
 import pytest
 
 from tests.studio import serving
+from tests.support.paths import CHECKOUT
 from tests.view import topologies
-from tests.view.browsers import Browser, needed, open_browser
-from tests.view.test_browser import choose, find, links, text, until
+from tests.view.browsers import Browser, choose, find, links, needed, open_browser, text, until
 
 pytestmark = pytest.mark.slow
 
-ROOT = Path(__file__).parents[2]
 LINE = """\
 # Three in a row.
 momlint: 1
@@ -345,7 +344,7 @@ def test_the_text_is_edited_and_findings_follow(browser: Browser, file: Path) ->
 
 def test_a_simulated_failure_selects_its_colour(browser: Browser, file: Path) -> None:
     find(browser, "#text summary")[0].click()
-    triangle = (ROOT / "examples" / "triangle" / "topology.yaml").read_text()
+    triangle = (CHECKOUT / "examples" / "triangle" / "topology.yaml").read_text()
     browser.execute_script(
         "const area = document.getElementById('text-area'); area.value = arguments[0];"
         "area.dispatchEvent(new Event('input', {bubbles: true}))",

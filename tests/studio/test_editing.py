@@ -11,6 +11,7 @@ from momlint.base.access import Access
 from momlint.inputs.opening import open_bytes
 from momlint.source.patching import Unpatchable
 from momlint.studio.editing import Editing
+from tests.studio.editing import edited
 
 BLOCK = """\
 # The plant.
@@ -33,14 +34,6 @@ topics:
       - c
 """
 FLOW = "momlint: 1\nbrokers: {a: , b: }\nlinks: [{between: [a, b]}]\n"
-
-
-def edited(text: str, change: Callable[[Editing], None]) -> str:
-    (loaded,) = open_bytes(text.encode(), "x.yaml", Access(None)).topologies
-    editing = Editing(loaded, lambda _: text.encode())
-    change(editing)
-    (data,) = editing.made().values()
-    return data.decode()
 
 
 def test_a_broker_is_appended() -> None:

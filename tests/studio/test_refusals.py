@@ -13,7 +13,7 @@ from typing import Any
 import pytest
 
 from tests.studio.serving import Studio, needed, studio
-from tests.timing import HANG_SECONDS
+from tests.support.timing import HANG_SECONDS
 
 pytestmark = pytest.mark.slow
 

@@ -14,7 +14,7 @@ import yaml
 from momlint.base.access import Access
 from momlint.inputs.opening import open_bytes
 from momlint.studio.editing import Editing
-from tests.budget import examples
+from tests.support.budget import examples
 
 ROUTED = """\
 momlint: 1

@@ -11,8 +11,9 @@ import pytest
 from momlint.lint import Options
 from momlint.studio.requests import RequestRefused
 from momlint.studio.session import StudioSession
+from tests.support.paths import CHECKOUT
 
-TRIANGLE = (Path(__file__).parents[2] / "examples" / "triangle" / "topology.yaml").read_text()
+TRIANGLE = (CHECKOUT / "examples" / "triangle" / "topology.yaml").read_text()
 LINE = """\
 # Three in a row.
 momlint: 1

@@ -11,8 +11,8 @@ import pytest
 
 from momlint.source.patching import Unpatchable
 from momlint.studio.editing import Editing
-from tests.budget import ALL
-from tests.studio.test_editing import edited
+from tests.studio.editing import edited
+from tests.support.budget import ALL
 from tests.topology.forms import FORMS, Data, as_yaml, long_form
 from tests.topology.marks import load_one
 

@@ -8,7 +8,7 @@ from typing import Any
 
 import yaml
 
-from tests.contract.generator import random_topology
+from tests.analysers.routed.contract.generator import random_topology
 
 ROLES = {"publishers": "publishes", "subscribers": "subscribes"}
 Data = dict[str, Any]

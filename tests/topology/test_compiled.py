@@ -15,8 +15,8 @@ from momlint.topology import compiling, language
 from momlint.topology.compiling import compiled_schema
 from momlint.topology.language import release
 from momlint.topology.model import TopologyFile
+from tests.topology.full_example import EXAMPLE_YAML
 from tests.topology.marks import load_one
-from tests.topology.test_schema import EXAMPLE_YAML
 
 WRONG = EXAMPLE_YAML.replace("max_hops: 3", "max_hop: 3").replace("cost: 1,", "cost: 0,").replace("[1--2]", "none")
 

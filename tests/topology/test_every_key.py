@@ -14,7 +14,7 @@ import yaml
 from pydantic import BaseModel
 
 from momlint.topology.model import TopologyFile
-from tests.inputs.support import check, mosquitto, run, verdict, write
+from tests.support.repositories import check, mosquitto, run, verdict, write
 
 
 def router(name: str, peer: str | None) -> str:
@@ -227,7 +227,7 @@ CASES = {
     "delivery": f"{SITES}, {CLIENTS}, <<{DELIVERY}>>",
     "simulation": TOPIC + ", <<simulation: {traffic: [{topic: t/x, packet_bits: 8, interval: 1}]}>>",
 }
-#: These keys need a deployment with clients, which tests/requirements/test_client_hops.py provides.
+#: These keys need a deployment with clients, which tests/analysers/bridged/requirements/test_client_hops.py provides.
 CLIENT_KEYS = {
     "topics.publishers.client",
     "topics.publishers.broker",
@@ -237,7 +237,7 @@ CLIENT_KEYS = {
 #: These keys need a base revision, which tests/effects/test_rules.py provides.
 CHANGE_KEYS = {"changes", "changes.discard"}
 #: The keys inside these sections belong to models that never read brokers or links, so the kind of input can affect
-#: only the section as a whole. tests/clients, tests/sites and tests/simulation check what each key does.
+#: only the section as a whole. tests/analysers and tests/simulation check what each key does.
 INNER_KEYS = {
     "pubsub": "messages messages.topic messages.retained broker broker.workers broker.list broker.notify "
     "broker.on_error broker.qos broker.session clients clients.start clients.count clients.offline clients.crash "

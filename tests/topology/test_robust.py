@@ -11,8 +11,8 @@ from hypothesis import strategies as st
 
 from momlint.source import read_source
 from momlint.topology import LoadedTopology, load_source
-from tests.budget import examples
-from tests.topology.test_schema import EXAMPLE, EXAMPLE_YAML
+from tests.support.budget import examples
+from tests.topology.full_example import EXAMPLE, EXAMPLE_YAML
 
 KNOWN = [
     "momlint", "name", "brokers", "links", "topics", "routing", "failures", "specs", "include", "between", "from", "to",

@@ -8,8 +8,8 @@ from pathlib import Path
 import pytest
 
 from momlint.lint import Options, lint_bytes, merge
-from tests.budget import ALL
-from tests.inputs.support import check, mosquitto, run, verdict, write
+from tests.support.budget import ALL
+from tests.support.repositories import check, mosquitto, run, verdict, write
 from tests.topology.forms import FORMS, as_yaml, long_form
 from tests.topology.marks import expect, load_one
 

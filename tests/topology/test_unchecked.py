@@ -10,7 +10,7 @@ from momlint.cli.information.schema import schema_of
 from momlint.lint import Options, lint_bytes
 from momlint.lsp.completing import DeclaredNames, offers
 from momlint.products.registry import PRODUCTS
-from tests.inputs.support import mosquitto, run, write
+from tests.support.repositories import mosquitto, run, write
 
 BRIDGED = "momlint: 1\nbrokers: {a: , b: }\nrouting: {protocol: relay}\nlinks: [{from: a, to: b}]\n"
 MANIFEST = "momlint: 1\nbrokers: {a: {config: a.conf}, b: {config: b.conf}}\n"

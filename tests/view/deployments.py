@@ -10,9 +10,10 @@ from momlint.run.arguments import Arguments
 from momlint.run.checking import Run
 from momlint.view.gathering import PageContent, gather
 from tests.cli.client_deployments import PLANT, SHOP
-from tests.cli.test_changed import write_files
+from tests.run.changed_files import write_files
+from tests.support.paths import CHECKOUT, TESTS
 
-EXAMPLES = Path(__file__).parents[2] / "examples"
+EXAMPLES = CHECKOUT / "examples"
 TAKEOVER = "takeover: {hub-a: hub-b}"
 SECRET = "hunter2-secret"
 
@@ -26,7 +27,7 @@ def gathered(folder: Path, files: dict[str, str]) -> PageContent:
 
 def journey(name: str, *edits: tuple[str, str, str]) -> dict[str, str]:
     """Return the files of a repository in ``tests/journeys``. Each edit is a file, a pattern and its replacement."""
-    root = Path(__file__).parents[1] / "journeys" / name
+    root = TESTS / "journeys" / name
     paths = (path for path in root.rglob("*") if path.is_file())
     names = (path.relative_to(root).as_posix() for path in paths)
     files = {file: (root / file).read_text(encoding="utf-8") for file in names if not file.startswith(".")}

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import copy
 import random
-from typing import Any
 
 import pytest
 import yaml
@@ -12,10 +11,9 @@ import yaml
 from momlint.lint import Options
 from momlint.view.form import Picture
 from momlint.view.gathering import PageOptions, SimulatedFailure, gather
-from tests.bridged.brute import matches, published, random_filter, random_overlay, random_topic
-from tests.budget import ALL
-
-Topology = dict[str, Any]
+from tests.analysers.bridged.brute import matches, published
+from tests.support.budget import ALL
+from tests.view.random_bridges import Topology, random_topology
 
 
 def drawn(text: str, links: tuple[str, ...] = (), brokers: tuple[str, ...] = ()) -> Picture:
@@ -102,24 +100,6 @@ def test_without_subscriptions_losses_are_shown_per_pair() -> None:
 
 
 # -- random topologies -------------------------------------------------------------------------------------------------
-
-
-def random_topology(rng: random.Random) -> Topology:
-    """Generate a bridged topology with random topics and subscriptions. Some links have an alternative end."""
-    topology: Topology = yaml.safe_load(random_overlay(rng))
-    names, syntax = list(topology["brokers"]), topology["routing"].get("syntax", "mqtt")
-    topology["topics"] = {}
-    for _ in range(rng.randint(1, 4)):
-        publishers, subscribers = (rng.sample(names, rng.randint(low, 2)) for low in (1, 0))
-        topology["topics"][random_topic(rng, syntax)] = {"publishers": publishers, "subscribers": subscribers}
-    some = range(rng.randint(0, 4))
-    topology["subscriptions"] = [{"at": rng.choice(names), "filter": random_filter(rng, syntax)} for _ in some]
-    for link in topology["links"]:
-        ends = link.get("between") or [link["from"], link["to"]]
-        others = [name for name in names if name not in ends]
-        if others and rng.random() < 0.5:
-            link["alternatives"] = {rng.choice(ends): rng.sample(others, rng.randint(1, len(others)))}
-    return topology
 
 
 def without(topology: Topology, links: set[str], brokers: set[str]) -> Topology:

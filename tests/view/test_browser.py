@@ -2,24 +2,20 @@
 
 from __future__ import annotations
 
-import contextlib
 import random
-import time
 from collections.abc import Callable, Iterator
 from pathlib import Path
-from typing import Any
 
 import pytest
 
 from momlint.lint import Options
 from momlint.view.gathering import gather
 from momlint.view.page import page
-from tests.timing import HANG_SECONDS
-from tests.view.browsers import Browser, needed, open_browser
+from tests.support.paths import CHECKOUT
+from tests.view.browsers import Browser, choose, find, links, needed, open_browser, text, until
 
 pytestmark = pytest.mark.slow
 
-ROOT = Path(__file__).parents[2]
 Open = Callable[..., Browser]
 
 
@@ -37,7 +33,7 @@ def show(browser: Browser, tmp_path: Path) -> Iterator[Open]:
 
     def opened(*files: str | Path, sections: tuple[str, ...] = ()) -> Browser:
         options = Options(engine="graph", sections=sections)
-        gathered = gather([str(ROOT / "examples" / file) for file in files], options)
+        gathered = gather([str(CHECKOUT / "examples" / file) for file in files], options)
         file = tmp_path / "report.html"
         file.write_text(page(gathered, gathered.pictures[0].name), encoding="utf-8")
         browser.get(file.as_uri())
@@ -45,37 +41,6 @@ def show(browser: Browser, tmp_path: Path) -> Iterator[Open]:
 
     yield opened
     assert browser.get_log("browser") == []
-
-
-def find(browser: Browser, selector: str) -> list[Any]:
-    return browser.find_elements("css selector", selector)
-
-
-def text(browser: Browser, selector: str) -> str:
-    return " ".join(element.text for element in find(browser, selector))
-
-
-def until(condition: Callable[[], object]) -> None:
-    """Wait for a condition, and retry if an element becomes stale. Raise `TimeoutError` if it never holds."""
-    from selenium.common.exceptions import StaleElementReferenceException
-
-    end = time.monotonic() + HANG_SECONDS
-    while time.monotonic() < end:
-        with contextlib.suppress(StaleElementReferenceException):
-            if condition():
-                return
-        time.sleep(0.05)
-    raise TimeoutError
-
-
-def links(browser: Browser, kind: str) -> set[int]:
-    return {int(cable.get_attribute("data-link")) for cable in find(browser, f".cable.{kind}")}
-
-
-def choose(browser: Browser, select: str, words: str) -> None:
-    from selenium.webdriver.support.ui import Select
-
-    Select(find(browser, f"#{select}")[0]).select_by_visible_text(words)
 
 
 def press(browser: Browser, selector: str, *keys: str) -> None:

@@ -16,7 +16,7 @@ from momlint.source.clients import ClientHop
 from momlint.view.gathering import PageContent, gather
 from momlint.view.page import page, svg
 from tests.cli.client_deployments import PARCELS, PLANT, acl, kafka, kafka_client, user
-from tests.cli.test_changed import write_files
+from tests.run.changed_files import write_files
 from tests.view.browsers import needed, open_browser
 from tests.view.pages import Page
 

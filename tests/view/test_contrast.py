@@ -3,11 +3,12 @@
 from __future__ import annotations
 
 import re
-from pathlib import Path
 
 import pytest
 
-STYLES = (Path(__file__).parents[2] / "templates" / "view.css").read_text()
+from tests.support.paths import CHECKOUT
+
+STYLES = (CHECKOUT / "templates" / "view.css").read_text()
 TEXT = [
     *(("ink", background) for background in ("paper", "sheet", "broker", "on", "mark", "ok", "moved", "cut", "many")),
     *(("ink", background) for background in ("note-soft", "error-soft")),

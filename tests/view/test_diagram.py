@@ -12,10 +12,11 @@ from momlint.lint import Options
 from momlint.view.form import Picture
 from momlint.view.gathering import gather
 from momlint.view.page import data_of, page, svg
+from tests.support.paths import CHECKOUT
 from tests.view.topologies import bridge, mosquitto, ring
 
 OPTIONS = Options(engine="graph")
-EXAMPLES = Path(__file__).parents[2] / "examples"
+EXAMPLES = CHECKOUT / "examples"
 
 
 def test_a_loop_marks_the_parallel_bridge_that_carries_it(tmp_path: Path) -> None:

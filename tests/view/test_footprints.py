@@ -8,7 +8,7 @@ import pytest
 from momlint.lint import Options
 from momlint.view import bridged, footprints
 from momlint.view.gathering import PageOptions, SimulatedFailure, gather
-from tests.budget import one_in
+from tests.support.budget import one_in
 
 FILTERS = [{"filter": "a/#"}, {"filter": "a/+/x"}, {"filter": "b/#"}, {"filter": "a/#", "strip": "a/", "add": "b/"}]
 FILTERS += [{"filter": "b/#", "add": "c/"}, {"filter": "#"}]

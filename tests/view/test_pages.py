@@ -19,10 +19,10 @@ from momlint.base.escaping import printable
 from momlint.lint import Options
 from momlint.view.gathering import gather
 from momlint.view.page import data_of, in_script, page, svg
+from tests.support.paths import CHECKOUT
 from tests.view.pages import Page
 
-ROOT = Path(__file__).parents[2]
-EXAMPLES = ROOT / "examples"
+EXAMPLES = CHECKOUT / "examples"
 EVIL = "</script><img src=x onerror=alert(1)>&\"'`\u2028"
 
 
@@ -204,9 +204,9 @@ def test_the_diagram_in_the_docs_is_current() -> None:
     (picture,) = gathered.pictures
     (pair,) = [candidate for candidate in picture.pairs if (candidate.tail, candidate.head) == (0, 1)]
     drawn = svg(picture, 1, picture.ways[pair.others[1].ways[0]])
-    assert drawn == (ROOT / "docs" / "images" / "view-triangle.svg").read_text(encoding="utf-8")
+    assert drawn == (CHECKOUT / "docs" / "images" / "view-triangle.svg").read_text(encoding="utf-8")
 
 
 def test_the_diagram_in_the_readme_is_current() -> None:
     (picture,) = gather([str(EXAMPLES / "requirements" / "topology.yaml")], Options(engine="graph")).pictures
-    assert svg(picture) == (ROOT / "docs" / "images" / "view-requirements.svg").read_text(encoding="utf-8")
+    assert svg(picture) == (CHECKOUT / "docs" / "images" / "view-requirements.svg").read_text(encoding="utf-8")

@@ -13,8 +13,7 @@ from paho.mqtt.client import topic_matches_sub
 from momlint.lint import Options
 from momlint.view.gathering import gather
 from momlint.view.page import page
-from tests.view.browsers import Browser, needed, open_browser
-from tests.view.test_browser import choose, find, links, text
+from tests.view.browsers import Browser, choose, find, links, needed, open_browser, text
 from tests.view.topologies import mesh, ring
 
 pytestmark = pytest.mark.slow

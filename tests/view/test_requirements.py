@@ -15,9 +15,9 @@ from momlint.view import scenarios
 from momlint.view.form import Picture
 from momlint.view.gathering import gather
 from momlint.view.page import svg
-from tests.budget import ALL
+from tests.support.budget import ALL
 from tests.view.deployments import TAKEOVER, fleet, gathered
-from tests.view.test_bridged_failures import random_topology
+from tests.view.random_bridges import random_topology
 
 RELAY = """\
 momlint: 1

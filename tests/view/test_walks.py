@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import random
-from pathlib import Path
 
 import pytest
 
@@ -16,10 +15,10 @@ from momlint.topology.load import LoadedTopology
 from momlint.view import routed
 from momlint.view.form import DrawnPath, DrawOptions, PairDelivery, Picture, SourceLocations
 from momlint.view.gathering import gather
-from tests.budget import examples
-from tests.oracles import Oracle
+from tests.support.budget import examples
+from tests.support.oracles import Oracle
+from tests.support.paths import CHECKOUT
 
-ROOT = Path(__file__).parents[2]
 EXAMPLES = [
     "triangle/topology.yaml",
     "six-brokers/misrouted.yaml",
@@ -30,7 +29,7 @@ EXAMPLES = [
 
 
 def _drawn(name: str) -> Picture:
-    return gather([str(ROOT / "examples" / name)], Options(engine="graph")).pictures[0]
+    return gather([str(CHECKOUT / "examples" / name)], Options(engine="graph")).pictures[0]
 
 
 def _says(picture: Picture, tail: str, head: str, state: int) -> tuple[str, list[str]]:
@@ -60,11 +59,11 @@ def test_the_triangle_has_the_expected_paths() -> None:
 
 
 def test_each_hop_has_its_line() -> None:
-    gathered = gather([str(ROOT / "examples" / "triangle" / "topology.yaml")], Options(engine="graph"))
+    gathered = gather([str(CHECKOUT / "examples" / "triangle" / "topology.yaml")], Options(engine="graph"))
     picture = gathered.pictures[0]
     (pair,) = [candidate for candidate in picture.pairs if (candidate.tail, candidate.head) == (0, 1)]
     way = picture.ways[pair.others[1].ways[0]]
-    text = (ROOT / "examples" / "triangle" / "topology.yaml").read_text().splitlines()
+    text = (CHECKOUT / "examples" / "triangle" / "topology.yaml").read_text().splitlines()
     lines = [text[gathered.places.spots[at][1] - 1].strip() for at in way.lines]
     assert lines == ["- {to: 2, via: 3, colours: [2]}", "- {to: 2, via: 2, colours: [1, 2, 3]}"]
     assert [picture.links[cable].id for cable in way.cables] == ["1--3", "fibre-a"]
@@ -224,7 +223,7 @@ def test_tracing_one_scenario_agrees_with_tracing_all() -> None:
 
 @pytest.mark.parametrize("name", EXAMPLES)
 def test_examples_agree_with_the_oracle(name: str) -> None:
-    file = ROOT / "examples" / name
+    file = CHECKOUT / "examples" / name
     for loaded in open_bytes(file.read_bytes(), str(file), Access(None), complete).topologies:
         _hold(loaded)
 

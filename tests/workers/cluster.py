@@ -14,7 +14,7 @@ from typing import Self
 
 import pyspark
 
-from tests.timing import HANG_SECONDS
+from tests.support.timing import HANG_SECONDS
 from tests.workers.processes import children, descendants
 
 _HOME = os.path.dirname(pyspark.__file__)

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import os
 from collections.abc import Iterator
-from pathlib import Path
 from typing import TYPE_CHECKING
 
 import pytest
@@ -12,14 +11,13 @@ import pytest
 from momlint.base.errors import UsageError
 from momlint.workers import ShardLimits
 from momlint.workers.session import check_requirements
-from tests.cli.conftest import run
+from tests.support.paths import CHECKOUT
 
 if TYPE_CHECKING:
     from momlint.workers.spark import OnSpark
 
-__all__ = ["needs_spark", "run", "spark", "spark_notes"]
 
-ROOT = str(Path(__file__).resolve().parents[2])
+ROOT = str(CHECKOUT)
 
 
 @pytest.fixture(scope="session")

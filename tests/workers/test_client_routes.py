@@ -10,9 +10,9 @@ from momlint.lint import Options, lint_files
 from momlint.workers.check import check_files
 from momlint.workers.topics import CheckColours
 from momlint.workers.work import Runner
+from tests.analysers.bridged.requirements.applications import Project
 from tests.inputs.packagings.workloads import PRODUCTS, compose
-from tests.inputs.support import write
-from tests.requirements.applications import Project
+from tests.support.repositories import write
 from tests.workers.gated import Watching
 from tests.workers.reports import rendered
 

@@ -20,8 +20,8 @@ import pytest
 from momlint.lint import Options, lint_files
 from momlint.workers import ShardLimits, check_files
 from momlint.workers.tables import CheckBlocks
-from tests.timing import HANG_SECONDS, scaled
-from tests.workers.conftest import ROOT
+from tests.support.paths import CHECKOUT
+from tests.support.timing import HANG_SECONDS, scaled
 from tests.workers.gated import Watching
 from tests.workers.hanging import HANGING, hanging_site
 from tests.workers.processes import INTERRUPTIBLE, descendants
@@ -64,7 +64,7 @@ def command(*options: str) -> list[str]:
 
 
 def check(folder: Path, *options: str, **environment: str) -> subprocess.CompletedProcess[str]:
-    root = str(Path(__file__).parents[2])
+    root = str(CHECKOUT)
     environment = {**os.environ, "PYTHONPATH": root, **environment}
     ran = subprocess.run(
         command(*options),
@@ -127,7 +127,7 @@ def test_remote_tables_start_spark_on_demand(cluster: Cluster, tmp_path: Path) -
 def check_on_spark(file: Path, master: str, gate: Path) -> dict[str, str]:
     from momlint.workers.spark import OnSpark
 
-    with OnSpark(master, ShardLimits(), conf={"spark.executorEnv.PYTHONPATH": ROOT}) as spark:
+    with OnSpark(master, ShardLimits(), conf={"spark.executorEnv.PYTHONPATH": str(CHECKOUT)}) as spark:
         runner = Watching(spark, CheckBlocks, gate)
         report = check_files([str(file)], Options(), runner, least=0)
     (job,) = (job for job in runner.jobs if isinstance(job, CheckBlocks))
@@ -192,7 +192,7 @@ def test_an_interrupt_leaves_nothing_running(cluster: Cluster, tmp_path: Path) -
         stderr=subprocess.PIPE,
         text=True,
         start_new_session=True,
-        env={**os.environ, "PYTHONPATH": str(Path(__file__).parents[2])},
+        env={**os.environ, "PYTHONPATH": str(CHECKOUT)},
     )
     until = time.monotonic() + HANG_SECONDS
     while not shards_are_running(cluster) and time.monotonic() < until:
@@ -227,7 +227,7 @@ def test_workers_use_the_interpreter_from_an_archive(cluster: Cluster, many: Pat
     )
     environment = {
         **os.environ,
-        "PYTHONPATH": str(Path(__file__).parents[2]),
+        "PYTHONPATH": str(CHECKOUT),
         "PYSPARK_PYTHON": "./environment/bin/python",
         "PYSPARK_DRIVER_PYTHON": sys.executable,
     }
@@ -311,7 +311,7 @@ def test_a_cluster_without_workers_is_reported(needs_spark: None, tmp_path: Path
             capture_output=True,
             text=True,
             timeout=HANG_SECONDS,
-            env={**os.environ, "PYTHONPATH": str(Path(__file__).parents[2])},
+            env={**os.environ, "PYTHONPATH": str(CHECKOUT)},
             check=False,
         )
     assert "gave no executor within 5 s" in ran.stdout, ran.stderr

@@ -11,9 +11,10 @@ from pathlib import Path
 
 import pytest
 
-from tests.cli.conftest import Run
 from tests.cli.topologies import GOOD
-from tests.timing import HANG_SECONDS, scaled
+from tests.support.commands import Run
+from tests.support.paths import CHECKOUT
+from tests.support.timing import HANG_SECONDS, scaled
 from tests.workers.hanging import HANGING, hanging_site
 from tests.workers.topologies import write_many
 
@@ -78,7 +79,7 @@ def test_a_pool_loads_no_spark(many: Path) -> None:
         "main(['check', '.', '-f', 'json', '--runner', 'process'])\n"
         "assert not {'pyspark', 'pandas', 'pyarrow'} & set(sys.modules), sorted(sys.modules)\n"
     )
-    environment = {**os.environ, "PYTHONPATH": str(Path(__file__).parents[2])}
+    environment = {**os.environ, "PYTHONPATH": str(CHECKOUT)}
     subprocess.run([sys.executable, "-c", script], check=True, capture_output=True, env=environment)
 
 
@@ -115,7 +116,7 @@ def test_an_interrupt_of_the_pool_leaves_nothing_running(tmp_path: Path) -> None
     from tests.workers.processes import INTERRUPTIBLE, descendants, is_running
 
     (tmp_path / HANGING).write_text(GOOD)
-    path = os.pathsep.join([hanging_site(tmp_path), str(Path(__file__).parents[2])])
+    path = os.pathsep.join([hanging_site(tmp_path), str(CHECKOUT)])
     process = subprocess.Popen(
         [sys.executable, "-c", INTERRUPTIBLE, "check", ".", "--runner", "process", "--jobs", "2"],
         cwd=tmp_path,

@@ -13,9 +13,10 @@ from momlint.lint import Options
 from momlint.workers import Processes, Serial, ShardLimits
 from momlint.workers.check import check_units
 from momlint.workers.work import Runner
+from tests.support.paths import TESTS
 
 pytestmark = pytest.mark.slow
-CASES = Path(__file__).parents[1] / "stores" / "domain_cases"
+CASES = TESTS / "analysers" / "stores" / "domain_cases"
 LIMITS = ShardLimits(seconds=600.0, memory=4 << 30)
 
 

@@ -12,7 +12,8 @@ from pathlib import Path
 
 import pytest
 
-from tests.timing import HANG_SECONDS
+from tests.support.paths import CHECKOUT
+from tests.support.timing import HANG_SECONDS
 from tests.workers.hanging import HANGING, hanging_site
 from tests.workers.processes import INTERRUPTIBLE, children, descendants, is_running
 
@@ -27,7 +28,7 @@ def check(folder: Path, *options: str, **environment: str) -> subprocess.Complet
         capture_output=True,
         text=True,
         timeout=HANG_SECONDS,
-        env={**os.environ, "PYTHONPATH": str(Path(__file__).parents[2]), **environment},
+        env={**os.environ, "PYTHONPATH": str(CHECKOUT), **environment},
         check=False,
     )
 
@@ -82,7 +83,7 @@ def test_a_signal_leaves_no_processes_or_files(
         process = subprocess.Popen(
             [sys.executable, "-c", INTERRUPTIBLE, "check", HANGING, "--runner", "spark", *options],
             cwd=tmp_path,
-            env={**os.environ, "PYTHONPATH": str(Path(__file__).parents[2]), "TMPDIR": str(temporary)},
+            env={**os.environ, "PYTHONPATH": str(CHECKOUT), "TMPDIR": str(temporary)},
             stdout=said,
             stderr=said,
             start_new_session=True,

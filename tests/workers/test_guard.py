@@ -19,7 +19,7 @@ from momlint.base.process_limit import POLL_SECONDS, ProcessLimit
 from momlint.workers import child
 from momlint.workers.frames import read_frame, write_frame
 from momlint.workers.guard import ChildSupervisor, ShardLimits
-from tests.timing import HANG_SECONDS, scaled
+from tests.support.timing import HANG_SECONDS, scaled
 from tests.workers.processes import is_running
 from tests.workers.works import ScriptedWork, UnitResult, Unreadable
 
@@ -86,7 +86,7 @@ def test_a_crash_affects_only_its_own_unit(order: str, reason: str) -> None:
 @pytest.mark.skipif(sys.platform != "linux", reason="reads /proc")
 def test_a_process_limit_counts_cpu_time() -> None:
     """The child needs 0.6 s of elapsed time, but uses the CPU for only a part of it."""
-    program = "import time\nfrom tests.timing import use_cpu\nprint(flush=True)\ninput()\n"
+    program = "import time\nfrom tests.support.timing import use_cpu\nprint(flush=True)\ninput()\n"
     program += "for _ in range(10): use_cpu(0.02); time.sleep(0.04)\nprint(flush=True)\ninput()\nuse_cpu(1e6)"
     command = [sys.executable, "-c", program]
     with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, bufsize=0) as process:

@@ -16,7 +16,8 @@ from momlint.inputs.units import units_of
 from momlint.lint import Options
 from momlint.workers.inventory import check_output, tables_of, write_inventory
 from momlint.workers.inventory_rows import TABLES
-from tests.inputs.support import write
+from tests.support.paths import CHECKOUT
+from tests.support.repositories import write
 from tests.workers.topologies import write_many
 
 if TYPE_CHECKING:
@@ -143,7 +144,7 @@ def test_the_queries_in_the_documentation(spark: OnSpark, topology: str, tmp_pat
     session = spark.session.spark
     for table in TABLES:
         session.read.parquet(f"{out}/{table}").createOrReplaceTempView(table)
-    text = (Path(__file__).parents[2] / "docs" / "guides" / "check-large-inputs.md").read_text()
+    text = (CHECKOUT / "docs" / "guides" / "check-large-inputs.md").read_text()
     queries = re.findall(r"```sql\n(.*?)```", text, re.DOTALL)
     found = [[tuple(row) for row in session.sql(query).collect()] for query in queries]
     assert found == [

@@ -11,6 +11,7 @@ import pytest
 
 from momlint.products.registry import PRODUCTS
 from momlint.workers.package import write_archive
+from tests.support.paths import CHECKOUT
 
 
 @pytest.mark.slow
@@ -34,7 +35,7 @@ def test_the_archive_is_a_complete_installation(tmp_path: Path) -> None:
     ran = subprocess.run(
         [sys.executable, "-P", "-c", program], cwd=tmp_path, capture_output=True, text=True, check=True
     )
-    rules = len(list((Path(__file__).parents[2] / "rules").rglob("*.yaml")))
+    rules = len(list((CHECKOUT / "rules").rglob("*.yaml")))
     assert ran.stdout.split() == [str(rules), "MOM104"]
 
 

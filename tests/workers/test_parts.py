@@ -24,7 +24,7 @@ from momlint.topology.takeover import FailoverTargets
 from momlint.workers import Processes, Serial, ShardLimits, check_files
 from momlint.workers.parts import blocks_of_pairs
 from momlint.workers.spread import Parts
-from tests.strategies import any_overlays
+from tests.support.strategies import any_overlays
 from tests.workers.reports import rendered
 from tests.workers.topologies import large_topology
 

@@ -18,7 +18,7 @@ from momlint.topology.resolved import Topology
 from momlint.workers import Processes, Serial, ShardLimits
 from momlint.workers.planning import plan_into
 from momlint.workers.work import Runner
-from tests.cli.conftest import Run
+from tests.support.commands import Run
 from tests.workers.topologies import large_topology
 
 

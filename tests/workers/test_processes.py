@@ -10,7 +10,7 @@ from momlint.findings import Report
 from momlint.lint import Options, lint_files
 from momlint.workers import Processes, Serial, ShardLimits, check_files
 from tests.cli.topologies import GOOD
-from tests.timing import scaled
+from tests.support.timing import scaled
 from tests.workers.hanging import HANGING, hanging_site
 from tests.workers.reports import rendered
 from tests.workers.topologies import write_many

@@ -24,13 +24,12 @@ from momlint.workers.files import AttemptLargeFile
 from momlint.workers.reading import ReadFiles
 from momlint.workers.topics import CheckColours
 from momlint.workers.work import UnitFault
-from tests.inputs.support import write
-from tests.secrets.test_evaluated import FIRST, INPUTS, SECOND
+from tests.report.masking.evaluated_inputs import FIRST, INPUTS, SECOND
+from tests.support.paths import CHECKOUT
+from tests.support.repositories import write
 from tests.workers.gated import Watching
 from tests.workers.reports import rendered
-from tests.workers.test_topic_shards import fleet_with_colours
-
-ROOT = Path(__file__).resolve().parents[2]
+from tests.workers.topologies import fleet_with_colours
 
 
 class ThroughArrow:
@@ -54,7 +53,7 @@ def searched(folder) -> tuple[list[str], Options]:
 
 @pytest.mark.slow
 def test_outlines_from_workers_give_the_same_deployments() -> None:
-    files, options = searched(ROOT / "examples")
+    files, options = searched(CHECKOUT / "examples")
     expected, runner = units_of(files, options.workspace()), Watching(ThroughArrow())
     with ReadCache().active():
         read_on_workers(lambda _: runner, 0)

@@ -12,9 +12,9 @@ from pathlib import Path
 import pytest
 
 from momlint.workers import scratch
+from tests.support.paths import CHECKOUT
 
 pytest.importorskip("fcntl")
-ROOT = Path(__file__).parents[2]
 
 
 @pytest.fixture
@@ -34,7 +34,7 @@ def start(temporary: Path) -> tuple[subprocess.Popen[str], Path]:
         stdin=subprocess.PIPE,
         stdout=subprocess.PIPE,
         text=True,
-        env={**os.environ, "PYTHONPATH": str(ROOT), "TMPDIR": str(temporary)},
+        env={**os.environ, "PYTHONPATH": str(CHECKOUT), "TMPDIR": str(temporary)},
     )
     assert process.stdout is not None
     return process, Path(process.stdout.readline().strip())

@@ -11,7 +11,7 @@ import pytest
 from momlint.base.errors import UsageError
 from momlint.workers import session
 from momlint.workers.session import check_requirements, master_url
-from tests.ports import closed_port
+from tests.support.ports import closed_port
 
 
 @pytest.mark.parametrize(

@@ -8,11 +8,12 @@ from pathlib import Path
 
 import pytest
 
-from tests.timing import HANG_SECONDS
+from tests.support.paths import CHECKOUT
+from tests.support.timing import HANG_SECONDS
 
 pytestmark = pytest.mark.slow
 
-EXAMPLES = Path(__file__).parents[2] / "examples"
+EXAMPLES = CHECKOUT / "examples"
 #: 12 and 6 units: both are cut into several shards.
 COMMANDS = {
     "script": ("sites/report/crash.yaml", "--script", "sites/report/crash.txt", "--all", "--runs", "2"),

@@ -16,7 +16,7 @@ from momlint.lint import FileResult, Options, lint_files
 from momlint.workers import ShardLimits, check_files
 from momlint.workers.columns import schema
 from momlint.workers.inventory import write_inventory
-from tests.timing import scaled
+from tests.support.timing import scaled
 from tests.workers.gated import Watching
 from tests.workers.reports import rendered
 from tests.workers.topologies import large_topology, planned, write_many, write_planned

@@ -10,7 +10,7 @@ from momlint.workers.processes import Processes
 from momlint.workers.spread import Parts
 from momlint.workers.topics import CheckTrials
 from momlint.workers.work import Runner
-from tests.stores.networks import Network, cluster, store
+from tests.analysers.stores.networks import Network, cluster, store
 from tests.workers.gated import Watching
 
 pytestmark = pytest.mark.slow

@@ -21,7 +21,7 @@ from momlint.workers import check_files, tables
 from momlint.workers.columns import batch, rows
 from momlint.workers.tables import CheckBlocks, TableLayout, blocks_of
 from momlint.workers.work import UnitFault, Work
-from tests.budget import examples
+from tests.support.budget import examples
 from tests.workers.reports import rendered
 from tests.workers.topologies import write_planned
 

@@ -10,7 +10,6 @@ from typing import TYPE_CHECKING, Any
 import pytest
 
 from bench.bench_topic_shards import write_ring
-from bench.edge_fleets import write_fleet, write_requirements
 from bench.large_estate import write_estate
 from momlint.lint import Options, lint_files
 from momlint.workers import ShardLimits
@@ -21,6 +20,7 @@ from momlint.workers.topics import CheckColours, SearchTopics
 from momlint.workers.work import Runner, UnitFault, Work
 from tests.workers.gated import Watching
 from tests.workers.reports import rendered
+from tests.workers.topologies import fleet_with_colours
 
 if TYPE_CHECKING:
     from momlint.workers.spark import OnSpark
@@ -55,15 +55,6 @@ def test_a_lost_shard_is_undecided(tmp_path: Path) -> None:
     (finding,) = check_files(ring(tmp_path, 1), OPTIONS, Crashing(), least=0).findings
     assert finding.code == "MOM901"
     assert finding.message.endswith("the worker crashed")
-
-
-def fleet_with_colours(folder: Path, shape: str) -> list[str]:
-    """Write edges with standby hubs, and a colour for each hub, for the core and for two edges."""
-    write_fleet(folder / "fleet", 4, shape)
-    file = write_requirements(folder / "needs.mom.yaml", "fleet", 4)
-    colours = (f"    {broker}-down: [{broker}]\n" for broker in ("edge0", "core", "edge1"))
-    file.write_text(file.read_text() + "".join(colours))
-    return [str(file)]
 
 
 def assert_equal_reports(files: list[str], runner: Runner) -> None:

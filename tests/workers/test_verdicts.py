@@ -15,8 +15,8 @@ from momlint.lint import Options
 from momlint.workers import Processes, Serial, ShardLimits
 from momlint.workers.check import check_units
 from momlint.workers.inventory import tables_of
-from tests.inputs.support import write
-from tests.verdicts import MIXED_STATES
+from tests.support.repositories import write
+from tests.support.verdicts import MIXED_STATES
 
 if TYPE_CHECKING:
     from momlint.workers.spark import OnSpark

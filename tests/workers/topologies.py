@@ -6,6 +6,7 @@ import random
 from collections import deque
 from pathlib import Path
 
+from bench.edge_fleets import write_fleet, write_requirements
 from momlint.workers.work import Runner
 
 #: Ten edits that make a topology file invalid.
@@ -199,3 +200,12 @@ def _near(ends: set[tuple[int, int]], at: int) -> list[int]:
 
 def _list(brokers: list[int]) -> str:
     return ", ".join(f"b{i}" for i in brokers)
+
+
+def fleet_with_colours(folder: Path, shape: str) -> list[str]:
+    """Write edges with standby hubs, and a colour for each hub, for the core and for two edges."""
+    write_fleet(folder / "fleet", 4, shape)
+    file = write_requirements(folder / "needs.mom.yaml", "fleet", 4)
+    colours = (f"    {broker}-down: [{broker}]\n" for broker in ("edge0", "core", "edge1"))
+    file.write_text(file.read_text() + "".join(colours))
+    return [str(file)]

@@ -15,8 +15,8 @@ ignoring one cannot hide the other. momlint replays each counterexample with all
 With `after-forwarding`, a broker waits for downstream acknowledgements, because two consecutive crashes could otherwise
 lose an event. Delivery and replication are one step, because subscribers send no acknowledgements.
 
-No setting affects how a site chooses its active broker, so `tests/sites/site_states.py` checks that once: exhaustively
-for three brokers and one failure, and by sampling beyond. Sites converge for these reasons:
+No setting affects how a site chooses its active broker, so `tests/analysers/sites/site_states.py` checks that once:
+exhaustively for three brokers and one failure, and by sampling beyond. Sites converge for these reasons:
 
 - Brokers take over in turn. With fixed priorities, a recovered broker could become active beside another.
 - Reports of a silent broker carry the number of failovers, so stale ones are ignored.

@@ -8,7 +8,7 @@ There are two extensions to NuSMV. Any name may be quoted, and a keyword counts 
 (``loc = A``).
 
 The operator-precedence parser uses an explicit stack, so deep nesting cannot overflow it. Tests compare it with the
-grammar in tests/routed/engines/lark_grammar.py.
+grammar in tests/analysers/routed/engines/lark_grammar.py.
 """
 
 from __future__ import annotations

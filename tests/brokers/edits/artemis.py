@@ -20,7 +20,7 @@ from tests.brokers.edits.artemis_deployments import BASES, BROKERS, TOPIC
 from tests.brokers.edits.artemis_edits import edit
 from tests.brokers.edits.records import Delivery, Deployment, Observation
 from tests.brokers.java import JavaProgram
-from tests.timing import HANG_SECONDS
+from tests.support.timing import HANG_SECONDS
 
 _ADDRESSES = {name: f"127.0.1.{number}" for number, name in enumerate(BROKERS, 1)}
 #: A message is lost if it has not arrived after the brokers were idle for this long.

@@ -15,7 +15,7 @@ from contextlib import ExitStack, contextmanager
 from pathlib import Path
 
 from tests.brokers.edits.compose import Service
-from tests.timing import HANG_SECONDS, scaled
+from tests.support.timing import HANG_SECONDS, scaled
 
 #: The address of a listener that other containers can reach.
 PUBLIC = "127.0.0.1"

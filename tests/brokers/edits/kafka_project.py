@@ -16,8 +16,8 @@ from tests.brokers.edits.kafka_images import ImageRefusalError, Launch, is_kafka
 from tests.brokers.edits.namespaces import Sandbox
 from tests.brokers.edits.unloaded_clock import UnloadedClock
 from tests.brokers.java import java
-from tests.jars import jar_folder
-from tests.timing import HANG_SECONDS
+from tests.support.jars import jar_folder
+from tests.support.timing import HANG_SECONDS
 
 #: A deployment is stuck after this long without progress, on the `UnloadedClock`. Kafka retries about once a second.
 STUCK_SECONDS = 10.0

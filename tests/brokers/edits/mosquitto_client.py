@@ -10,7 +10,7 @@ from paho.mqtt.properties import Properties
 from paho.mqtt.reasoncodes import ReasonCode
 
 from tests.brokers.edits.observation import CLIENT_PASSWORD
-from tests.timing import HANG_SECONDS
+from tests.support.timing import HANG_SECONDS
 
 _CONTROL = b"control"
 

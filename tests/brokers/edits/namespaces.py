@@ -19,7 +19,7 @@ import pytest
 
 from tests.brokers.edits.compose import Service
 from tests.brokers.processes import program
-from tests.timing import HANG_SECONDS
+from tests.support.timing import HANG_SECONDS
 
 _SYSTEM_FOLDERS = ("/usr", "/bin", "/lib", "/lib64")
 _DEVICES = ("/dev/null", "/dev/random", "/dev/urandom")

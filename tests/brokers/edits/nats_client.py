@@ -6,7 +6,7 @@ import json
 import socket
 
 from tests.brokers.edits.observation import CLIENT_PASSWORD
-from tests.timing import HANG_SECONDS
+from tests.support.timing import HANG_SECONDS
 
 
 class NatsClient:

@@ -23,8 +23,8 @@ import yaml
 
 from tests.brokers.processes import program
 from tests.brokers.rabbitmq import programs
-from tests.ports import free_ports
-from tests.timing import HANG_SECONDS
+from tests.support.ports import free_ports
+from tests.support.timing import HANG_SECONDS
 
 #: The text of each file in a container by its absolute path. None stands for an empty folder.
 Files = Mapping[str, str | None]

@@ -14,8 +14,8 @@ from pathlib import Path
 from tests.brokers.edits.namespaces import outer_namespace
 from tests.brokers.mosquitto import installed_version
 from tests.brokers.processes import program
-from tests.jars import class_path, jar_folder
-from tests.timing import HANG_SECONDS
+from tests.support.jars import class_path, jar_folder
+from tests.support.timing import HANG_SECONDS
 
 _HERE = Path(__file__).parent
 

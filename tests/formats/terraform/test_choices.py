@@ -17,8 +17,8 @@ from momlint.formats.terraform.files import ModuleFiles
 from momlint.formats.terraform.modules import Module, ModuleInvocation
 from momlint.formats.terraform.values import Unknown, is_known
 from momlint.inputs.packagings import known_products
-from tests.budget import ALL
-from tests.inputs.support import write
+from tests.support.budget import ALL
+from tests.support.repositories import write
 
 pytestmark = pytest.mark.usefixtures("repository")
 

@@ -14,10 +14,10 @@ from momlint.formats.terraform.files import ModuleFiles
 from momlint.formats.terraform.modules import Module, ModuleInvocation
 from momlint.formats.terraform.values import Unknown
 from momlint.inputs.packagings import known_products
-from tests.budget import ALL
 from tests.formats.terraform.programs import ERROR, MODULE, program
 from tests.formats.terraform.tofu import plan
-from tests.inputs.support import write
+from tests.support.budget import ALL
+from tests.support.repositories import write
 
 BATCH = 200
 

@@ -15,7 +15,7 @@ from momlint.formats.terraform.files import ModuleFiles
 from momlint.formats.terraform.modules import Module, ModuleInvocation
 from momlint.formats.terraform.values import Unknown
 from momlint.inputs.packagings import known_products
-from tests.inputs.support import write
+from tests.support.repositories import write
 
 HERE = Path(__file__).parent
 pytestmark = pytest.mark.usefixtures("repository")

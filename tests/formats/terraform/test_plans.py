@@ -21,9 +21,9 @@ from momlint.formats.terraform.modules import Module, ModuleInvocation
 from momlint.formats.terraform.planned import PlannedModule, declares
 from momlint.formats.terraform.plans import TerraformPlan
 from momlint.inputs.packagings import known_products
-from tests.budget import examples
 from tests.formats.terraform import tofu
-from tests.inputs.support import check, codes, run, verdict, write
+from tests.support.budget import examples
+from tests.support.repositories import check, codes, run, verdict, write
 
 pytestmark = pytest.mark.usefixtures("repository")
 

@@ -12,9 +12,9 @@ from momlint.findings import OWN_FAULT
 from momlint.formats.request_bodies import plain_value
 from momlint.formats.terraform.reading import read
 from momlint.inputs.packagings import known_products
-from tests.budget import examples
 from tests.formats.token_mutation import mutated
-from tests.inputs.support import check, codes, inspect, run, verdict, write
+from tests.support.budget import examples
+from tests.support.repositories import check, codes, inspect, run, verdict, write
 
 pytestmark = pytest.mark.usefixtures("repository")
 

@@ -8,7 +8,7 @@ import pytest
 
 from momlint.report import FORMATS
 from tests.products.applications.reading import variables
-from tests.secrets.deployments import HALVES, PASSWORD
+from tests.report.masking.deployments import HALVES, PASSWORD
 
 pytestmark = pytest.mark.slow
 

@@ -9,9 +9,9 @@ from pathlib import Path
 import pytest
 import yaml
 
-from tests.jars import class_path
 from tests.products.applications.reading import addresses, built_sessions
-from tests.timing import HANG_SECONDS
+from tests.support.jars import class_path
+from tests.support.timing import HANG_SECONDS
 
 RESOURCES = "app/src/main/resources"
 PROFILES = ("docker", "cloud", "prod")

@@ -3,7 +3,7 @@
 from unittest import mock
 
 from momlint.products.aws import network
-from tests.inputs.support import check, write
+from tests.support.repositories import check, write
 
 _RESULTS = {"proved": "admitted", "unchecked": "unchecked", "unknown": "unknown", "faulty": "refused"}
 

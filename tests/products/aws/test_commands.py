@@ -3,17 +3,17 @@
 import json
 import textwrap
 from itertools import permutations
-from pathlib import Path
 
 import pytest
 
 from momlint.lint import Options
 from momlint.view.gathering import gather
-from tests.inputs.support import check, codes, mosquitto, run, verdict, write
 from tests.products.aws.deployments import EVENTS, SNS, Deployment, allow
+from tests.support.paths import CHECKOUT
+from tests.support.repositories import check, codes, mosquitto, run, verdict, write
 
 pytestmark = pytest.mark.usefixtures("repository")
-EXAMPLE = (Path(__file__).parents[3] / "examples/aws/main.tf").read_text(encoding="utf-8")
+EXAMPLE = (CHECKOUT / "examples/aws/main.tf").read_text(encoding="utf-8")
 CLEAN = EXAMPLE.replace("= aws_sns_topic.orders.arn } }", "= [aws_sns_topic.orders.arn, aws_sns_topic.refunds.arn] } }")
 ROUTE = ("--from", "bus/shop", "--to", "queue/review")
 

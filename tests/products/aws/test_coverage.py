@@ -4,8 +4,8 @@ import json
 
 import pytest
 
-from tests.inputs.support import check, codes, inspect, mosquitto, run, verdict, write
-from tests.products.aws.test_deployed_names import TOPIC, queue
+from tests.products.aws.named_resources import TOPIC, queue
+from tests.support.repositories import check, codes, inspect, mosquitto, run, verdict, write
 
 pytestmark = pytest.mark.usefixtures("repository")
 SOUND = TOPIC + queue("shipping", "shipping")

@@ -6,14 +6,10 @@ import pytest
 
 from momlint.lint import Options
 from momlint.view.gathering import gather
-from tests.inputs.support import check, codes, inspect, run, verdict, write
+from tests.products.aws.named_resources import GRANT, TOPIC, queue
+from tests.support.repositories import check, codes, inspect, run, verdict, write
 
 pytestmark = pytest.mark.usefixtures("repository")
-GRANT = (
-    'policy = jsonencode({Statement = [{Effect = "Allow", Principal = {Service = "sns.amazonaws.com"}, '
-    'Action = "sqs:SendMessage", Resource = "*"}]})'
-)
-TOPIC = 'resource "aws_sns_topic" "orders" {\n  name = "prod-orders"\n}\n'
 #: Written by the release before deployed names, for `test_a_stored_baseline_matches`.
 BASELINE = [
     {"file": "aws/main.tf", "code": "MOM803", "about": {"source": "topic/orders", "target": "queue/shipping"}},
@@ -34,14 +30,6 @@ BASELINE = [
         "about": {"broker": "queue/shipping", "key": "#", "source": "topic/orders"},
     },
 ]
-
-
-def queue(label, name, settings=GRANT):
-    return (
-        f'resource "aws_sqs_queue" "{label}" {{\n  name = "{name}"\n  {settings}\n}}\n'
-        f'resource "aws_sns_topic_subscription" "{label}" {{\n  topic_arn = aws_sns_topic.orders.arn\n'
-        f'  protocol = "sqs"\n  endpoint = aws_sqs_queue.{label}.arn\n}}\n'
-    )
 
 
 def require(subscribers, publisher="topic/orders"):

@@ -4,9 +4,9 @@ import json
 
 import pytest
 
-from tests.hops.chains import standings
-from tests.inputs.support import check, codes, run, write
+from tests.checks.hops.chains import standings
 from tests.products.aws.deployments import EVENTS, S3, SNS, Deployment, allow
+from tests.support.repositories import check, codes, run, write
 
 pytestmark = pytest.mark.usefixtures("repository")
 SEND, TILL = "sqs:SendMessage", {"source": ["shop.till"]}

@@ -4,8 +4,8 @@ import pytest
 
 from momlint.products.aws.conditions import IamRequest, holds
 from momlint.products.aws.model import AwsService, Entity
-from tests.inputs.support import check, codes, write
 from tests.products.aws.deployments import Deployment
+from tests.support.repositories import check, codes, write
 
 ERROR, WARNING = ["MOM803 error"], ["MOM803 warning"]
 OUTPUT = 'output "target" {\n  value = %s.ledger.arn\n}\n'

@@ -2,8 +2,8 @@
 
 import pytest
 
-from tests.inputs.support import check, codes, verdict, write
 from tests.products.aws.sources import ORDERS, grant, permission, resource, results, subscription
+from tests.support.repositories import check, codes, verdict, write
 
 pytestmark = pytest.mark.usefixtures("repository")
 PROVIDERS = """

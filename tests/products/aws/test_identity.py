@@ -8,9 +8,9 @@ import pytest
 from momlint.products.aws.arns import AccountRegion, arn_matches
 from momlint.products.aws.identity import identify, same_resource
 from momlint.products.aws.packaging import catalogue
-from tests.inputs.support import check, codes, verdict, write
 from tests.products.aws.deployments import SNS, allow
 from tests.products.aws.sources import ORDERS, grant, module, permission, resource, results, subscription
+from tests.support.repositories import check, codes, verdict, write
 
 pytestmark = pytest.mark.usefixtures("repository")
 HOME = AccountRegion("eu-west-1", "111122223333")

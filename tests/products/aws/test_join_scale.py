@@ -5,8 +5,7 @@ import json
 import pytest
 
 from momlint.products.aws.joining.names import NameShapeIndex
-from tests.inputs.support import check, codes, inspect, run, write
-from tests.products.aws.test_joins import (
+from tests.products.aws.joined_stacks import (
     IMPORT,
     MANAGED,
     PROVIDERS,
@@ -15,7 +14,8 @@ from tests.products.aws.test_joins import (
     subscriber,
     topic_template,
 )
-from tests.timing import work_seconds
+from tests.support.repositories import check, codes, inspect, run, write
+from tests.support.timing import work_seconds
 
 pytestmark = pytest.mark.usefixtures("repository")
 PATTERN = "${AWS::StackName}-pager"

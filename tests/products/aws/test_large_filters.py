@@ -12,10 +12,10 @@ from momlint.products.aws.filters.examples import find_example, forget_answers
 from momlint.products.aws.filters.matching import accepts
 from momlint.products.aws.filters.model import FieldAbsent, FilterScope, OneOf, UnknownTest
 from momlint.products.aws.filters.parsing import parse_pattern
-from tests.budget import ALL
-from tests.inputs.support import check, codes, write
 from tests.products.aws.deployments import EVENTS, SNS, Deployment, allow
 from tests.products.aws.large_filters import LISTS, fan, long_pattern
+from tests.support.budget import ALL
+from tests.support.repositories import check, codes, write
 
 pytestmark = [pytest.mark.usefixtures("repository"), pytest.mark.slow]
 TEXTS = ["a", "ab", "Ab", "b", "ba", "", "a${x}", "${x}"]

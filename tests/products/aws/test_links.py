@@ -5,8 +5,8 @@ import random
 
 import pytest
 
-from tests.inputs.support import check, codes, verdict, write
 from tests.products.aws.deployments import ALARMS, EVENTS, FORMATS, SNS, Deployment, Ref, allow, random_deployment
+from tests.support.repositories import check, codes, verdict, write
 
 pytestmark = pytest.mark.usefixtures("repository")
 SEND, PUBLISH, PUT = "sqs:SendMessage", "sns:Publish", "events:PutEvents"

@@ -4,10 +4,10 @@ import json
 
 import pytest
 
-from tests.hops.chains import standings
-from tests.inputs.support import check, codes, run, verdict, write
+from tests.checks.hops.chains import standings
 from tests.products.aws import losses
 from tests.products.aws.deployments import EVENTS, S3, SNS, Deployment, Document
+from tests.support.repositories import check, codes, run, verdict, write
 
 pytestmark = pytest.mark.usefixtures("repository")
 TERRAFORM, ALL = ("terraform", "plan"), ("terraform", "plan", "yaml", "cdk")

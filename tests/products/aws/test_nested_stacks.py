@@ -4,7 +4,7 @@ import json
 
 import pytest
 
-from tests.inputs.support import check, codes, verdict, write
+from tests.support.repositories import check, codes, verdict, write
 
 pytestmark = pytest.mark.usefixtures("repository")
 

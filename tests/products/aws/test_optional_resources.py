@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import pytest
 
-from tests.budget import one_in
-from tests.inputs.support import check, write
+from tests.support.budget import one_in
+from tests.support.repositories import check, write
 
 pytestmark = pytest.mark.usefixtures("repository")
 

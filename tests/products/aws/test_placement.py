@@ -8,7 +8,7 @@ import pytest
 
 from momlint.formats.resource_sets import ResourceSet
 from momlint.products.aws.packaging.placement import PlacementSettings, placement_of
-from tests.inputs.support import check, write
+from tests.support.repositories import check, write
 
 pytestmark = pytest.mark.usefixtures("repository")
 

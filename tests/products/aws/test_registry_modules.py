@@ -2,8 +2,8 @@
 
 import pytest
 
-from tests.inputs.support import check, codes, run
 from tests.products.aws.sources import ORDERS, grant, module, permission, resource, results, subscription
+from tests.support.repositories import check, codes, run
 
 pytestmark = pytest.mark.usefixtures("repository")
 INBOX = resource("aws_sqs_queue", "inbox", name='"inbox"')

@@ -9,7 +9,7 @@ import jsonschema
 import pytest
 
 from momlint.report.schema import diff_schema
-from tests.inputs.support import check, codes, mosquitto, run, verdict, write
+from tests.support.repositories import check, codes, mosquitto, run, verdict, write
 
 pytestmark = pytest.mark.usefixtures("repository")
 

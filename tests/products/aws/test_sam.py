@@ -1,12 +1,11 @@
 """A SAM template gives the same links and findings as its expansion by AWS's own translator."""
 
 import json
-import socket
 
 import pytest
 import yaml
 
-from tests.inputs.support import check, codes, inspect, run, write
+from tests.support.repositories import check, codes, inspect, run, write
 
 pytestmark = [pytest.mark.usefixtures("repository"), pytest.mark.slow]
 OTHERS = """
@@ -33,18 +32,6 @@ EVENTS = [
     ([f"EventBridgeRule {PATTERN}, State: DISABLED", "Schedule Schedule: rate(1 day), Enabled: false"], []),
     (["Schedule Schedule: rate(1 day), DeadLetterConfig: {Type: SQS}"], []),
 ]
-
-
-@pytest.fixture
-def translate(monkeypatch):
-    """Return the translator, without a network."""
-    monkeypatch.setenv("AWS_DEFAULT_REGION", "eu-west-2")
-    monkeypatch.setenv("AWS_EC2_METADATA_DISABLED", "true")
-    monkeypatch.setattr(socket.socket, "connect", lambda *_: pytest.fail("the translator opened a connection"))
-    from samtranslator.parser.parser import Parser
-    from samtranslator.translator.translator import Translator
-
-    return lambda template: Translator({}, Parser()).translate(json.loads(json.dumps(template)), {})
 
 
 @pytest.mark.parametrize(("events", "expected"), EVENTS)

@@ -5,10 +5,8 @@ import json
 import pytest
 import yaml
 
-from tests.inputs.support import check, codes, inspect, write
-from tests.products.aws.test_sam import translate
+from tests.support.repositories import check, codes, inspect, write
 
-__all__ = ["translate"]
 pytestmark = [pytest.mark.usefixtures("repository"), pytest.mark.slow]
 
 OTHERS = """

@@ -6,8 +6,8 @@ import pytest
 
 from momlint.products.aws.packaging import PACKAGING
 from momlint.products.aws.packaging.publishers import PUBLISHERS
-from tests.inputs.support import check, codes, run, verdict, write
 from tests.products.aws.deployments import FORMATS, SNS, Deployment, Document, allow
+from tests.support.repositories import check, codes, run, verdict, write
 
 pytestmark = pytest.mark.usefixtures("repository")
 LAMBDA, RDS, BUDGETS = (f"{name}.amazonaws.com" for name in ("lambda", "events.rds", "budgets"))

@@ -2,7 +2,7 @@
 
 import pytest
 
-from tests.inputs.support import check, write
+from tests.support.repositories import check, write
 
 pytestmark = [pytest.mark.usefixtures("repository"), pytest.mark.sampled(4)]
 

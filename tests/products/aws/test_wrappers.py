@@ -4,7 +4,7 @@ import json
 
 import pytest
 
-from tests.inputs.support import run, write
+from tests.support.repositories import run, write
 
 pytestmark = pytest.mark.usefixtures("repository")
 ARRIVES, STOPS, UNKNOWN = 0, 1, 3

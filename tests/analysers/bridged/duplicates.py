@@ -1,0 +1,24 @@
+"""Decides by brute force whether a message arrives twice."""
+
+from __future__ import annotations
+
+from collections import Counter
+
+from momlint.analysers.bridged.model.form import Relay
+from tests.analysers.bridged.brute import Found, matches
+
+#: A topology with more message states than this is replaced, because brute force would be slow.
+MAX_STATES = 600
+
+
+def receives(relay: Relay, broker: int, pattern: str, result: Found) -> bool:
+    syntax = relay.language.syntax
+    return any(at == relay.names[broker] and matches(syntax, pattern, topic) for at, topic in result.arrivals)
+
+
+def is_duplicated(relay: Relay, message: tuple[int, str], result: Found) -> bool:
+    copies = result.arrivals + Counter([(relay.names[message[0]], message[1])])
+    twice = Found(Counter(place for place, count in copies.items() if count > 1))
+    if not relay.wanted:
+        return bool(twice.arrivals)
+    return any(receives(relay, need.broker, need.name, twice) for need in relay.wanted)

@@ -1,0 +1,45 @@
+"""Runs the graph and SMT engines on a generated bridged topology."""
+
+from __future__ import annotations
+
+from momlint.analysers.bridged.matching.patterns import Tokens
+from momlint.analysers.bridged.model.form import Relay
+from momlint.analysers.bridged.search.classes import Classes, TopicClass
+from momlint.analysers.bridged.search.graph import compute_outcome
+from momlint.analysers.bridged.solver.smt import decide
+from momlint.base.access import Access
+from momlint.inputs.opening import open_bytes
+from momlint.topology import Topology
+
+
+def topology_of(text: str) -> Topology:
+    (loaded,) = open_bytes(text.encode(), "estate.yaml", Access.of("estate.yaml")).topologies
+    assert loaded.problems == []
+    assert loaded.topology is not None
+    return loaded.topology
+
+
+def holds(classes: Classes, found: TopicClass, topic: Tokens) -> bool:
+    sets = classes.sets
+    return all(sets.matches(constraint, topic) for constraint in found.topics.inside) and not any(
+        sets.matches(constraint, topic) for constraint in found.topics.outside
+    )
+
+
+def by_graph(relay: Relay, found: TopicClass, topic: Tokens) -> tuple[bool, dict[tuple[str, str], int]]:
+    result = compute_outcome(relay, found)
+    language = relay.language
+    arrivals: dict[tuple[str, str], int] = {}
+    for (broker, called), count in result.arrivals.items():
+        key = relay.names[broker], language.text((*called.add, *topic[called.cut :]))
+        arrivals[key] = arrivals.get(key, 0) + count
+    return bool(result.cycles), arrivals
+
+
+def by_smt(relay: Relay, found: TopicClass, topic: Tokens) -> tuple[bool, dict[tuple[str, str], int]]:
+    answer = decide(relay, found)
+    arrivals: dict[tuple[str, str], int] = {}
+    for (broker, called), count in answer.arrivals.items():
+        key = relay.names[broker], relay.language.text((*called.add, *topic[called.cut :]))
+        arrivals[key] = arrivals.get(key, 0) + count
+    return answer.loops, arrivals

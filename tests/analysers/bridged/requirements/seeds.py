@@ -1,0 +1,19 @@
+"""The seeds of the generated deployments."""
+
+from __future__ import annotations
+
+from functools import cache
+
+from tests.analysers.bridged.requirements.expected import Expected, expected_of
+from tests.analysers.bridged.requirements.generator import deployment_of
+from tests.analysers.bridged.requirements.model import Deployment
+from tests.support.budget import ALL
+
+SEEDS = range(2000 if ALL else 150)
+FAST_SEEDS = 10
+
+
+@cache
+def generated(seed: int) -> tuple[Deployment, Expected]:
+    deployment = deployment_of(seed)
+    return deployment, expected_of(deployment)

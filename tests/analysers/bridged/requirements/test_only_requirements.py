@@ -1,0 +1,35 @@
+"""Compares the cheap check of the requirements alone with the walker."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+import pytest
+
+import momlint
+from momlint.analysers.bridged.analyser import BridgedAnalyser, check_only_requirements
+from momlint.analysers.interface import Analysis, Request
+from momlint.findings import CheckedRequirement
+from momlint.topology.load import LoadedTopology
+from tests.analysers.bridged.requirements.comparison import record_differences
+from tests.analysers.bridged.requirements.files import write
+from tests.analysers.bridged.requirements.seeds import FAST_SEEDS, SEEDS, generated
+
+
+@pytest.mark.parametrize(
+    "seed", [pytest.param(seed, marks=[pytest.mark.slow] * (seed >= FAST_SEEDS)) for seed in SEEDS[: len(SEEDS) // 3]]
+)
+@pytest.mark.sampled(3)
+def test_the_records_agree_with_the_walker(seed: int, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    records: list[CheckedRequirement] = []
+    analyse = BridgedAnalyser.analyse
+
+    def analyse_twice(analyser: BridgedAnalyser, loaded: LoadedTopology, request: Request) -> Analysis:
+        # Later analyses try edits of the input.
+        records[:] = records or check_only_requirements(loaded, request)
+        return analyse(analyser, loaded, request)
+
+    monkeypatch.setattr(BridgedAnalyser, "analyse", analyse_twice)
+    deployment, expected = generated(seed)
+    momlint.check(write(deployment, tmp_path), engine="graph")
+    assert not record_differences(records, expected)

@@ -1,0 +1,91 @@
+"""Compares both engines with brute force on random bridged topologies, for every topic class."""
+
+from __future__ import annotations
+
+import random
+from collections.abc import Callable
+
+import pytest
+
+from momlint.analysers.bridged.matching.patterns import TooLarge
+from momlint.analysers.bridged.model.form import relay_of
+from momlint.analysers.bridged.search.classes import Classes
+from momlint.analysers.bridged.search.graph import compute_outcome
+from tests.analysers.bridged.brute import GENERATORS, matches, published, random_filter, random_topic
+from tests.analysers.bridged.engines import by_graph, by_smt, holds, topology_of
+from tests.support.budget import ALL
+
+A_BLOCK = 25
+#: The number of blocks of topologies in a full run and in a fast run.
+BLOCKS = (130, 6)
+
+
+# Blocks 4 and 5 contain topologies that are slow to brute-force.
+@pytest.mark.parametrize(
+    "block",
+    list(range(BLOCKS[0] if ALL else BLOCKS[1])),
+)
+@pytest.mark.slow
+@pytest.mark.parametrize("generate", GENERATORS)
+@pytest.mark.exhaustive(2)
+def test_engines_match_brute_force(block: int, generate: Callable[..., str]) -> None:
+    rng = random.Random(f"relay {block}")
+    seen: set[str] = set()
+    too_large: set[str] = set()
+    for _ in range(A_BLOCK):
+        text = generate(rng, dollars=True)
+        relay = relay_of(topology_of(text))
+        classes = Classes(relay)
+        for origin in range(len(relay.names)):
+            try:
+                found = list(classes.of(origin))
+            except TooLarge:
+                # A loop that strips a prefix on every pass can create unlimited classes (MOM901).
+                too_large.add(text)
+                continue
+            samples = {topic_class.example for topic_class in found}
+            samples |= {relay.language.tokens(random_topic(rng, relay.language.syntax, dollars=True)) for _ in range(4)}
+            for topic in sorted(samples):
+                if topic[0].startswith("$") and not relay.language.dollars:
+                    continue  # no filter mentions $ topics, so they have no class
+                # The classes form a partition, so every topic belongs to exactly one.
+                (matching,) = [topic_class for topic_class in found if holds(classes, topic_class, topic)]
+                expected = published(text, relay.names[origin], relay.language.text(topic))
+                if expected.many:
+                    continue
+                growth = compute_outcome(relay, matching).growth
+                if growth and not expected.grows:
+                    # The topic shrinks on every pass instead, which creates unlimited classes.
+                    assert any(entry.strip for step in growth for entry in relay.arcs[step.arc].entries)
+                    continue
+                assert bool(growth) == expected.grows, (text, relay.names[origin], topic)
+                if growth:
+                    seen.add("grows")
+                    continue
+                loops, arrivals = by_graph(relay, matching, topic)
+                assert loops == expected.loops, (text, relay.names[origin], topic)
+                seen.add("loops" if loops else "counted")
+                if not loops:
+                    assert arrivals == expected.arrivals, (text, relay.names[origin], topic)
+                if topic == matching.example and sum(arrivals.values()) < 40:
+                    said = by_smt(relay, matching, topic)
+                    assert said[0] == loops
+                    assert loops or said[1] == arrivals
+    assert {"loops", "counted"} <= seen
+    assert len(too_large) <= A_BLOCK // 5
+
+
+@pytest.mark.parametrize("syntax", ["mqtt", "amqp", "nats", "jms", "kafka"])
+@pytest.mark.parametrize("glued", [False, True])
+@pytest.mark.sampled(3)
+def test_filters_match_what_regular_expressions_match(syntax: str, glued: bool) -> None:
+    from momlint.analysers.bridged.matching.patterns import Language, TopicSets, whole
+
+    rng = random.Random(f"filters {syntax} {glued}")
+    language = Language(syntax, glued=glued)  # type: ignore[arg-type]
+    sets = TopicSets(language)
+    for _ in range(3000 if ALL else 600):
+        pattern, topic = random_filter(rng, syntax, dollars=True), random_topic(rng, syntax, dollars=True)
+        assert sets.matches(whole(language.filter(pattern)), language.tokens(topic)) == matches(
+            syntax, pattern, topic
+        ), (pattern, topic)

@@ -1,0 +1,224 @@
+"""Tests that MOM803, `why` and `fix` lead to the line to change."""
+
+from __future__ import annotations
+
+import json
+from pathlib import Path
+
+import pytest
+
+from momlint.base.spelling import distance, is_slip
+from momlint.findings import Finding
+from momlint.fixing.fixer import Fixer, FixResult
+from momlint.lint import Options, lint_files
+from momlint.report.baseline import of_findings
+from tests.analysers.bridged.planted import PRODUCTS, faults_in, plant
+from tests.support.budget import ALL
+
+MANIFEST = "momlint: 1\nbrokers: {edge: {config: edge.conf}, hub: {config: hub.conf}}\n"
+DESCRIBED = "momlint: 1\ndeployment: .\n"
+UP = 'topics:\n  "telemetry/a": {publishers: [edge], subscribers: [hub]}\n'
+
+
+@pytest.fixture(autouse=True)
+def _in_folder(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.chdir(tmp_path)
+
+
+def bridge(*topics: str, requirements: str = UP, head: str = MANIFEST, hub: str = "") -> None:
+    """Write an edge broker whose topic lines start on line 4, its hub, and a topology file."""
+    lines = "".join(f"topic {topic}\n" for topic in topics)
+    Path("edge.conf").write_text(f"listener 1883\nconnection up\naddress hub:1883\n{lines}")
+    Path("hub.conf").write_text(f"listener 1883\n{hub}")
+    Path("topology.yaml").write_text(head + requirements)
+
+
+def undelivered(options: Options | None = None) -> list[Finding]:
+    report = lint_files(["topology.yaml"], options or Options(engine="graph"))
+    return [finding for finding in report.findings if finding.code == "MOM803"]
+
+
+def located() -> tuple[str, int, str]:
+    (finding,) = undelivered()
+    return finding.file, finding.span.start.line, finding.help
+
+
+def fixed() -> FixResult:
+    (result,) = Fixer(Options()).fix(["topology.yaml"])
+    return result
+
+
+@pytest.mark.parametrize("head", [MANIFEST, DESCRIBED])
+def test_a_misspelt_filter_is_located_and_fixed(head: str) -> None:
+    bridge("alarms/# out", "telemtry/# out 1", head=head)
+    assert located() == ("edge.conf", 5, "change `telemtry` to `telemetry`")
+    assert fixed().contents == {"edge.conf": Path("edge.conf").read_bytes().replace(b"telemtry", b"telemetry")}
+
+
+@pytest.mark.parametrize(("head", "direction"), [(MANIFEST, b"out"), (DESCRIBED, b"both")])
+def test_fix_keeps_the_old_direction_if_it_may_be_in_use(head: str, direction: bytes) -> None:
+    bridge("alarms/# out", "telemetry/# in", head=head)
+    assert located()[:2] == ("edge.conf", 5)
+    assert fixed().contents["edge.conf"].endswith(b"topic telemetry/# " + direction + b"\n")
+
+
+def test_advice_keeps_a_direction_that_is_required() -> None:
+    bridge("telemetry/# in", requirements=UP + '  "telemetry/b": {publishers: [hub], subscribers: [edge]}\n')
+    assert located() == ("edge.conf", 4, "change `in` to `both`")
+
+
+def test_a_filter_that_another_requirement_needs_is_not_replaced() -> None:
+    bridge("sensor/# out", requirements=UP.replace("telemetry", "sensors") + UP[8:].replace("telemetry", "sensor"))
+    assert "change `sensor` to" not in located()[2]
+    assert b"topic sensor/# out" in fixed().contents["edge.conf"]
+
+
+def test_fix_keeps_a_name_of_a_series() -> None:
+    bridge("line1/# out", requirements=UP.replace("telemetry", "line2"), head=DESCRIBED)
+    assert located()[2] == "change `line1` to `line2`, unless `line1` is in use too"
+    assert b"topic line1/# out" in fixed().contents.get("edge.conf", Path("edge.conf").read_bytes())
+
+
+def test_equally_small_edits_are_listed_and_not_applied() -> None:
+    bridge("telemtry/# out", "telemetyr/# out")
+    (finding,) = undelivered()
+    assert finding.help == "change `telemtry` to `telemetry`; or change `telemetyr` to `telemetry` at edge.conf:5"
+    assert (finding.related[0].file, finding.related[0].span.start.line) == ("edge.conf", 5)
+    result = fixed()
+    assert result.contents == {}
+    assert any("several edits may deliver the message" in note for note in result.notes)
+
+
+def test_a_misspelt_requirement_is_located_and_never_edited() -> None:
+    bridge("telemetry/a out", "telemetry/b out", requirements=UP.replace("telemetry", "telemtry"))
+    assert located() == ("topology.yaml", 4, "change `telemtry` to `telemetry`")
+    assert fixed().contents == {}
+
+
+@pytest.mark.parametrize("options", [Options(engine="graph"), Options(engine="graph", select=("MOM803",))])
+def test_an_edit_that_causes_a_loop_is_not_recommended_or_applied(options: Options) -> None:
+    bridge("telemtry/# out", hub="connection down\naddress edge:1883\ntopic telemetry/+ out\n")
+    Path("topology.yaml").write_text(MANIFEST + UP)
+    assert all("to `telemetry`" not in finding.help or "MOM801" in finding.help for finding in undelivered(options))
+    assert b"telemetry/# out" not in fixed().contents.get("edge.conf", b"")
+
+
+def test_an_edit_that_causes_a_forbidden_delivery_names_it() -> None:
+    bridge("telemtry/# out", requirements=UP + '  "telemetry/secret": {publishers: [edge], never: [hub]}\n')
+    assert "would cause MOM819" in located()[2]
+    assert b"telemetry/# out" not in fixed().contents.get("edge.conf", b"")
+
+
+def test_baselines_and_suppressions_match_at_the_former_location() -> None:
+    bridge("alarms/# out", "status/# out", "telemetry/# in")
+    (former,) = undelivered(Options(engine="graph", finds_corrections=False))
+    assert former.span.start.line != located()[1]
+    assert undelivered(Options(engine="graph", baseline=of_findings([former], "."))) == []
+    original = Path("edge.conf").read_text().splitlines(keepends=True)
+    for line in (former.span.start.line, 6):
+        Path("edge.conf").write_text(
+            "".join([*original[: line - 1], "# momlint: ignore[MOM803]\n", *original[line - 1 :]])
+        )
+        assert undelivered() == []
+
+
+def test_a_misspelt_filter_is_located_without_trial_edits() -> None:
+    bridge("alarms/# out", "telemtry/# out")
+    (finding,) = undelivered(Options(engine="graph", finds_corrections=False))
+    assert finding.span.start.line == 5
+    assert finding.stable_location[1].start.line < 5
+
+
+def test_why_gives_the_same_line(capsys: pytest.CaptureFixture[str]) -> None:
+    from momlint.cli import main
+
+    bridge("alarms/# out", "telemtry/# out")
+    arguments = ["why", "topology.yaml", "--from", "edge", "--to", "hub", "--topic", "telemetry/a", "--format", "json"]
+    assert main(arguments) == 1
+    (line,) = json.loads(capsys.readouterr().out)["lines"]
+    assert (line["file"], line["span"]["start"]["line"], line["reason"]) == located()
+
+
+def test_fix_raises_a_hop_limit_for_a_required_filter() -> None:
+    Path("topology.yaml").write_text(
+        "momlint: 1\nbrokers: {a: , b: , c: }\nrouting: {protocol: relay, syntax: mqtt}\n"
+        "links: [{from: a, to: b}, {from: b, to: c, max_hops: 1}]\n"
+        'topics: {"plant/#": {publishers: [a], subscribers: [c]}}\n'
+    )
+    assert b"max_hops: 2" in fixed().contents["topology.yaml"]
+
+
+@pytest.mark.parametrize(
+    ("pattern", "exchanges", "expected"),
+    [
+        ("^order$", ["orders"], True),
+        (r"^evnets\.", ["events.eu"], True),
+        ("^Orders$", ["orders"], True),
+        ("^orders$", ["orders"], False),
+        ("^orders2$", ["orders1"], False),
+        ("^regiona$", ["regionb"], False),
+        (r"^fed\.", ["red.x"], False),
+        ("^stack$", ["stock"], False),
+        ("^invoices$", ["orders"], False),
+    ],
+)
+def test_a_policy_that_misses_an_exchange_by_a_typo(pattern: str, exchanges: list[str], expected: bool) -> None:
+    policy = {"name": "p", "pattern": pattern, "apply-to": "exchanges", "definition": {"federation-upstream": "u"}}
+    objects = {
+        "exchanges": [{"name": name, "type": "topic"} for name in exchanges],
+        "parameters": [{"component": "federation-upstream", "name": "u", "value": {"uri": "amqp://hub.example"}}],
+        "policies": [policy],
+    }
+    definitions = {key: [{"vhost": "/", **item} for item in items] for key, items in objects.items()}
+    Path("definitions.json").write_text(json.dumps({"vhosts": [{"name": "/"}], **definitions}))
+    findings = lint_files(["definitions.json"], Options(engine="graph")).findings
+    assert any(finding.reason == "policy-misses-exchange" for finding in findings) == expected
+
+
+def test_spelling() -> None:
+    assert [distance("kitten", "sitting"), distance("orders", "odrers"), distance("", "ab")] == [3, 1, 2]
+    assert not is_slip("orders", "ordersB")
+
+
+@pytest.mark.slow
+def test_planted_faults_are_located(tmp_path: Path) -> None:
+    trials = [plant(seed, tmp_path / str(seed)) for seed in range(5000, 5300 if ALL else 5060)]
+    assert sum(trial.is_located for trial in trials) >= 0.95 * len(trials)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("seed", range(6000, 6000 + len(PRODUCTS) * (10 if ALL else 1)))
+def test_a_fix_of_a_planted_fault_leaves_no_finding(seed: int, tmp_path: Path) -> None:
+    plant(seed, tmp_path)
+    before = faults_in(tmp_path)
+    for file, data in fixed().contents.items():
+        Path(file).write_bytes(data)
+    assert faults_in(tmp_path) in ([], before)
+
+
+def test_an_edit_that_disconnects_the_route_in_a_scenario_is_no_correction() -> None:
+    """A scenario exempts a route without any path, so reversing the only link would hide the finding."""
+    bridge("status/# out 1", requirements=UP + "failures:\n  colours: {spare-down: [spare]}\n")
+    edge = Path("edge.conf").read_text()
+    Path("edge.conf").write_text(f"{edge}connection spare\naddress spare:1883\ntopic telemetry/# out 1\n")
+    Path("spare.conf").write_text("listener 1883\nconnection hub\naddress hub:1883\ntopic telemetry/# out 1\n")
+    topology = Path("topology.yaml")
+    topology.write_text(topology.read_text().replace("{edge:", "{spare: {config: spare.conf}, edge:"))
+    (finding,) = (found for found in lint_files(["topology.yaml"], Options()).findings if found.code == "MOM803")
+    assert finding.help.startswith("widen the filter")
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("permissions", ['publish: "telemtry.>"', 'publish: "orders.>", subscribe: "telemetry.>"'])
+def test_a_wrong_grant_is_located_and_never_edited(permissions: str) -> None:
+    users = f"authorization {{ users = [\n  {{user: edge, password: s3, permissions: {{{permissions}}}}}\n] }}\n"
+    Path("hub.conf").write_text(f"server_name: hub\nleafnodes {{ port: 7422 }}\n{users}")
+    Path("edge.conf").write_text('server_name: edge\nleafnodes { remotes = [{url: "nats://edge:s3@hub:7422"}] }\n')
+    Path("topology.yaml").write_text(
+        "momlint: 1\nbrokers: {hub: {config: hub.conf}, edge: {config: edge.conf}}\n"
+        'topics: {"telemetry.>": {publishers: [edge], subscribers: [hub]}}\n'
+    )
+    assert located()[:2] == ("hub.conf", 4)
+    result = fixed()
+    assert not result.contents
+    assert any("never edits a grant" in note for note in result.notes)

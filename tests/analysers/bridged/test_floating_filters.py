@@ -1,0 +1,115 @@
+"""Tests filters with a literal after a wildcard, whose combinations are too many to list."""
+
+from __future__ import annotations
+
+import json
+import random
+from collections.abc import Callable
+from itertools import product
+from pathlib import Path
+
+import pytest
+
+from bench.bench_filters import SHAPES, write
+from momlint.analysers.bridged.deliveries.undelivered import missing
+from momlint.analysers.bridged.deliveries.unheard import unreceived_publications
+from momlint.analysers.bridged.fault_tolerance import resilience
+from momlint.analysers.bridged.filters import dead_filters
+from momlint.analysers.bridged.loops.causes import duplicates_of
+from momlint.analysers.bridged.model.form import Relay, relay_of
+from momlint.analysers.bridged.propagation.outcomes import Outcomes
+from momlint.cli import main
+from momlint.network.topics import Covering, matches, normal
+from tests.analysers.bridged import brute
+from tests.analysers.bridged.duplicates import MAX_STATES, is_duplicated
+from tests.analysers.bridged.engines import topology_of
+from tests.support.budget import ALL
+
+pytestmark = pytest.mark.slow
+
+
+@pytest.mark.parametrize("shape", SHAPES)
+def test_many_filters_get_a_complete_verdict_from_few_queries(
+    shape: str, tmp_path: Path, capsys: pytest.CaptureFixture[str]
+) -> None:
+    count = 240
+    command = write(tmp_path, shape, count)
+    assert main(["check", str(tmp_path), "--format", "json"]) == command.exit_code
+    report = json.loads(capsys.readouterr().out)
+    assert [finding["code"] for finding in report["findings"] if finding["severity"] != "note"] == command.faults
+    assert report["summary"]["complete"]
+    assert not report["summary"]["undecided"]
+
+
+def test_a_union_of_binding_keys_covers_what_enumeration_finds() -> None:
+    rng = random.Random(1)
+    keys = [key for length in range(6) for key in product("abx", repeat=length)]
+    for _ in range(40):
+        union, matched = Covering(), set[tuple[str, ...]]()
+        for _ in range(6):
+            pattern = normal(rng.choices("aabb*#", k=rng.randint(1, 3)))
+            own = {key for key in keys if matches(pattern, key)}
+            assert union.add(pattern) == (not own <= matched)
+            matched |= own
+
+
+def random_topology(rng: random.Random, generate: Callable[..., str]) -> str:
+    """Return a topology with subscriptions, which may declare publications and forward on demand."""
+    text = generate(rng)
+    brokers, syntax = [*brute.parsed(text)["brokers"]], brute.parsed(text)["routing"]["syntax"]
+    if rng.random() < 0.3:
+        text = text.replace(", topics:", ", demand_hops: 2, topics:")
+    for key, count in [("subscriptions", 6), ("publications", 2)][: rng.randint(1, 2)]:
+        chosen = sorted({(rng.choice(brokers), brute.random_filter(rng, syntax)) for _ in range(count)})
+        text += f"{key}:\n" + "".join(f'  - {{at: {broker}, filter: "{filter_}"}}\n' for broker, filter_ in chosen)
+    return text
+
+
+def faults_of(outcomes: Outcomes) -> list[object]:
+    undelivered = [*missing(outcomes)]
+    return [
+        {(found.origin, arc) for found, outcome in outcomes.analysed for arc in outcome.looping},
+        {
+            (analysed.topic_class.origin, duplicate.place[0], copies, tuple(parted))
+            for analysed in outcomes.analysed
+            for duplicate, copies, parted in duplicates_of(outcomes, analysed)
+        },
+        {(message.need, message.source if message.is_known else None) for message in undelivered},
+        [*resilience.cuts(outcomes)],
+        [*unreceived_publications(outcomes, undelivered)],
+        [*dead_filters(outcomes)],
+    ]
+
+
+@pytest.mark.parametrize("generate", brute.GENERATORS)
+def test_merged_classes_have_the_faults_of_all_combinations(
+    generate: Callable[..., str], monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr("momlint.analysers.bridged.deliveries.repairs.MAX_COPIES", 50)
+    rng, smaller, count = random.Random(36), 0, 1000 if ALL else 60
+    for text in (random_topology(rng, generate) for _ in range(count)):
+        monkeypatch.setattr(Relay, "floating_subscriptions", 0)
+        split = Outcomes(relay := relay_of(topology_of(text)), "graph")
+        if any(relay.language.glued or entry.strip for arc in relay.arcs for entry in arc.entries[1:]):
+            continue  # Their classes are slow to list.
+        split.compute()
+        outcomes = [analysed.class_outcome for analysed in split.analysed]
+        if (
+            not split.whole
+            or any(outcome.growth for outcome in outcomes)
+            or sum(outcome.states for outcome in outcomes) > MAX_STATES
+        ):
+            continue
+        expected = faults_of(split)
+        monkeypatch.setattr(Relay, "floating_subscriptions", 1)
+        merged = Outcomes(relay := relay_of(topology_of(text)), "graph")
+        merged.compute()
+        assert faults_of(merged) == expected, text
+        smaller += len(merged.analysed) < len(split.analysed)
+        if relay.asks or expected[0]:
+            continue
+        for analysed in merged.analysed:
+            for duplicate, _, _ in duplicates_of(merged, analysed):
+                origin, topic = analysed.topic_class.origin, merged.name(duplicate.analysed.topic_class)
+                assert is_duplicated(relay, (origin, topic), brute.published(text, relay.names[origin], topic)), text
+    assert smaller > count / 8

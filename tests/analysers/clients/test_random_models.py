@@ -1,0 +1,87 @@
+"""Tests on random models that the search, the oracle, the replay and the proof checker agree.
+
+The oracle follows the language reference and visits every configuration of one to four clients.
+"""
+
+from __future__ import annotations
+
+import pytest
+
+from momlint.analysers.clients import deciding
+from momlint.analysers.clients.certificate import violation
+from momlint.analysers.clients.deciding import decide
+from momlint.analysers.clients.queries import invariant_of
+from momlint.analysers.clients.replay import ClientReplay
+from momlint.analysers.clients.states import ClientQuery
+from momlint.solving.limits import SolverLimits
+from tests.analysers.clients.generator import model
+from tests.analysers.clients.oracle import Oracle, TooMany
+from tests.analysers.clients.reading import form_of
+from tests.support import budget
+
+MODELS = 2_000
+BLOCK = 50
+#: The fast tests use only the first few seeds of every 20th block.
+BLOCKS = range(0, MODELS // BLOCK, 1 if budget.ALL else 20)
+TRIED = BLOCK if budget.ALL else 12
+MAX_CLIENTS = 4
+#: The oracle's configuration limit for each number of clients.
+MOST = 8_000 if budget.ALL else 3_000
+
+
+def by_oracle(oracle: Oracle) -> tuple[tuple[int, int] | None, int]:
+    """Return the smallest violation as (clients, steps) or None, and the largest client count searched."""
+    looked_at = 0
+    for clients in range(1, MAX_CLIENTS + 1):
+        try:
+            steps = oracle.shortest(oracle.properties[0], clients, MOST)
+        except TooMany:
+            break
+        if steps is not None:
+            return (clients, steps), clients
+        looked_at = clients
+    return None, looked_at
+
+
+@pytest.mark.parametrize("block", range(0, 20, 1 if budget.ALL else 10))
+@pytest.mark.slow
+def test_backward_search_leads_to_shortest_traces(block: int, monkeypatch: pytest.MonkeyPatch) -> None:
+    """With the initial forward search disabled, the cubes alone determine the client count and guide the trace."""
+    monkeypatch.setattr(deciding, "_FEW", 0)
+    for seed in range(20_000 + block * BLOCK, 20_000 + block * BLOCK + TRIED):
+        text = model(seed)
+        form = form_of(text)
+        answer = decide(form, ClientQuery(form.properties[0].never))
+        wrong, known = by_oracle(Oracle(text))
+        if answer.trace is None:
+            assert answer.holds, seed
+            assert wrong is None, seed
+        else:
+            found = len(answer.trace.roles), len(answer.trace.moves)
+            assert found == wrong if wrong is not None else found[0] > known, seed
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("block", BLOCKS)
+def test_all_agree(block: int) -> None:
+    for seed in range(block * BLOCK, block * BLOCK + TRIED):
+        text = model(seed)
+        form = form_of(text)
+        never = form.properties[0].never
+        answer = decide(form, ClientQuery(never))
+        assert answer.reason is None, seed
+        wrong, known = by_oracle(Oracle(text))
+        if answer.trace is None:
+            assert wrong is None, seed
+            invariant = invariant_of(answer)
+            assert answer.model is not None
+            assert invariant is not None, seed
+            assert violation(answer.model, invariant, SolverLimits(10**9)) is None, seed
+            continue
+        found = len(answer.trace.roles), len(answer.trace.moves)
+        assert found == wrong if wrong is not None else found[0] > known, seed
+        run = ClientReplay(form, answer.trace.roles)
+        for move in answer.trace.moves:
+            assert not run.violates(never), seed
+            run.do(move)
+        assert run.violates(never), seed

@@ -1,0 +1,13 @@
+"""Resolves a generated topology file."""
+
+from __future__ import annotations
+
+from momlint.source import read_source
+from momlint.topology import Topology as Resolved
+from momlint.topology import load_source
+
+
+def resolved(text: str) -> Resolved:
+    (loaded,) = load_source(read_source(text.encode(), "estate.yaml"))
+    assert loaded.topology is not None
+    return loaded.topology

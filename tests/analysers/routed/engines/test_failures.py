@@ -1,0 +1,229 @@
+"""Tests both engines' search for disconnecting failures, and its graph algorithms, against networkx."""
+
+from __future__ import annotations
+
+import random
+
+import networkx as nx
+import pytest
+from hypothesis import given, settings
+from hypothesis import strategies as st
+
+from momlint.analysers.routed.graph import GraphEngine
+from momlint.analysers.routed.graph import cutsets as by_search
+from momlint.analysers.routed.overlay.cuts import AdjacencyLists, forest, immediate_dominators, strong_parts, suspects
+from momlint.analysers.routed.overlay.elements import connected_pairs
+from momlint.analysers.routed.questions.failures import Cut, Smallest, Tolerated
+from momlint.analysers.routed.questions.question import QueryProved, QueryUndecided
+from momlint.analysers.routed.smt import SmtEngine
+from momlint.analysers.routed.smt import render as render_question
+from momlint.analysers.routed.smt.cutsets import script
+from momlint.analysers.routed.smt.scripts import CommentNames
+from momlint.analysers.routed.smt.scripts import failures as render
+from momlint.topology.resolved import Tolerate
+from tests.support.budget import examples
+from tests.support.failing import Topology, random_topology
+from tests.support.strategies import L, question
+
+SEEDS = st.integers(0, 2**32 - 1)
+PROMISES = st.tuples(st.integers(0, 3), st.integers(0, 2), st.integers(0, 1)).filter(lambda p: sum(p) <= 4)
+
+
+def ring(n: int) -> list[L]:
+    return [L(i, (i + 1) % n) for i in range(n)]
+
+
+def every(n: int) -> list[tuple[int, int]]:
+    return [(s, d) for s in range(n) for d in range(n) if s != d]
+
+
+@settings(max_examples=examples(500), deadline=None)
+@given(SEEDS)
+@pytest.mark.slow
+def test_single_failures(seed: int) -> None:
+    topology = random_topology(seed, stubs=0.5)
+    expected = []
+    for element in range(len(topology.elements)):
+        cut = topology.cut((element,))
+        if cut:
+            expected.append(Cut(element, len(cut), *cut[0]))
+    asked = range(len(topology.elements))
+    assert GraphEngine().survey(topology.overlay, topology.elements, asked) == tuple(expected)
+    assert SmtEngine().survey(topology.overlay, topology.elements, asked) == tuple(expected)
+    # Correct, wrong and incomplete guesses must all give the same result.
+    rng = random.Random(seed)
+    wrong = [Cut(rng.choice(asked), 1, rng.randrange(topology.n), rng.randrange(topology.n)) for _ in range(4)]
+    some = [cut for cut in expected if rng.random() < 0.5]
+    for guesses in (tuple(expected), (*some, *wrong)):
+        assert SmtEngine().survey(topology.overlay, topology.elements, asked, guesses) == tuple(expected)
+
+
+@pytest.mark.slow
+@settings(max_examples=examples(500), deadline=None)
+@given(SEEDS, PROMISES)
+def test_the_smallest_failure(seed: int, promise: tuple[int, int, int]) -> None:
+    topology = random_topology(seed, most=7, stubs=0.5)
+    smallest = topology.smallest(*promise)
+    expected = Tolerated() if smallest is None else Smallest(smallest)
+    asked = (topology.overlay, topology.elements, Tolerate(*promise))
+    assert GraphEngine().smallest(*asked) == expected
+    assert SmtEngine().smallest(*asked) == expected
+
+
+@pytest.mark.parametrize("engine", [GraphEngine(), SmtEngine()])
+def test_non_transit_broker_offers_no_detour(engine: GraphEngine | SmtEngine) -> None:
+    """In the square 0 1 2 3, broker 1 does not forward. 0 reaches 2 only through 3, but 1 has two paths."""
+    links = [L(0, 1), L(1, 2), L(2, 3), L(3, 0)]
+    topology = Topology(4, links, [(0, 2), (1, 2), (1, 3)], stubs=[1])
+    # Link 2--3, link 3--0 and broker 3 each disconnect 0 → 2. Broker 1 can still reach 2 through 0 and 3.
+    expected = (Cut(2, 1, 0, 2), Cut(3, 1, 0, 2), Cut(7, 1, 0, 2))
+    assert engine.survey(topology.overlay, topology.elements, range(8)) == expected
+    # Without 0 → 2 it takes two failures: 1 → 2 is cut by 0--1 and 1--2.
+    own = Topology(4, links, [(1, 2)], stubs=[1])
+    assert engine.smallest(own.overlay, own.elements, Tolerate(2)) == Smallest((0, 1))
+    asked = question("connected", topology.overlay, pairs=[(0, 2), (1, 3)], colours=[0])
+    assert isinstance(engine.decide(topology.overlay, asked), QueryProved)
+
+
+def test_script_names_the_source_node_of_a_non_transit_broker() -> None:
+    topology = Topology(3, ring(3), [(0, 2), (2, 1)], stubs=[2])
+    asked = question("connected", topology.overlay)
+    text = render_question(topology.overlay, asked, brokers=["a", "b", "c"])
+    assert "; b3: source node of the non-transit broker c" in text
+    assert "(assert (! (=> b3 b0) :named link_3_0_to_1))" in text
+
+
+def test_survey_covers_only_the_requested_elements() -> None:
+    topology = Topology(3, [L(0, 1), L(1, 2)], every(3))
+    for engine in (GraphEngine(), SmtEngine()):
+        # The second link, and the broker in the middle.
+        assert engine.survey(topology.overlay, topology.elements, [1, 3]) == (Cut(1, 4, 0, 2), Cut(3, 2, 0, 2))
+        assert engine.survey(topology.overlay, topology.elements, [2, 4]) == ()
+
+
+def test_no_required_pairs_means_no_cuts() -> None:
+    topology = Topology(3, [L(0, 1), L(1, 2)], [])
+    for engine in (GraphEngine(), SmtEngine()):
+        assert engine.survey(topology.overlay, topology.elements, range(5)) == ()
+        assert engine.smallest(topology.overlay, topology.elements, Tolerate(2, 2)) == Tolerated()
+
+
+@pytest.mark.slow
+def test_another_solver_reads_the_same_text() -> None:
+    for seed in range(12):
+        topology = random_topology(seed, most=6)
+        promise = Tolerate(2, 1, 1)
+        by_z3 = SmtEngine().smallest(topology.overlay, topology.elements, promise)
+        assert SmtEngine(solver="cvc5").smallest(topology.overlay, topology.elements, promise) == by_z3
+
+
+def test_at_most_two_of_forty() -> None:
+    """The failure counter is exact: two links disconnect a ring of forty, and one does not."""
+    topology = Topology(40, ring(40), [(0, 20)])
+    for engine in (GraphEngine(), SmtEngine()):
+        assert engine.smallest(topology.overlay, topology.elements, Tolerate(1)) == Tolerated()
+        # The first link, and the first on the other side.
+        assert engine.smallest(topology.overlay, topology.elements, Tolerate(2)) == Smallest((0, 20))
+
+
+def test_a_failure_of_four_links_is_not_enumerated() -> None:
+    """There are eight million ways to fail 4 of 120 links. Disconnecting this 5-regular network takes 5."""
+    graph = nx.random_regular_graph(5, 48, seed=7)
+    topology = Topology(48, [L(a, b) for a, b in sorted(graph.edges)], every(48))
+    assert nx.edge_connectivity(graph) == 5
+    assert SmtEngine().smallest(topology.overlay, topology.elements, Tolerate(4)) == Tolerated()
+    found = SmtEngine().smallest(topology.overlay, topology.elements, Tolerate(5), 5)
+    assert isinstance(found, Smallest)
+    rest = graph.copy()
+    rest.remove_edges_from(sorted(graph.edges)[link] for link in found.failed)
+    assert len(found.failed) == 5
+    assert not nx.is_connected(rest)
+
+
+def test_oversized_search_is_undecided() -> None:
+    graph = nx.random_regular_graph(6, 60, seed=1)
+    topology = Topology(60, [L(a, b) for a, b in graph.edges], every(60))
+    found = by_search.smallest(topology.overlay, topology.elements, Tolerate(0, 5), most_work=100_000)
+    assert isinstance(found, QueryUndecided)
+    assert "smt" in found.reason
+
+
+def test_a_solver_without_resources_is_undecided() -> None:
+    graph = nx.random_regular_graph(4, 40, seed=1)
+    topology = Topology(40, [L(a, b) for a, b in graph.edges], every(40))
+    engine = SmtEngine(rlimit=1)
+    assert isinstance(engine.smallest(topology.overlay, topology.elements, Tolerate(3)), QueryUndecided)
+    assert isinstance(engine.survey(topology.overlay, topology.elements, range(10)), QueryUndecided)
+
+
+def test_commented_script() -> None:
+    topology = Topology(3, ring(3), [(0, 2)], [((0, 1), (1,))])
+    overlay = topology.overlay
+    text = render(
+        script(overlay, topology.elements, (1, 1, 1), connected_pairs(overlay)), CommentNames(("a", "b", "c"))
+    )
+    assert "; b2: broker c" in text
+    assert "1 link, 1 broker, 1 group" in text
+    assert text.count("(check-sat)") == 1
+
+
+# -- graph algorithms -----------------------------------------------------------------------------------------------
+
+
+@settings(max_examples=examples(300), deadline=None)
+@given(SEEDS)
+def test_bridges_and_articulation_points(seed: int) -> None:
+    topology = random_topology(seed, most=10, one_way=0)
+    graph = nx.MultiGraph()
+    graph.add_nodes_from(range(topology.n))
+    for index, link in enumerate(topology.links):
+        graph.add_edge(link.tail, link.head, key=index)
+    draw = random.Random(seed)
+    down_links = draw.sample(range(len(topology.links)), min(len(topology.links), draw.randrange(3)))
+    down_brokers = draw.sample(range(topology.n), draw.randrange(min(topology.n, 3)))
+    graph.remove_edges_from([(*topology.links[i][:2], i) for i in down_links])
+    graph.remove_nodes_from(down_brokers)
+    found = forest(AdjacencyLists(topology.overlay), down_links, down_brokers)
+    single = nx.Graph(graph)
+    bridge_ends = nx.bridges(single) if len(single) else ()
+    bridges = {next(iter(graph[a][b])) for a, b in bridge_ends if len(graph[a][b]) == 1}
+    assert {found.parent_link[below] for below in found.bridges} == bridges
+    assert set(found.parts) == set(nx.articulation_points(single))
+    parts = {frozenset(part) for part in nx.connected_components(single)}
+    by_root: dict[int, set[int]] = {}
+    for broker, root in enumerate(found.root):
+        if root != -1:
+            by_root.setdefault(root, set()).add(broker)
+    assert {frozenset(part) for part in by_root.values()} == parts
+
+
+@pytest.mark.slow
+@settings(max_examples=examples(300), deadline=None)
+@given(SEEDS)
+def test_suspects_are_exact_within_a_strongly_connected_part(seed: int) -> None:
+    draw = random.Random(seed)
+    n = draw.randrange(2, 9)
+    links = [L(i, (i + 1) % n, one_way=True) for i in range(n)]
+    for _ in range(draw.randrange(2 * n)):
+        links.append(L(*draw.sample(range(n), 2), one_way=draw.random() < 0.6))
+    topology = Topology(n, links, every(n))
+    elements = [element for element in range(len(topology.elements)) if topology.cut((element,))]
+    found_links, found_brokers = suspects(AdjacencyLists(topology.overlay))
+    # The root is always a candidate.
+    found = {*found_links, *(len(links) + broker for broker in found_brokers)}
+    assert set(elements) <= found <= {*elements, len(links)}
+
+
+@settings(max_examples=examples(200), deadline=None)
+@given(SEEDS)
+def test_dominators_and_strong_parts(seed: int) -> None:
+    draw = random.Random(seed)
+    n = draw.randrange(1, 12)
+    graph = nx.gnp_random_graph(n, draw.random() * 0.5, seed=seed % 1000, directed=True)
+    found = immediate_dominators(0, [sorted(graph[u]) for u in range(n)])
+    expected = nx.immediate_dominators(graph, 0) | {0: 0}
+    assert found == [expected.get(u, -1) for u in range(n)]
+    overlay = Topology(n, [L(a, b, one_way=True) for a, b in graph.edges], []).overlay
+    part, parts = strong_parts(AdjacencyLists(overlay))
+    assert {frozenset(p) for p in parts} == {frozenset(p) for p in nx.strongly_connected_components(graph)}
+    assert all(part[u] >= part[v] for u, v in graph.edges)

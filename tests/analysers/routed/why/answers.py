@@ -1,0 +1,33 @@
+"""Asks `why` about each route of a generated topology."""
+
+from __future__ import annotations
+
+import itertools
+from collections.abc import Iterator
+
+from momlint.analysers.routed.overlay.build import build_overlay
+from momlint.analysers.routed.why.answers import DeliveryExplanation, answer
+from momlint.analysers.routed.why.question import WhyQuery
+from momlint.base.access import Access
+from momlint.inputs.opening import open_bytes
+from momlint.topology.load import LoadedTopology
+from tests.analysers.routed.why.topologies import Mode, Topology
+
+MODES: tuple[Mode, ...] = ("recovery", "tables", "links", "both")
+
+
+def loaded_of(topology: Topology) -> LoadedTopology:
+    (loaded,) = open_bytes(topology.text().encode(), "a.yaml", Access.of("a.yaml")).topologies
+    assert loaded.topology is not None
+    assert not loaded.problems, (topology.text(), loaded.problems)
+    return loaded
+
+
+def answers(topology: Topology, engine: str = "graph") -> Iterator[tuple[int, int, int, DeliveryExplanation]]:
+    loaded = loaded_of(topology)
+    assert loaded.topology is not None
+    overlay = build_overlay(loaded.topology)
+    for colour in range(len(topology.colours)):
+        for source, dest in itertools.permutations(range(topology.n), 2):
+            question = WhyQuery(loaded.topology, overlay, colour, source, dest)
+            yield source, dest, colour, answer(loaded, question, engine, 60)  # type: ignore[arg-type]

@@ -1,0 +1,47 @@
+"""Compares the proof for machines, zones and drains with an oracle that enumerates the placements."""
+
+from __future__ import annotations
+
+from types import SimpleNamespace
+
+import pytest
+
+from momlint.analysers.bridged.model.required_stores import ClusterStore
+from momlint.analysers.bridged.solver.cross_check import Engines, Queries
+from momlint.analysers.bridged.storage import domain_availability
+from momlint.analysers.bridged.storage.domain_availability import DomainAvailability
+from momlint.analysers.stores.domains import judge_store
+from momlint.base.errors import ReplayError
+from tests.analysers.stores.placements import can_start, random_case, stopping_sets
+from tests.support.budget import ALL
+
+pytestmark = pytest.mark.slow
+
+
+def confirmed(cluster, store, outage):
+    queries = Queries()
+    judge = DomainAvailability(SimpleNamespace(clusters=[cluster]), outage, Engines("smt"), queries)
+    result = judge.result(ClusterStore(0, store))
+    assert queries.confirmed == (0 if result.unknown else 1)
+    return result
+
+
+@pytest.mark.parametrize("first", range(0, 1000 if ALL else 60, 20))
+def test_counting_and_z3_agree_with_every_placement(first):
+    for seed in range(first, first + 20):
+        cluster, store, outage = random_case(seed)
+        result, stopping = confirmed(cluster, store, outage), stopping_sets(cluster, store, outage)
+        if result.failure is not None:
+            assert any(down.issuperset(result.failure.members) for down in stopping), seed
+            continue
+        assert next(stopping, None) is None, seed
+        if outage.key != "drains":
+            counts = {"machine": outage.fewest_machines, "zone": outage.fewest_zones}
+            assert result.holds == all(can_start(cluster, kind, count) for kind, count in counts.items()), seed
+
+
+def test_z3_refutes_a_wrong_proof(monkeypatch):
+    case = next(case for case in map(random_case, range(100)) if judge_store(*case).failure)
+    monkeypatch.setattr(domain_availability, "layout_for", lambda query: None)
+    with pytest.raises(ReplayError):
+        confirmed(*case)

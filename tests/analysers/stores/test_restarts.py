@@ -1,0 +1,122 @@
+"""`tolerate: {restarts: 1}`. tests/brokers compares the single-path results with real brokers."""
+
+import pytest
+
+import momlint
+from tests.analysers.stores.deployments import (
+    LISTENER,
+    PERSISTENT,
+    bridge,
+    jetstream_cluster,
+    mosquitto_fleet,
+    requiring,
+)
+from tests.support.repositories import check, codes, verdict, write
+
+LOG = requiring('"log/#": {publishers: [boat], subscribers: [shore], durable: true}', "{restarts: 1}")
+KEEPING = PERSISTENT + LISTENER
+
+
+@pytest.fixture(autouse=True)
+def _in_a_folder(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+
+
+def losses(report):
+    found = (finding for finding in report.findings if finding.code == "MOM836" and finding.severity == "error")
+    return sorted(finding.data["broker"] for finding in found)
+
+
+def test_persistent_brokers_on_volumes_survive():
+    write(mosquitto_fleet({"boat": KEEPING + bridge("shore"), "shore": KEEPING}) | LOG)
+    report = momlint.check(".")
+    assert losses(report) == []
+    assert report.verdict.status == "proved"
+    assert "1 durable route survives the restart of any one broker" in verdict(report)
+
+
+@pytest.mark.parametrize("forgetful", ["boat", "shore"])
+def test_a_store_in_memory_is_lost(forgetful):
+    configs = {name: LISTENER if name == forgetful else KEEPING for name in ("boat", "shore")}
+    write(mosquitto_fleet(configs | {"boat": configs["boat"] + bridge("shore")}) | LOG)
+    report = momlint.check(".")
+    assert losses(report) == [forgetful]
+    assert next(finding.file for finding in report.findings if finding.severity == "error") == f"{forgetful}.conf"
+    assert [requirement.state for requirement in report.verdict.requirements] == ["fails"]
+
+
+def test_a_data_folder_without_a_volume_is_lost():
+    write(mosquitto_fleet({"boat": KEEPING + bridge("shore"), "shore": KEEPING}, without_volume=["boat"]) | LOG)
+    report = check()
+    assert losses(report) == ["boat"]
+    assert any("mount a lasting volume at `/mosquitto/data" in finding.help for finding in report.findings)
+
+
+def test_durable_keeps_its_meaning_without_the_key():
+    write(mosquitto_fleet({"boat": LISTENER + bridge("shore"), "shore": LISTENER}))
+    write({"topology.yaml": LOG["topology.yaml"].partition("failures")[0]})
+    assert check().verdict.status == "proved"
+
+
+def test_loose_files_do_not_show_a_volume():
+    write({"boat.conf": KEEPING + bridge("shore"), "shore.conf": KEEPING} | LOG)
+    report = check()
+    assert set(codes(report)) == {"MOM816 note"}
+    assert report.verdict.status == "incomplete"
+
+
+def test_a_topology_without_broker_files_is_not_proved():
+    links = "brokers: {boat: , shore: }\nrouting: {protocol: relay}\nlinks: [{from: boat, to: shore, durable: true}]\n"
+    write({"topology.yaml": LOG["topology.yaml"].replace("deployment: .\n", links)})
+    assert check().verdict.status == "incomplete"
+
+
+def test_intervals_and_changing_client_ids_are_named_assumptions():
+    saving = "persistence true\npersistence_location /mosquitto/data/\n" + LISTENER
+    write(mosquitto_fleet({"boat": saving + bridge("shore"), "shore": saving}, without_host_name=["boat"]) | LOG)
+    report = check()
+    assert codes(report) == ["MOM836 note", "MOM836 note"]
+    assert report.verdict.status == "proved"
+    assert {"orderly-restart", "same-client-id"} <= {assumption.condition for assumption in report.verdict.assumptions}
+
+
+def two_paths(*, port, starboard, starboard_qos=1):
+    """Return a boat with a path to the shore through each of two relays, and the report on it."""
+    configs = {
+        "boat": KEEPING + bridge("port") + bridge("starboard"),
+        "port": port + bridge("shore"),
+        "starboard": starboard + bridge("shore", starboard_qos),
+        "shore": KEEPING,
+    }
+    write(mosquitto_fleet(configs) | LOG)
+    return momlint.check(".", ignore=["MOM804"])
+
+
+def test_only_one_broker_restarts_at_a_time():
+    assert losses(two_paths(port=LISTENER, starboard=LISTENER)) == []
+
+
+def test_the_other_path_must_keep_messages_in_an_outage():
+    report = two_paths(port=LISTENER, starboard=KEEPING, starboard_qos=0)
+    assert losses(report) == ["port"]
+    assert any("while the link `starboard.to-shore" in finding.message for finding in report.findings)
+
+
+def test_two_backlogs_of_one_broker_are_lost_together():
+    configs = {"boat": LISTENER + bridge("port") + bridge("shore"), "port": KEEPING + bridge("shore"), "shore": KEEPING}
+    write(mosquitto_fleet(configs) | LOG)
+    assert losses(momlint.check(".", ignore=["MOM804"])) == ["boat"]
+
+
+@pytest.mark.parametrize(("replicas", "lost"), [(1, ["main"]), (3, [])])
+def test_another_copy_saves_a_stream_in_memory(replicas, lost):
+    entry = '"orders.>": {publishers: [n1], subscribers: [{broker: n1, queue: ORDERS}], durable: true}'
+    write(jetstream_cluster(replicas, "memory") | requiring(entry, "{restarts: 1}"))
+    assert losses(check()) == lost
+
+
+def test_restarts_without_a_durable_requirement_are_an_error():
+    write(mosquitto_fleet({"boat": KEEPING + bridge("shore"), "shore": KEEPING}))
+    write({"topology.yaml": LOG["topology.yaml"].replace(", durable: true", "")})
+    report = check()
+    assert codes(report) == ["MOM102 error"]

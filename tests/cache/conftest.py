@@ -1,0 +1,17 @@
+"""Turns the cache on, in a folder of its own."""
+
+import pytest
+
+from tests.cache.cached_runs import CHAIN, Cached, write
+
+
+@pytest.fixture
+def check(run, monkeypatch, tmp_path):
+    (tmp_path / "work").mkdir()
+    monkeypatch.chdir(tmp_path / "work")
+    monkeypatch.delenv("MOMLINT_NO_CACHE")
+    monkeypatch.setenv("XDG_CACHE_HOME", str(tmp_path / "home"))
+    # A test checks its files at once, and changes them only between runs.
+    monkeypatch.setattr("momlint.base.recording.TICK_NANOSECONDS", -1)
+    write(CHAIN)
+    return Cached(run, monkeypatch, tmp_path)

@@ -1,0 +1,14 @@
+"""Runs a sample of the trials of ``bench/bench_drafts.py``."""
+
+import pytest
+
+from tests.cli.drafting.trials import trial
+
+#: A binding of `#` beside a narrower one at another broker, and a queue filter that changes from `>` to `*`.
+HARD_SEEDS = (10_101, 10_079)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("seed", [*range(8), *HARD_SEEDS])
+def test_an_edit_that_loses_a_delivery_fails_the_check(seed, tmp_path):
+    assert trial(seed, tmp_path).is_caught

@@ -1,0 +1,184 @@
+"""Tests the hooks with the real pre-commit tool in temporary repositories."""
+
+from __future__ import annotations
+
+import re
+import shutil
+from pathlib import Path
+
+import pytest
+
+from tests.cli.topologies import BLACK_HOLE, GOOD
+from tests.installation.hook_projects import commit, pre_commit, repository, results, run
+from tests.run.changed_files import CHANGES, FILES, FLEET, write_files
+
+pytestmark = [
+    pytest.mark.slow,
+    pytest.mark.skipif(shutil.which("git") is None, reason="pre-commit needs git"),
+]
+
+
+def configured(folder: str, hooks: tuple[Path, str], *names: str) -> Path:
+    """Create a repository that uses the named hooks. Projects in one folder share pre-commit's installation."""
+    project = repository(hooks[0].parent / folder)
+    ids = "".join(f"      - id: {name}\n" for name in names)
+    (project / ".pre-commit-config.yaml").write_text(
+        f"repos:\n  - repo: {hooks[0]}\n    rev: {hooks[1]}\n    hooks:\n{ids}"
+    )
+    return project
+
+
+def test_try_repo(tmp_path: Path, hooks: tuple[Path, str]) -> None:
+    """Run both hooks with `pre-commit try-repo` on paths that contain spaces."""
+    project = repository(tmp_path / "project")
+    (project / "sites of london").mkdir()
+    (project / "sites of london" / "the good one.mom.yaml").write_text(GOOD)
+    (project / "docker-compose.yaml").write_text("services: {}\n")
+    run("git", "add", "--all", cwd=project)
+    tried = pre_commit(project, "try-repo", str(hooks[0]), "--ref", hooks[1], "--all-files")
+    assert results(tried.stdout) == [("momlint", "Passed"), ("momlint (whole repository)", "Passed")]
+
+    (project / "sites of london" / "six of them.yaml").write_text(BLACK_HOLE)
+    run("git", "add", "--all", cwd=project)
+    tried = pre_commit(project, "try-repo", str(hooks[0]), "--ref", hooks[1], "--all-files", ok=False)
+    assert tried.returncode == 1
+    assert results(tried.stdout) == [("momlint", "Failed"), ("momlint (whole repository)", "Failed")]
+    assert tried.stdout.count("error[MOM303]") == 2
+    assert tried.stdout.count("sites of london/six of them.yaml:21:") == 2
+    assert "docker-compose" not in tried.stdout
+
+
+def test_files_of_a_commit(tmp_path: Path, hooks: tuple[Path, str]) -> None:
+    """The `momlint` hook checks only the topologies of staged files."""
+    project = configured(tmp_path.name, hooks, "momlint")
+    (project / "good.mom.yaml").write_text(GOOD)
+    (project / "notes.txt").write_text("a note\n")
+    run("git", "add", "--all", cwd=project)
+    assert results(pre_commit(project).stdout) == [("momlint", "Passed")]
+    commit(project)
+
+    # Unrelated files and other tools' YAML pass.
+    (project / "notes.txt").write_text("another note\n")
+    run("git", "add", "--all", cwd=project)
+    assert results(pre_commit(project).stdout) == [("momlint", "Passed")]
+    (project / "values.yaml").write_text("replicas: {{ .Values.replicas }}\n")
+    run("git", "add", "--all", cwd=project)
+    assert results(pre_commit(project).stdout) == [("momlint", "Passed")]
+    commit(project)
+
+    # Errors in an untracked topology or an unstaged change do not fail the hook.
+    (project / "new.mom.yaml").write_text(BLACK_HOLE)
+    (project / "values.yaml").write_text("replicas: 3\n")
+    run("git", "add", "values.yaml", cwd=project)
+    assert results(pre_commit(project).stdout) == [("momlint", "Passed")]
+    (project / "good.mom.yaml").write_text(GOOD + "# staged\n")
+    run("git", "add", "good.mom.yaml", cwd=project)
+    (project / "good.mom.yaml").write_text(BLACK_HOLE)
+    ran = pre_commit(project)
+    assert "Unstaged files detected" in ran.stdout + ran.stderr
+    assert results(ran.stdout) == [("momlint", "Passed")]
+    assert (project / "good.mom.yaml").read_text() == BLACK_HOLE
+
+    # A staged error fails, even if the working tree is fixed.
+    run("git", "add", "good.mom.yaml", cwd=project)
+    (project / "good.mom.yaml").write_text(GOOD)
+    ran = pre_commit(project, ok=False)
+    assert (ran.returncode, results(ran.stdout)) == (1, [("momlint", "Failed")])
+    assert "good.mom.yaml:21:" in ran.stdout
+    assert "new.mom.yaml" not in ran.stdout
+
+    # Excluded files stay excluded when pre-commit names them.
+    (project / "momlint.toml").write_text('exclude = ["good.mom.yaml"]\n')
+    assert results(pre_commit(project).stdout) == [("momlint", "Passed")]
+
+
+def test_the_whole_repository(tmp_path: Path, hooks: tuple[Path, str]) -> None:
+    """The `momlint-all` hook finds errors caused by a changed fragment or broker configuration file."""
+    project = configured(tmp_path.name, hooks, "momlint-all")
+    (project / "good.mom.yaml").write_text(
+        GOOD.partition("topics:")[0] + "include: [topics.yaml]\nrouting:\n  protocol: shortest-path\n"
+    )
+    (project / "topics.yaml").write_text("topics:\n  weather: {publishers: [1], subscribers: [2, 3]}\n")
+    name = "momlint (whole repository)"
+
+    # The topology is valid, and its topics are in a fragment.
+    run("git", "add", "--all", cwd=project)
+    assert results(pre_commit(project).stdout) == [(name, "Passed")]
+    commit(project)
+
+    # An unrelated file passes.
+    (project / "notes.txt").write_text("a note\n")
+    run("git", "add", "--all", cwd=project)
+    assert results(pre_commit(project).stdout) == [(name, "Passed")]
+
+    # The error is only in the fragment.
+    (project / "topics.yaml").write_text("topics:\n  weather: {publishers: [1], subscribers: [2, 33]}\n")
+    run("git", "add", "--all", cwd=project)
+    failed = pre_commit(project, ok=False)
+    assert failed.returncode == 1
+    assert "error[MOM104]" in failed.stdout
+    assert "topics.yaml:2:" in failed.stdout
+    (project / "topics.yaml").write_text("topics:\n  weather: {publishers: [1], subscribers: [2, 3]}\n")
+    run("git", "add", "--all", cwd=project)
+
+    # Two brokers that bridge to each other, both ways; only the second file is part of the commit.
+    for site, other in (("north", "south"), ("south", "north")):
+        commit(project)
+        (project / site).mkdir()
+        (project / site / "mosquitto.conf").write_text(
+            f"listener 1883\nconnection to-{other}\naddress {other}:1883\ntopic # both 0\n"
+        )
+    run("git", "add", "--all", cwd=project)
+    failed = pre_commit(project, ok=False)
+    assert failed.returncode == 1
+    assert "error[MOM801]" in failed.stdout
+    assert "good.mom.yaml" not in failed.stdout
+
+
+def test_a_changed_file_checks_its_whole_deployment(tmp_path: Path, hooks: tuple[Path, str]) -> None:
+    project = configured(tmp_path.name, hooks, "momlint")
+    write_files(project, FILES)
+    for file, code in CHANGES.items():
+        commit(project)
+        (project / file).write_text(FILES[file] + "\n")
+        run("git", "add", "--all", cwd=project)
+        ran = pre_commit(project, ok=False)
+        assert ran.returncode == 1, file
+        assert set(re.findall(r"error\[(MOM\d+)", ran.stdout)) == {code}, ran.stdout
+        assert "Checked 1 deployment" in ran.stdout
+
+    # Unrelated files pass without output, although every deployment in the repository has an error.
+    commit(project)
+    write_files(project, {"README.md": "text\n", "pom.xml": "<project/>\n", "mqtt/values.yaml": "a: 1\n"})
+    run("git", "add", "--all", cwd=project)
+    ran = pre_commit(project, "run", "--verbose")
+    assert results(ran.stdout) == [("momlint", "Passed")]
+    assert [line for line in ran.stdout.splitlines()[1:] if line and not line.startswith("- ")] == []
+
+    # These names exceed pre-commit's 128 KiB command line, so one batch has fragments without their topology.
+    commit(project)
+    topic = "momlint: 1\ntopics: {{t{}: {{publishers: [1], subscribers: [2]}}}}\n"
+    write_files(project, {f"big/{'d' * 200}/{'t' * 200}{n}.yaml": topic.format(n) for n in range(400)})
+    write_files(project, {"big/topology.yaml": GOOD + "include: ['*/*.yaml']\n"})
+    run("git", "add", "--all", cwd=project)
+    ran = pre_commit(project, "run", "--verbose")
+    assert ran.stdout.count("(401 topics) deliver") >= 2, ran.stdout
+    assert "MOM104" not in ran.stdout
+
+
+@pytest.mark.parametrize("hook", ["momlint", "momlint-all"])
+def test_a_commit_that_only_deletes_a_file(tmp_path: Path, hooks: tuple[Path, str], hook: str) -> None:
+    project = configured(tmp_path.name, hooks, hook)
+    write_files(project, FLEET)
+    commit(project)
+    run("git", "rm", "--quiet", "edge/mosquitto.conf", cwd=project)
+    assert pre_commit(project, ok=False).returncode == 1
+
+
+def test_a_hook_that_passes_shows_its_warnings(tmp_path: Path, hooks: tuple[Path, str]) -> None:
+    project = configured(tmp_path.name, hooks, "momlint")
+    bridge = "connection {}\naddress iot.example:1883\ntopic t/# out\n"
+    write_files(project, {"edge.conf": bridge.format("first") + bridge.format("second")})
+    run("git", "add", "--all", cwd=project)
+    ran = pre_commit(project)
+    assert (results(ran.stdout), "warning[MOM804]" in ran.stdout) == ([("momlint", "Passed")], True)
